@@ -84,15 +84,15 @@ extension TandemClient {
         try await change(MemberBody(id: id, url: url, incarnation: incarnation))
     }
 
-    /// Makes a member of this kind of a node, which must have been started with `--join`. A voter becomes a learner, if
-    /// that is what is asked for.
+    /// Adds a node that was started with `--join` as a member of this kind. A node that is a voter already loses its
+    /// vote by `as: "learner"`; a call without a kind is `addMember(_:url:incarnation:)`, which leaves it a voter.
     ///
     /// - Parameter kind: `learner`, or `witness` for a node that was started as one.
     /// - Throws: `.outcomeUnknown` if it may or may not have been added; with every other code, it was not.
     @discardableResult
     public func addMember(
         _ id: String,
-        as kind: String,
+        as kind: String = "learner",
         url: String,
         incarnation: String
     ) async throws(TandemError) -> ClusterMember {
