@@ -27,6 +27,15 @@ final class AddedNodeTests: XCTestCase {
         }
     }
 
+    /// Its cluster has removed the former member by now, or it would not address this one.
+    func testANodeThatLostItsDirectoryTakesPartToo() throws {
+        let wish = JoinWish(url: "http://127.0.0.1:1", kind: .voter, replacesNamesake: true)
+        try withNode(joining: wish) { replica, directory in
+            XCTAssertTrue(try isUnavailable(replica, heartbeatTo: "d", 255))
+            waitUntilItBelongs(directory)
+        }
+    }
+
     func testAWitnessKnowsThatItIsOne() throws {
         try withNode(joining: JoinWish(url: "http://127.0.0.1:1", kind: .witness)) { replica, directory in
             XCTAssertTrue(try isUnavailable(replica, heartbeatTo: "d", 255))
@@ -50,14 +59,13 @@ final class AddedNodeTests: XCTestCase {
     /// where it never is, the node must ask again, as a new one.
     func testANodeThatNoPrimaryAnswersTakesPartAndAsksAgain() throws {
         let hasPrimary = Atomic(false)
-        let server = try MembersServer { _ in
+        let server = try MembersServer(of: cluster) { _ in
             Response(status: hasPrimary.load(ordering: .relaxed) ? .unprocessableContent : .serviceUnavailable)
         }
         defer { server.stop() }
         try withNode(joining: JoinWish(url: server.url, kind: .voter)) { replica, directory in
             XCTAssertTrue(try isUnavailable(replica, heartbeatTo: "d", 255))
             waitUntilItBelongs(directory)
-            XCTAssertTrue(directory.identity.joinedUnanswered)
             hasPrimary.store(true, ordering: .relaxed)
             // As a member it does not say where it is reached, only as a new one.
             waitUntil { server.questions.map(\.url).suffix(2) == [nil, "http://d:1"] }
@@ -100,7 +108,7 @@ final class AddedNodeTests: XCTestCase {
         answering status: HTTPResponse.Status,
         _ body: (MembersServer) throws -> Void
     ) throws {
-        let server = try MembersServer { _ in Response(status: status) }
+        let server = try MembersServer(of: cluster) { _ in Response(status: status) }
         defer { server.stop() }
         try body(server)
     }

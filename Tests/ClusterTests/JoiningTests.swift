@@ -10,13 +10,13 @@ import XCTest
 final class JoiningTests: XCTestCase {
     private static let cluster = ClusterID(high: 7, low: 9)
 
-    /// The kinds that a node of the cluster was asked for, where each is granted but a voter of who is none yet.
+    /// What a node of the cluster was asked, where each wish is granted.
     private func questions(
         _ kind: Membership.Member.Kind,
         whenAsking ask: (Joining) throws -> Void
     ) throws -> [MembersServer.Question] {
         let server = try MembersServer { question in
-            let answer = #"{"cluster":"\#(Self.cluster)","member":{"kind":"\#(question.kind)"}}"#
+            let answer = #"{"cluster":"\#(Self.cluster)","member":{"kind":"\#(question.kind ?? "learner")"}}"#
             return Response(status: .ok, body: Array(answer.utf8))
         }
         defer { server.stop() }
@@ -34,8 +34,9 @@ final class JoiningTests: XCTestCase {
     }
 
     /// Where the answer to its first wish got lost, it is a learner already, and lags: asked for a voter, the cluster
-    /// says so each time, and never that the node belongs.
-    func testWhoIsToVoteAsksToBeALearnerFirst() throws {
+    /// says so each time, and never that the node belongs. Asked for a learner, it would take a vote that an operator
+    /// has given it meanwhile.
+    func testWhoIsToVoteNamesNoKindFirst() throws {
         let asked = try questions(.voter) { joining in
             for _ in 1...2 {
                 guard case .member(Self.cluster, .learner) = joining.ask(isNew: true) else {
@@ -44,7 +45,7 @@ final class JoiningTests: XCTestCase {
             }
             guard case .member(Self.cluster, .voter) = joining.ask(isNew: false) else { return XCTFail("no voter") }
         }
-        XCTAssertEqual(asked.map(\.kind), ["learner", "learner", "voter"])
+        XCTAssertEqual(asked.map(\.kind), [nil, nil, "voter"])
         XCTAssertEqual(asked.map(\.incarnation), Array(repeating: "00000000000000ff", count: 3))
     }
 

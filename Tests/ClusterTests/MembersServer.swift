@@ -1,5 +1,6 @@
 import HTTPServer
 import HTTPTypes
+import Raft
 import Synchronization
 
 @testable import Cluster
@@ -9,7 +10,7 @@ final class MembersServer: Sendable {
     /// The content of `POST /members`.
     struct Question: Decodable, Equatable {
         var id: String
-        var kind: String
+        var kind: String?
         var url: String?
         var incarnation: String
     }
@@ -22,7 +23,11 @@ final class MembersServer: Sendable {
         let questions = Mutex<[Question]>([])
     }
 
-    init(_ answer: @escaping @Sendable (Question) -> Response) throws {
+    /// - Parameter cluster: what `GET /members` says.
+    init(
+        of cluster: ClusterID = ClusterID(high: 7, low: 9),
+        _ answer: @escaping @Sendable (Question) -> Response
+    ) throws {
         let asked = Asked()
         self.asked = asked
         var configuration = HTTPServerConfiguration()
@@ -31,6 +36,9 @@ final class MembersServer: Sendable {
             configuration: configuration,
             logger: LocalCluster.logger,
             handler: { exchange in
+                if exchange.request.method == .get {
+                    return exchange.respond(Response(status: .ok, body: Array(#"{"cluster":"\#(cluster)"}"#.utf8)))
+                }
                 guard let question = try? PeerJSON.decoded(Question.self, from: exchange.request.body) else {
                     return exchange.respond(Response(status: .badRequest))
                 }

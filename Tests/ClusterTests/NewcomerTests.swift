@@ -9,23 +9,29 @@ import XCTest
 
 @testable import Cluster
 
-/// A node that joined to be a voter, and was killed before it noted that it is one, or that its cluster knows it.
+/// A node that joined to be a voter, and was killed before it noted that it is one.
 final class NewcomerTests: XCTestCase {
     private let cluster = ClusterID(high: 7, low: 9)
 
     /// What the node asks after a start with these memberships in its log.
     ///
-    /// - Parameter isKnown: whether its cluster knows it; if not, it is taken in when it asks as a new one.
+    /// - Parameters:
+    ///   - isKnown: whether the one that it asks knows it; if not, it is taken in when it asks as a new one.
+    ///   - isApplied: whether it has applied its log.
+    ///   - isWitness: whether it joined as a witness.
+    ///   - other: the cluster of the one that it asks, if that is not its own.
     private func questions(
         after kinds: [Membership.Member.Kind],
-        joinedUnanswered: Bool = false,
-        isKnown: Bool = true
+        isKnown: Bool = true,
+        isApplied: Bool = false,
+        isWitness: Bool = false,
+        asking other: ClusterID? = nil
     ) throws -> [MembersServer.Question] {
         let isMember = Atomic(isKnown)
-        let server = try MembersServer { [cluster] question in
+        let server = try MembersServer(of: other ?? cluster) { [cluster] question in
             if question.url != nil { isMember.store(true, ordering: .relaxed) }
             guard isMember.load(ordering: .relaxed) else { return Response(status: .notFound) }
-            let answer = #"{"cluster":"\#(cluster)","member":{"kind":"\#(question.kind)"}}"#
+            let answer = #"{"cluster":"\#(cluster)","member":{"kind":"\#(question.kind ?? "learner")"}}"#
             return Response(status: .ok, body: Array(answer.utf8))
         }
         defer { server.stop() }
@@ -37,8 +43,12 @@ final class NewcomerTests: XCTestCase {
             incarnation: 9,
             settings: StorageSettings()
         )
-        try Founding(cluster: cluster, membership: .empty, isUnanswered: joinedUnanswered).record(in: directory)
-        try directory.begin(HardState(term: 1, vote: nil), entries(kinds))
+        try Founding(cluster: cluster, membership: .empty, isWitness: isWitness).record(in: directory)
+        let entries = entries(kinds)
+        try directory.begin(HardState(term: 1, vote: nil), entries)
+        if isApplied, let last = entries.last {
+            directory.keep(Checkpoint(entry: last.id, chain: last.chain, state: []))
+        }
         var configuration = ReplicaConfiguration(id: "d", url: "http://d", members: [], seed: 1)
         configuration.joining = JoinWish(url: server.url, kind: .voter)
         let formation = Formation(
@@ -80,16 +90,27 @@ final class NewcomerTests: XCTestCase {
         XCTAssertEqual(try questions(after: [.learner, .voter, .learner]), [])
     }
 
-    /// The entry in its log that added it was never committed.
-    func testWhoJoinedUnansweredAsksAgainAsANewOne() throws {
-        let asked = try questions(after: [.learner], joinedUnanswered: true, isKnown: false)
+    /// It took part as soon as its cluster addressed it, because that may need its vote.
+    func testWhoseAdmissionWasNeverCommittedAsksAgainAsANewOne() throws {
+        let asked = try questions(after: [.learner], isKnown: false)
         XCTAssertEqual(asked.map(\.url), [nil, "http://d", nil])
-        XCTAssertEqual(asked.map(\.kind), ["voter", "learner", "voter"])
+        XCTAssertEqual(asked.map(\.kind), ["voter", nil, "voter"])
     }
 
     /// It was removed while it was away.
     func testWhoWasAMemberNeverAddsItselfAgain() throws {
-        XCTAssertEqual(try questions(after: [.learner], isKnown: false).map(\.url), [nil])
+        XCTAssertEqual(try questions(after: [.learner], isKnown: false, isApplied: true).map(\.url), [nil])
+    }
+
+    /// The other cluster would get a member that never takes part.
+    func testNobodyAddsItselfToAnotherCluster() throws {
+        let other = ClusterID(high: 1, low: 1)
+        XCTAssertEqual(try questions(after: [.learner], isKnown: false, asking: other).map(\.url), [nil])
+    }
+
+    /// Its log lacks the messages from its time as a witness.
+    func testAWitnessDoesNotComeBackAsAVoter() throws {
+        XCTAssertEqual(try questions(after: [.witness], isKnown: false, isWitness: true).map(\.url), [nil])
     }
 
     func testAVoterNeedNotAsk() throws {

@@ -47,19 +47,6 @@ final class DataDirectoryTests: StorageTestCase {
         XCTAssertEqual(disk.operations, before)
     }
 
-    func testANodeThatJoinedUnansweredRemembersItUntilItIsAnswered() throws {
-        let disk = FaultyDisk(seed: 1)
-        let directory = try open(disk)
-        try directory.adopt(cluster: cluster, formation: nil, isUnanswered: true)
-        XCTAssertTrue(try open(disk.reboot(.lost)).identity.joinedUnanswered)
-        try directory.noteAnswer()
-        XCTAssertFalse(directory.identity.joinedUnanswered)
-        XCTAssertFalse(try open(disk.reboot(.lost)).identity.joinedUnanswered)
-        let before = disk.operations
-        try directory.noteAnswer()
-        XCTAssertEqual(disk.operations, before)
-    }
-
     func testADirectoryIsOneProcessAtATime() throws {
         let disk = FaultyDisk(seed: 1)
         let directory = try open(disk)

@@ -76,6 +76,24 @@ final class MembersTests: StorageTestCase {
         XCTAssertEqual(try directory.everyKnownMember(), [a, b, newer])
     }
 
+    /// A change may be in the log and never be committed. The next one shows that it is, or a checkpoint with it.
+    func testWhoIsOnlyInAnOpenChangeHasNotBeenAMember() throws {
+        let disk = FaultyDisk(seed: 1)
+        let directory = try openJoined(disk)
+        try directory.persist([membership([a, b], token: 1, after: directory)])
+        XCTAssertFalse(try directory.hasHad(b.identity))
+        try directory.persist([membership([a], token: 2, after: directory)])
+        XCTAssertTrue(try directory.hasHad(b.identity))
+
+        let other = try openJoined(FaultyDisk(seed: 2))
+        let part = membership([a, b], token: 1, after: other)
+        try other.persist([part])
+        let entry = try XCTUnwrap(part.entries.first)
+        other.keep(Checkpoint(entry: entry.id, chain: entry.chain, state: []))
+        XCTAssertTrue(try other.hasHad(b.identity))
+        XCTAssertFalse(try other.hasHad(MemberIdentity(id: "b", incarnation: 22)))
+    }
+
     // MARK: Parts
 
     /// One that joined: what it knows of the others came with its log.

@@ -16,7 +16,8 @@ extension Formation {
     /// Asks once to be admitted. Once it is, this node records its cluster, and the replica begins.
     func askToBeTakenIn() throws {
         guard let joining else { preconditionFailure("\(configuration.id) has no cluster to join") }
-        if joining.wish.replacesNamesake {
+        // A cluster that addresses this node has given it the name already.
+        if joining.wish.replacesNamesake, speaking.withLock({ $0 == nil }) {
             switch joining.removeNamesake() {
             case .gone: break
             case .stays(let reason):
@@ -35,9 +36,7 @@ extension Formation {
         if answer.isFromNoPrimary, let cluster = speaking.withLock({ $0 }) {
             logger.notice("was added to a cluster", metadata: ["cluster": "\(cluster)"])
             let isWitness = joining.wish.kind == .witness
-            return try accept(
-                Founding(cluster: cluster, membership: .empty, isWitness: isWitness, isUnanswered: true)
-            )
+            return try accept(Founding(cluster: cluster, membership: .empty, isWitness: isWitness))
         }
         switch answer {
         case .member(let cluster, let kind):
@@ -74,9 +73,6 @@ extension Formation {
     /// This happens once. What an operator changes later stays, whatever the flags of the next start are.
     func becomeWhatIsWished() throws {
         guard let joining, let cluster = identity?.cluster, isNewcomer else { return }
-        // The entry that added this node may never have been committed. If the cluster does not know the node, it asks
-        // once more as a new one. Earlier releases did not note that they had no answer.
-        var mayBeUnknown = try directory.identity.joinedUnanswered || !isInLog()
         var isNew = false
         var hasSaidWhy = false
         var looks = 0
@@ -92,9 +88,7 @@ extension Formation {
             }
             switch joining.ask(isNew: isNew) {
             case .member(cluster, joining.wish.kind): return try settleIn()
-            case .member(cluster, _):
-                (isNew, mayBeUnknown) = (false, false)
-                try record(directory.noteAnswer)
+            case .member(cluster, _): isNew = false
             case .later, .unreachable: break
             case .notYet(let reason):
                 if !hasSaidWhy {
@@ -105,24 +99,36 @@ extension Formation {
                 }
                 hasSaidWhy = true
                 pause(Self.roomInterval)
-            case .member(let other, _):
-                return logger.error(
-                    "the node to join belongs to another cluster",
-                    metadata: ["url": "\(joining.wish.url)", "its": "\(other)", "own": "\(cluster)"]
-                )
-            case .refused where mayBeUnknown: (isNew, mayBeUnknown) = (true, false)
+            case .member(let other, _): return reportOther(other, than: cluster, at: joining.wish.url)
             case .refused(let reason):
-                return logger.warning(
-                    "this node stays what it is in its cluster",
-                    metadata: ["wished": "\(joining.wish.kind.name)", "reason": "\(reason)"]
-                )
+                guard !isNew, try mayBeUnknown() else {
+                    return logger.warning(
+                        "this node stays what it is in its cluster",
+                        metadata: ["wished": "\(joining.wish.kind.name)", "reason": "\(reason)"]
+                    )
+                }
+                // Another cluster would get a member that never takes part in it.
+                guard let asked = joining.cluster() else { break }
+                guard asked == cluster else { return reportOther(asked, than: cluster, at: joining.wish.url) }
+                isNew = true
             }
             pause(Self.askingInterval)
         }
     }
 
-    private func isInLog() throws -> Bool {
-        try directory.everyKnownMember().contains { $0.identity == own }
+    /// Whether the entry that added this node may never have been committed, so that it has to ask again as a new one.
+    /// A member that was removed never does. Nor does a former witness that is to be something else now: its log has
+    /// gaps where the messages were.
+    private func mayBeUnknown() throws -> Bool {
+        let isWhatItWas = !directory.identity.isWitness || joining?.wish.kind == .witness
+        return try isWhatItWas && !directory.hasHad(own)
+    }
+
+    private func reportOther(_ other: ClusterID, than own: ClusterID, at url: String) {
+        logger.error(
+            "the node to join belongs to another cluster",
+            metadata: ["url": "\(url)", "its": "\(other)", "own": "\(own)"]
+        )
     }
 
     /// A node that formed its cluster had its kind from the start.
@@ -130,13 +136,10 @@ extension Formation {
         directory.identity.formation == nil && !directory.identity.hasSettledIn
     }
 
-    private func settleIn() throws { try record(directory.settleIn) }
-
-    /// Repeats a write for as long as the disk is full.
-    private func record(_ write: () throws(StorageError) -> Void) throws {
+    private func settleIn() throws {
         while !mustStop {
             do throws(StorageError) {
-                return try write()
+                return try directory.settleIn()
             } catch {
                 guard error.isShortage else { throw error }
                 pause(Self.askingInterval)

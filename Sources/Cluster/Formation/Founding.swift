@@ -9,14 +9,11 @@ struct Founding: Hashable, Sendable {
     var membership: Membership
     /// Whether this node joined later, as a witness.
     var isWitness: Bool
-    /// Whether it did so because the cluster addressed it, and no primary has confirmed yet that it is a member.
-    var isUnanswered: Bool
 
-    init(cluster: ClusterID, membership: Membership, isWitness: Bool = false, isUnanswered: Bool = false) {
+    init(cluster: ClusterID, membership: Membership, isWitness: Bool = false) {
         self.cluster = cluster
         self.membership = membership
         self.isWitness = isWitness
-        self.isUnanswered = isUnanswered
     }
 
     /// The founding in a data directory; nil if the node belongs to no cluster.
@@ -35,12 +32,7 @@ struct Founding: Hashable, Sendable {
     /// Writes the founding to disk. From then on the node belongs to this cluster for ever.
     func record(in directory: DataDirectory) throws {
         let formation = hasMembers ? MembershipCoding.encode(membership, cluster: cluster) : nil
-        try directory.adopt(
-            cluster: cluster,
-            formation: formation,
-            isWitness: isWitness,
-            isUnanswered: isUnanswered
-        )
+        try directory.adopt(cluster: cluster, formation: formation, isWitness: isWitness)
     }
 
     /// Begins an empty log with the founding: entry 1, term 1, the same on every member.

@@ -55,7 +55,7 @@ struct Joining: Sendable {
 
     private struct Question: Encodable {
         var id: String
-        var kind: String
+        var kind: String?
         var url: String?
         var incarnation: String
     }
@@ -80,12 +80,12 @@ struct Joining: Sendable {
     /// - Parameter isNew: whether this node may be added. If not, it only asks to change its kind: a member that was
     ///   removed never adds itself again.
     func ask(isNew: Bool) -> Answer {
-        // A voter begins as a learner. If the answer got lost, the node must still be able to learn that it is one,
-        // because it can't catch up before.
-        let kind = isNew && wish.kind == .voter ? .learner : wish.kind
+        // A new node names no kind, and so becomes a learner. The question may be repeated after a lost answer: "voter"
+        // would then wait for a node that can't catch up yet, and "learner" would take a vote it has got meanwhile.
+        let kind = isNew && wish.kind != .witness ? nil : wish.kind
         let question = Question(
             id: own.id.rawValue,
-            kind: kind.name,
+            kind: kind?.name,
             url: isNew ? url : nil,
             incarnation: own.incarnation.rawValue.hexadecimal
         )
@@ -97,6 +97,14 @@ struct Joining: Sendable {
         } catch {
             return .later("the answer can't be read: \(error)")
         }
+    }
+
+    /// The cluster of the node that is asked; nil if it does not say.
+    func cluster() -> ClusterID? {
+        struct Members: Decodable { var cluster: String? }
+
+        guard let response = try? client.exchange(request(.get)).get(), response.status == .ok else { return nil }
+        return (try? PeerJSON.decoded(Members.self, from: response.body))?.cluster.flatMap(ClusterID.init)
     }
 
     func request(_ method: HTTPRequest.Method, _ body: [UInt8] = []) -> HTTPClientRequest {

@@ -10,10 +10,7 @@ final class Errand {
     /// The machine that probably runs the primary.
     var target: Int
     var attempts = 0
-    /// Whether the joining machine takes part without an answer, as its directory notes: the cluster may not have kept
-    /// it.
-    var mayBeUnknown = false
-    /// Whether it asks once more as a new one, because the cluster does not know it.
+    /// Whether the joining machine asks again as a new one: it takes part already, but the cluster does not know it.
     var isNewAgain = false
     var isOver = false
 

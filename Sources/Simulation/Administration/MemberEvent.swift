@@ -47,6 +47,8 @@ enum MemberGoal: Hashable {
         guard known.incarnation == member.incarnation else { return .refused }
         switch (known.kind, member.kind) {
         case (.learner, .voter): return .change(.makeVoter(member.id), isLast: true)
+        // A new node asks again if it did not hear the answer. What it has become meanwhile stays.
+        case (.voter, .learner) where isNew: return .done
         case (.voter, .learner): return .change(.makeLearner(member.id), isLast: true)
         default: return known.kind == member.kind ? .done : .refused
         }

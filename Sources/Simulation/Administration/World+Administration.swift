@@ -88,8 +88,7 @@ extension World {
         case .refused(let isFinal):
             // A node that is not admitted continues to ask. One that is a member stays what it is.
             guard isFinal, !call.isNew else { break }
-            if errand.mayBeUnknown { errand.isNewAgain = true } else { errand.isOver = true }
-            errand.mayBeUnknown = false
+            if mayBeUnknown(errand) { errand.isNewAgain = true } else { errand.isOver = true }
         case .notAccepted(let primary):
             errand.target = primary ?? anyMachine(errand)
             takePart(errand, call)
@@ -103,7 +102,7 @@ extension World {
             guard joiner.joining != nil, !joiner.isPaused else { return }
             takeIn(joiner)
         }
-        (errand.mayBeUnknown, errand.isNewAgain) = (false, false)
+        errand.isNewAgain = false
         errand.isOver = isLast && call.goal == errand.goal
         guard isLast, case .gone(let identity) = errand.goal, errand.random.next(below: 2) == 0 else { return }
         // Some operators stop a node after removing it.
@@ -135,8 +134,16 @@ extension World {
         guard call.isNew, let joiner = errand.joiner.map({ machines[$0] }), joiner.isAddressed, joiner.joining != nil,
             !joiner.isPaused
         else { return }
-        errand.mayBeUnknown = true
         takeIn(joiner)
+    }
+
+    /// Whether the change that added a joining node may never have been committed. A node that was removed does not add
+    /// itself again.
+    private func mayBeUnknown(_ errand: Errand) -> Bool {
+        guard let joiner = errand.joiner.map({ machines[$0] }), let directory = joiner.keeper?.directory else {
+            return false
+        }
+        return (try? directory.hasHad(joiner.identity)) == false
     }
 
     /// Records that this node is a member, which begins its log.

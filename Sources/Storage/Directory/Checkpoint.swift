@@ -1,4 +1,5 @@
 package import Raft
+import Synchronization
 
 /// The result of applying the log up to some entry, so that a start need not apply it again. It belongs to this node
 /// alone, and is never sent.
@@ -25,6 +26,7 @@ extension DataDirectory {
             base: log.summary.base,
             checkpoint: checkpoint
         )
+        published.withLock { $0.applied = checkpoint.entry.index }
         log.derived.replace(CheckpointFile.path) { file.encoded() }
     }
 }

@@ -22,6 +22,13 @@ struct LoggedMemberships: Hashable, Sendable {
     /// The coded memberships, oldest first.
     var codings: [[UInt8]] { payloads.sorted { $0.key < $1.key }.map(\.value) }
 
+    /// The memberships known to be committed. A change waits until the one before is committed, so only the latest is
+    /// in doubt, until it is applied.
+    func committed(applied: LogIndex) -> [[UInt8]] {
+        let latest = payloads.keys.max()
+        return payloads.filter { $0.key != latest || $0.key <= applied }.map(\.value)
+    }
+
     /// The latest one that can be read.
     var newest: (index: LogIndex, coding: [UInt8])? { payloads.max { $0.key < $1.key }.map { ($0.key, $0.value) } }
 
@@ -59,6 +66,17 @@ extension DataDirectory {
             kinds += try Self.members(of: coding).filter { $0.identity == member }.map(\.kind)
         }
         return kinds
+    }
+
+    /// Whether this node knows that the cluster has or had this member.
+    package func hasHad(_ member: MemberIdentity) throws(StorageError) -> Bool {
+        let codings = published.withLock { published in
+            [published.base?.membership].compactMap { $0 } + published.memberships.committed(applied: published.applied)
+        }
+        for coding in codings where try Self.members(of: coding).contains(where: { $0.identity == member }) {
+            return true
+        }
+        return false
     }
 
     static func members(of coding: [UInt8]) throws(StorageError) -> [Membership.Member] {

@@ -29,6 +29,8 @@ package final class DataDirectory: Sendable {
         var isOutdated: Bool
         var peerStarts: [PeerStart]
         var memberships: LoggedMemberships
+        /// The last entry of the latest checkpoint, which is committed.
+        var applied: LogIndex
     }
 
     struct State: Sendable {
@@ -64,7 +66,8 @@ package final class DataDirectory: Sendable {
                 lostFrom: opened.recovered.lostFrom,
                 isOutdated: opened.recovered.isOutdated,
                 peerStarts: opened.peers.starts,
-                memberships: opened.memberships
+                memberships: opened.memberships,
+                applied: opened.recovered.checkpoint?.entry.index ?? .zero
             )
         )
     }
@@ -127,12 +130,10 @@ package final class DataDirectory: Sendable {
     /// - Parameters:
     ///   - formation: the document of the cluster's formation; nil for a node that joins later.
     ///   - isWitness: whether the node joins as a witness.
-    ///   - isUnanswered: whether no primary has confirmed yet that the node is a member.
     package func adopt(
         cluster: ClusterID,
         formation: [UInt8]?,
-        isWitness: Bool = false,
-        isUnanswered: Bool = false
+        isWitness: Bool = false
     ) throws(StorageError) {
         try guarded { _ throws(StorageError) in
             var identity = self.identity
@@ -144,7 +145,6 @@ package final class DataDirectory: Sendable {
             identity.cluster = cluster
             identity.formation = formation
             identity.isWitness = isWitness
-            identity.joinedUnanswered = isUnanswered
             identity.format = max(identity.format, formation.map(MembershipCoding.format) ?? .first)
             try replaceIdentity(identity)
         }
@@ -157,17 +157,6 @@ package final class DataDirectory: Sendable {
             precondition(identity.cluster != nil, "\(identity.node) settles in without a cluster")
             guard !identity.hasSettledIn else { return }
             identity.hasSettledIn = true
-            identity.joinedUnanswered = false
-            try replaceIdentity(identity)
-        }
-    }
-
-    /// Records that a primary has confirmed that this node is a member. Durable on return.
-    package func noteAnswer() throws(StorageError) {
-        try guarded { _ throws(StorageError) in
-            var identity = self.identity
-            guard identity.joinedUnanswered else { return }
-            identity.joinedUnanswered = false
             try replaceIdentity(identity)
         }
     }

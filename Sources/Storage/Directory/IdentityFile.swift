@@ -4,8 +4,7 @@ import Raft
 ///
 ///      0  magic "TandemI1"            8
 ///      8  version                     4    of what the directory may hold: earlier releases refuse later ones
-///     12  bit 0: in a cluster         4    bit 1: and settled in, where it joined later; bit 2: joined as a witness;
-///                                          bit 3: joined unanswered
+///     12  bit 0: in a cluster         4    bit 1: and settled in, where it joined later; bit 2: joined as a witness
 ///     16  cluster id                 16
 ///     32  incarnation                 8
 ///     40  bytes of the node's name    4
@@ -19,7 +18,6 @@ enum IdentityFile {
     private static let isMember: UInt32 = 1
     private static let hasSettledIn: UInt32 = 2
     private static let isWitness: UInt32 = 4
-    private static let joinedUnanswered: UInt32 = 8
 
     static func encode(_ identity: DirectoryIdentity) -> [UInt8] {
         let name = [UInt8](identity.node.rawValue.utf8)
@@ -39,7 +37,6 @@ enum IdentityFile {
 
     private static func flags(of identity: DirectoryIdentity) -> UInt32 {
         isMember | (identity.hasSettledIn ? hasSettledIn : 0) | (identity.isWitness ? isWitness : 0)
-            | (identity.joinedUnanswered ? joinedUnanswered : 0)
     }
 
     /// - Parameter reads: the latest format that this node reads.
@@ -62,7 +59,6 @@ enum IdentityFile {
             formation: formationLength == .max ? nil : Array(bytes[nameEnd..<bytes.count - 4]),
             hasSettledIn: flags & hasSettledIn != 0,
             isWitness: flags & isWitness != 0,
-            joinedUnanswered: flags & joinedUnanswered != 0,
             format: format
         )
     }

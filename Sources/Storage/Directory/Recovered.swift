@@ -13,8 +13,6 @@ package struct DirectoryIdentity: Hashable, Sendable {
     package var hasSettledIn: Bool
     /// Whether the node joined as a witness. It stays one for ever.
     package var isWitness: Bool
-    /// Whether the node joined because its cluster addressed it, and no primary has confirmed yet that it is a member.
-    package var joinedUnanswered: Bool
     /// The latest format that the directory may hold.
     package var format: Format
 
@@ -25,7 +23,6 @@ package struct DirectoryIdentity: Hashable, Sendable {
         formation: [UInt8]? = nil,
         hasSettledIn: Bool = false,
         isWitness: Bool = false,
-        joinedUnanswered: Bool = false,
         format: Format = .first
     ) {
         self.node = node
@@ -34,7 +31,6 @@ package struct DirectoryIdentity: Hashable, Sendable {
         self.formation = formation
         self.hasSettledIn = hasSettledIn
         self.isWitness = isWitness
-        self.joinedUnanswered = joinedUnanswered
         self.format = format
     }
 }
