@@ -146,11 +146,48 @@ final class RepairTests: DamageTestCase {
         }
     }
 
+    /// The other member has removed the first of two damaged entries, so this log has to begin where that one does. The
+    /// second may be the very entry that would show that both logs are the same.
+    func testTwoDamagedEntriesWhereverTheOtherLogBegins() throws {
+        let (disk, model) = try makeLog(sealed: true)
+        let places = try model.entries.map { try XCTUnwrap(place(of: $0, on: disk)) }
+        for other in places.indices.dropFirst(2) {
+            for last in model.entries.dropFirst() {
+                for isOpen in [true, false] {
+                    let context = "entries 2 and \(other + 1), base \(last.index), open: \(isOpen)"
+                    let copy = disk.copy()
+                    let opened = try isOpen ? open(copy) : nil
+                    for (path, offset) in [places[1], places[other]] { copy.flip(bit: 2, ofByte: offset + 4, in: path) }
+                    let directory = try opened ?? open(copy)
+                    for lost in [1, other] {
+                        assertThrows("damaged", try directory.log.entry(at: model.entries[lost].index))
+                    }
+                    let base = BaseState(entry: last.id, chain: last.chain, membership: [], state: [1])
+                    var expected = model
+                    expected.trim(to: base)
+                    let repair = LogRepair(
+                        directory: directory,
+                        sources: [Copies(id: "b", entries: expected.entries, base: base)],
+                        withoutPayloads: false,
+                        mustStop: { false }
+                    )
+                    XCTAssertEqual(try repair.run(), [], context)
+                    XCTAssertEqual(try contents(of: directory), expected, context)
+                    XCTAssertEqual(try contents(of: open(copy.reboot(.lost))), expected, context)
+                }
+            }
+        }
+    }
+
     private struct Copies: CopySource {
         let id: NodeID
         let entries: [Entry]
+        var base: BaseState?
 
         func copies(of range: ClosedRange<LogIndex>) -> Result<[Entry], NoCopy> {
+            if let base, range.lowerBound <= base.entry.index {
+                return .failure(NoCopy(reason: "\(id) has removed them", base: base))
+            }
             let copies = entries.filter { range.contains($0.index) }
             return copies.isEmpty ? .failure(NoCopy(reason: "\(id) has none")) : .success(copies)
         }

@@ -111,11 +111,12 @@ package struct LogRepair {
     ) throws(StorageError) -> Bool {
         let (log, index) = (directory.log, base.entry.index)
         guard lost.lowerBound <= index, index <= log.summary.last.index else { return false }
+        // Copies must reach from that beginning to an entry that can be read, also across damage other than `lost`.
+        let lostAtBeginning = log.damage.lostRanges.first { $0.contains(index.next) }
+        let last = max(lost.upperBound, lostAtBeginning?.upperBound ?? index)
         var copies: [Entry] = []
-        while let next = Optional(copies.last?.index.next ?? index.next), next <= lost.upperBound {
-            guard case .success(let more) = source.copies(of: next...lost.upperBound), !more.isEmpty else {
-                return false
-            }
+        while let next = Optional(copies.last?.index.next ?? index.next), next <= last {
+            guard case .success(let more) = source.copies(of: next...last), !more.isEmpty else { return false }
             copies += more
         }
         do throws(StorageError) {
@@ -126,6 +127,8 @@ package struct LogRepair {
             throw error
         }
         try directory.begin(after: base)
+        // The damaged bytes may still be in the first segment, where the next start would doubt the entry behind them.
+        try directory.repair([], withoutPayloads: withoutPayloads)
         return true
     }
 
