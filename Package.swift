@@ -36,6 +36,7 @@ let package = Package(
         .target(name: "CChecksum"),
         .target(name: "Raft", dependencies: ["CChecksum", collections], swiftSettings: rules),
         .target(name: "Messaging", swiftSettings: rules),
+        .target(name: "Coding", dependencies: ["Messaging"], swiftSettings: rules),
 
         // Threads of our own, for work that waits.
         .target(name: "CThreads"),
@@ -78,10 +79,12 @@ let package = Package(
             ],
             swiftSettings: rules
         ),
+        .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
         .target(
             name: "Gateway",
             dependencies: [
-                "Cluster", "HTTPClient", "HTTPServer", "Messaging", "Raft", "Replica", "Storage", httpTypes, logging,
+                "CZlib", "Cluster", "Coding", "HTTPClient", "HTTPServer", "Messaging", "Raft", "Replica", "Storage",
+                httpTypes, logging,
             ],
             resources: [.embedInCode("openapi.yaml")],
             swiftSettings: rules
@@ -95,7 +98,8 @@ let package = Package(
         .executableTarget(
             name: "tandem",
             dependencies: [
-                "Cluster", "Gateway", "HTTPClient", "HTTPServer", "Messaging", "Raft", "Storage", "StorageView",
+                "Cluster", "Coding", "Gateway", "HTTPClient", "HTTPServer", "Messaging", "Raft", "Storage",
+                "StorageView",
                 "TandemClient", "Threads", argumentParser, httpTypes, logging,
             ],
             swiftSettings: rules
@@ -163,7 +167,7 @@ let package = Package(
         .testTarget(
             name: "GatewayTests",
             dependencies: [
-                "Cluster", "Gateway", "GatewayTestSupport", "HTTPClient", "HTTPServer", "Messaging",
+                "Cluster", "Coding", "Gateway", "GatewayTestSupport", "HTTPClient", "HTTPServer", "Messaging",
                 "OpenAPITestSupport", "Raft", "Replica", "SocketTestSupport", "Storage", httpTypes, logging,
             ],
             swiftSettings: rules

@@ -124,12 +124,21 @@ paths:
         curl -i 'http://127.0.0.1:12345/messages?sender=alice&recipient=bob' -H 'Content-Type: text/plain' \
              --data-binary @notes.txt
         ```
-        Several messages, as an array or one a line, are stored together or not at all, and get ids one after the other.
+        A batch (an array, or NDJSON) is stored atomically and gets consecutive ids.
+
+        **With `sender` and `recipient` in the URL**, any UTF-8 body is the content, byte for byte, whatever its media
+        type. Two types are special: with `application/x-ndjson`, each non-blank line is the content of one message, and
+        `text/plain` loses a leading byte order mark. Encode binary data as base64.
+
+        **Without them**, the body can also be an HTML form (`application/x-www-form-urlencoded` or
+        `multipart/form-data`) with the fields of `Draft`.
+
+        Any body can be sent with `Content-Encoding: gzip`. The size limit also applies after decompression.
 
         **With an `Idempotency-Key`**, sending the same again gives the same reply, after a failover or a restart too,
         with `Idempotency-Replayed: true`; something else under the same key is refused. The cluster knows the last
         1 000 000 keys; after a restart of a node, those in the last GiB of its log. One key covers all messages of a
-        request.
+        request. All senders share one set of keys: use UUIDs, or prefix each key with the sender's name.
       parameters:
         - $ref: '#/components/parameters/copies'
         - $ref: '#/components/parameters/textSender'
@@ -255,15 +264,6 @@ paths:
             Vary: { $ref: '#/components/headers/Vary' }
             X-Accel-Buffering: { $ref: '#/components/headers/X-Accel-Buffering' }
           content:
-            text/event-stream:
-              schema: { type: string }
-              example: |
-                id: 1043
-                event: message
-                data: {"id":1043,"sender":"alice","recipient":"bob","content":"hello", …}
-
-            application/x-ndjson:
-              schema: { type: string, description: One message a line. }
             application/json:
               schema: { $ref: '#/components/schemas/MessageList' }
               example:
@@ -276,6 +276,15 @@ paths:
                     hlc: 019ab1f3c2580000
                 next: /messages?recipient=bob&after=1043&limit=10
                 more: false
+            text/event-stream:
+              schema: { type: string }
+              example: |
+                id: 1043
+                event: message
+                data: {"id":1043,"sender":"alice","recipient":"bob","content":"hello", …}
+
+            application/x-ndjson:
+              schema: { type: string, description: One message a line. }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '400': { $ref: '#/components/responses/BadRequest' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
@@ -1065,17 +1074,17 @@ components:
     textSender:
       name: sender
       in: query
-      description: 'Who sends, where the body is the content alone (`text/plain`).'
+      description: The sender. Together with `recipient`, it makes the body the content.
       schema: { $ref: '#/components/schemas/Party' }
     textRecipient:
       name: recipient
       in: query
-      description: 'Who it is for, where the body is the content alone (`text/plain`).'
+      description: The recipient. Together with `sender`, it makes the body the content.
       schema: { $ref: '#/components/schemas/Party' }
     textExpires:
       name: expires
       in: query
-      description: 'How long it is good for, or until when, where the body is the content alone (`text/plain`).'
+      description: When the message expires, as a duration or a time. Requires `sender` and `recipient` in the URL.
       schema: { type: string, pattern: '^[0-9][0-9A-Za-z:.+-]*$' }
       example: 10m
     Idempotency-Key:
@@ -1115,14 +1124,14 @@ components:
       in: query
       description: |
         Where there is no message, how long to wait for the next one, up to 60 s. The answer comes with it, or is an empty
-        page when the time is over, or earlier from a node that stops or has lost its primary. Excludes `before` and `order=desc`.
+        page when the time is over, or earlier from a node that stops or has lost its primary. Excludes `before` and `order=desc`. The default is 0.
       schema: { type: string, pattern: '^([0-9]|[1-5][0-9]|60)s$' }
       example: 20s
     follow:
       name: follow
       in: query
-      description: Messages without end, one a line, or as events.
-      schema: { type: string, enum: ['true', 'false'], default: 'false' }
+      description: Messages without end, one a line, or as events. The default is `false`.
+      schema: { type: string, enum: ['true', 'false'] }
     Prefer:
       name: Prefer
       in: header
@@ -1150,7 +1159,6 @@ components:
         anyOf:
           - { type: integer, format: int64, minimum: 0 }
           - { type: string, enum: [latest] }
-        default: 0
     before:
       name: before
       in: query
@@ -1159,20 +1167,21 @@ components:
     order:
       name: order
       in: query
-      description: '`asc`: the oldest first. `desc`: the newest first; the last page has the oldest.'
-      schema: { type: string, enum: [asc, desc], default: asc }
+      description: '`asc` (the default): the oldest first. `desc`: the newest first; the last page has the oldest.'
+      schema: { type: string, enum: [asc, desc] }
     limit:
       name: limit
       in: query
-      description: The most messages in the answer.
-      schema: { type: integer, minimum: 1, maximum: 1000, default: 100 }
+      description: The maximum number of messages in the response. The default is 100.
+      schema: { type: integer, minimum: 1, maximum: 1000 }
     consistency:
       name: consistency
       in: query
       description: |
         `linearizable`: everything that was acknowledged before the read began is in it; needs a primary that reaches a
         majority. `stale`: what this node has applied, at once; from a witness, what the primary has applied.
-      schema: { type: string, enum: [linearizable, stale], default: linearizable }
+        The default is `linearizable`.
+      schema: { type: string, enum: [linearizable, stale] }
     min_id:
       name: min_id
       in: query
@@ -1792,7 +1801,7 @@ components:
         ETag: { $ref: '#/components/headers/ETag' }
         Cache-Control: { $ref: '#/components/headers/Cache-Control' }
     ForeignPage:
-      description: '`text/plain` from a web page of another origin, which did not have to ask before it sent that.'
+      description: A form or raw content from a web page whose origin is not allowed.
       x-problems: [foreign-page]
       content: *problem
     NoSuchPath:
@@ -1844,7 +1853,7 @@ components:
       x-problems: [url-too-long]
       content: *problem
     UnsupportedMediaType:
-      description: The body must be `application/json`, or what the call takes beside it, and not compressed.
+      description: The endpoint does not support this `Content-Type`, charset or `Content-Encoding`.
       x-problems: [unsupported-media-type]
       headers:
         Accept: { $ref: '#/components/headers/Accept' }

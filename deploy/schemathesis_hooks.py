@@ -24,3 +24,10 @@ def lines(_, value):
     """Writes a list as lines of JSON."""
     items = value if isinstance(value, list) else [value]
     return "\n".join(json.dumps(item) for item in items).encode()
+
+
+@schemathesis.hook
+def before_call(_context: schemathesis.HookContext, case: schemathesis.Case, _kwargs: object) -> None:
+    """With both names in the URL any body is valid content, which the JSON schemas can't express."""
+    if case.operation.label == "POST /messages" and case.media_type != "text/plain" and "sender" in (case.query or {}):
+        case.query.pop("recipient", None)

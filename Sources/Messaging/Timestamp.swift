@@ -51,25 +51,7 @@ extension Timestamp: CustomStringConvertible {
 extension Timestamp: LosslessStringConvertible {
     /// Reads exactly what `description` writes; nil for anything else.
     public init?(_ description: String) {
-        let text = Array(description.utf8)
-        guard text.count == 24 else { return nil }
-        func number(_ range: Range<Int>, upTo limit: Int) -> Int? {
-            var value = 0
-            for byte in text[range] {
-                guard (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte) else { return nil }
-                value = value * 10 + Int(byte - UInt8(ascii: "0"))
-            }
-            return value <= limit ? value : nil
-        }
-        guard let year = number(0..<4, upTo: 9999), let month = number(5..<7, upTo: 12),
-            let day = number(8..<10, upTo: 31), let hour = number(11..<13, upTo: 23),
-            let minute = number(14..<16, upTo: 59), let second = number(17..<19, upTo: 59),
-            let millisecond = number(20..<23, upTo: 999), year >= 1970, month >= 1, day >= 1
-        else { return nil }
-        let days = CivilDate(year: year, month: month, day: day).daysSinceEpoch
-        let seconds = UInt64(days) * 86400 + UInt64(hour * 3600 + minute * 60 + second)
-        self.init(millisecondsSinceEpoch: seconds * 1000 + UInt64(millisecond))
-        // Wrong separators and dates such as 30 February show as a difference from the written form.
+        self.init(lenient: description)
         guard self.description == description else { return nil }
     }
 }

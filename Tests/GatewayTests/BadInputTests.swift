@@ -76,19 +76,19 @@ class BadInputTests: GatewayTestCase {
             Row(#"{"a":1.}"#, 400, "malformed-json", says: "column 8: a digit was expected"),
             Row(#"{"a":tru}"#, 400, "malformed-json", says: "column 6: a value was expected"),
             Row(#"{"a":NaN}"#, 400, "malformed-json", says: "column 6: a value was expected"),
-            Row(#"{"a":"\x"}"#, 400, "malformed-json", says: "column 7: no such escape"),
+            Row(#"{"a":"\x"}"#, 400, "malformed-json", says: "column 7: invalid escape sequence"),
             Row(#"{"a":"\ud800"}"#, 400, "malformed-json", says: "column 7: half of a surrogate pair"),
             Row(#"{"a":"\udc00"}"#, 400, "malformed-json", says: "column 7: half of a surrogate pair"),
             Row(#"{"a":"\u12g4"}"#, 400, "malformed-json", says: "four hexadecimal digits"),
-            Row("{\"a\":\"x\ny\"}", 400, "malformed-json", says: "a control character in text must be escaped"),
-            Row(#"{"a":"x"#, 400, "malformed-json", says: "column 6: the text that begins here does not end"),
+            Row("{\"a\":\"x\ny\"}", 400, "malformed-json", says: "a control character in a string must be escaped"),
+            Row(#"{"a":"x"#, 400, "malformed-json", says: "column 6: unterminated string"),
             Row(Self.draft + " x", 400, "malformed-json", says: "the end of the text was expected"),
             Row(Self.draft + Self.draft, 400, "malformed-json", says: "the end of the text was expected"),
             Row(
                 #"{"a":"# + String(repeating: "[", count: 100),
                 400,
                 "malformed-json",
-                says: "more than 64 levels are not read"
+                says: "nesting is limited to 64 levels"
             ),
             Row(bytes: Array(#"{"a":""#.utf8) + [0xFF, 0x22, 0x7D], 400, "malformed-json", says: "is not UTF-8"),
             // In Shift JIS the second byte of some letters is a backslash.
@@ -127,7 +127,7 @@ class BadInputTests: GatewayTestCase {
             let start = text.count > 40 ? "\(text.prefix(40))…" : "\(text)"
             return Row(body, 400, "malformed-json", says: "begins with \(start): the shell has changed the quotes")
         }
-        rows.append(Row("{“sender”:“alice”}", 400, "malformed-json", says: "its quotes are typographic ones"))
+        rows.append(Row("{“sender”:“alice”}", 400, "malformed-json", says: "a typographic quote"))
         rows.append(Row(#"{sender:"alice"}"#, 400, "malformed-json", says: "a name in double quotes was expected."))
         try await checkSends(rows)
     }
@@ -216,9 +216,9 @@ class BadInputTests: GatewayTestCase {
     }
 
     func testACompressedBodyIsToldHowToCome() async throws {
-        let reply = try await ask(.post, "/messages", Self.json + [.contentEncoding: "gzip"], Self.draft)
+        let reply = try await ask(.post, "/messages", Self.json + [.contentEncoding: "br"], Self.draft)
         try assertProblem(reply, 415, "unsupported-media-type", outcome: "not-accepted")
-        XCTAssertEqual(reply.header("Accept-Encoding"), "identity")
+        XCTAssertEqual(reply.header("Accept-Encoding"), "gzip, identity")
         XCTAssertNil(reply.header("Accept"))
         let plain = try await ask(.post, "/messages", Self.json + [.contentEncoding: "identity"], Self.draft)
         XCTAssertEqual(plain.status, 201)

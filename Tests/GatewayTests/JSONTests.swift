@@ -1,3 +1,4 @@
+import Coding
 import Foundation
 import GatewayTestSupport
 import Messaging

@@ -37,6 +37,34 @@ final class OriginTests: GatewayTestCase {
         XCTAssertTrue(try XCTUnwrap(reply.header("Access-Control-Allow-Headers")).contains("Idempotency-Key"))
     }
 
+    func testPreflightAllowsTheRequestedHeaders() async throws {
+        configuration.corsOrigins = [Self.page]
+        let names = "cache-control,x-requested-with"
+        let question: HTTPFields = [.accessControlRequestMethod: "GET", .accessControlRequestHeaders: names]
+        let reply = try await ask(.options, "/messages", question + [Self.origin: Self.page])
+        XCTAssertTrue(try XCTUnwrap(reply.header("Access-Control-Allow-Headers")).contains(names))
+        let foreign = try await ask(.options, "/messages", question + [Self.origin: "https://other.example"])
+        XCTAssertNil(foreign.header("Access-Control-Allow-Origin"))
+    }
+
+    func testOnlyAllowedPagesPostFormsAndRawContent() async throws {
+        configuration.corsOrigins = [Self.page]
+        let form = "sender=a&recipient=b&content=c"
+        let types = [nil, "nonsense", MediaType.form, MediaType.multipart, MediaType.text, MediaType.json]
+        for target in ["/messages?sender=a&recipient=b", "/messages"] {
+            for type in target == "/messages" ? [MediaType.form, MediaType.multipart] : types {
+                var headers: HTTPFields = [Self.origin: "http://localhost:8080", .hostField: "127.0.0.1:1"]
+                headers[.contentType] = type
+                let reply = try await ask(.post, target, headers, form)
+                try assertProblem(reply, 403, "foreign-page", outcome: "not-accepted")
+                XCTAssertTrue(reply.text.contains("127.0.0.1:1") && reply.text.contains("--cors-origin"), reply.text)
+            }
+        }
+        XCTAssertEqual(replica.read(\.proposals), [])
+        let allowed = try await ask(.post, "/messages", [Self.origin: Self.page, .contentType: MediaType.form], form)
+        XCTAssertEqual(allowed.status, 201)
+    }
+
     func testNobodyIsAllowedByDefault() async throws {
         let question: HTTPFields = [Self.origin: Self.page, .accessControlRequestMethod: "POST"]
         let plain: HTTPFields = [Self.origin: Self.page]

@@ -42,6 +42,19 @@ final class RequestLogTests: GatewayTestCase {
         XCTAssertNotNil(line["milliseconds"])
     }
 
+    func testRefusalIsLoggedWithItsCauseButNoContent() async throws {
+        let lines = Lines()
+        logger = Logger(label: "requests") { _ in Handler(lines: lines, logLevel: .debug) }
+        for body in [#"[{"sender":"a","content":"secret"}]"#, #"{"secret":1}"#, "{secret}"] {
+            _ = try await ask(.post, "/messages", Self.json, body)
+        }
+        let all = lines.all.withLock { $0 }
+        XCTAssertEqual(all.map { $0["field"]?.description }, ["recipient", "(unknown)", nil])
+        XCTAssertEqual(all.first?["problem"], "/problems/invalid-field")
+        XCTAssertEqual(all.first?["position"], "1")
+        XCTAssertFalse("\(all)".contains("secret"))
+    }
+
     func testNobodyElseIsTold() async throws {
         let lines = try await lines(at: .info)
         XCTAssertTrue(lines.isEmpty, "\(lines)")

@@ -56,37 +56,15 @@ final class ClientCommandTests: XCTestCase {
         )
     }
 
-    /// A message that never expires, because `expires` was misspelt, must not go unnoticed.
-    func testUnknownMembersOfAMessageAreNamed() throws {
-        let misspelt = #"{"sender":"a","recipient":"b","content":"c","expire":"10m","ttl":1}"#
-        XCTAssertEqual(try MessageDraft(json: misspelt).unknown, ["expire", "ttl"])
-        let received = #"{"id":4,"sender":"a","recipient":"b","content":"c","timestamp":"t","hlc":"0"}"#
-        XCTAssertEqual(try MessageDraft(json: received).unknown, [])
-    }
-
-    /// With --from or --to beside it, such a message would go to somebody else.
-    func testASenderOrRecipientOfAnotherNameIsRefused() {
-        for (line, meant) in [
-            (#"{"from":"a","recipient":"b","content":"c"}"#, "sender"),
-            (#"{"sender":"a","to":"b","content":"c"}"#, "recipient"),
-            (#"{"sender":"a","Recipient":"b","content":"c"}"#, "recipient"),
-        ] {
-            XCTAssertThrowsError(try MessageDraft(json: line)) { error in
-                XCTAssertTrue("\(error)".contains(#"write \"\#(meant)\""#), "\(error)")
-            }
-        }
-        XCTAssertNoThrow(try MessageDraft(json: #"{"sender":"a","recipient":"b","content":"c","to":"d"}"#))
-    }
-
     func testAnInterruptedSendSaysHowFarItCame() {
         var lines = InterruptedSend.Lines()
         XCTAssertEqual(lines.report, "No line is known to be sent.")
-        lines.sent = 500
+        lines.sent = .init(number: 500, text: .success(""))
         XCTAssertEqual(lines.report, "Sent: lines 1 to 500.")
-        lines.underWay = 1000
+        lines.underWay = .init(number: 1000, text: .success(""))
         XCTAssertEqual(lines.report, "Sent: lines 1 to 500. Those up to line 1000 may be stored as well.")
         (lines.underWay, lines.hasRefused) = (nil, true)
-        XCTAssertEqual(lines.report, "Sent: lines 1 to 500, but for those named above.")
+        XCTAssertEqual(lines.report, "Sent: lines 1 to 500, except those listed above.")
     }
 
     func testRetentionIsToldInOneSentence() {
@@ -115,26 +93,6 @@ final class ClientCommandTests: XCTestCase {
         assertUsage("receive", "--after", "newest", "--follow")
         assertUsage("receive", "--last", "0")
         assertUsage("receive", "--last", "3", "--limit", "3")
-    }
-
-    func testReadsALineOfJSON() throws {
-        let line = #"{"id":7,"sender":"a","recipient":"b","content":"c","timestamp":"x","hlc":"y"}"#
-        XCTAssertEqual(try MessageDraft(json: line), MessageDraft(sender: "a", recipient: "b", content: "c"))
-        XCTAssertEqual(
-            try MessageDraft(json: #"{"content":"c"}"#),
-            MessageDraft(sender: nil, recipient: nil, content: "c")
-        )
-        for (line, words) in [
-            ("", "no JSON object"), ("c", "no JSON object"), ("{", "no JSON object"), ("[]", "jq -c '.[]'"),
-            ("{}", "has no \"content\""), (#"{"content":1}"#, "\"content\" must be a string"),
-            (#"{"content":null}"#, "\"content\" must be a string"),
-            (#"{"content":"c","sender":[]}"#, "\"sender\" must be a string"),
-        ] {
-            XCTAssertThrowsError(try MessageDraft(json: line), line) { error in
-                let message = (error as? CommandFailure)?.message ?? ""
-                XCTAssertTrue(message.contains(words), "\(line): \(message)")
-            }
-        }
     }
 
     func testShowsOneMessageAsOneHarmlessLine() {

@@ -101,14 +101,15 @@ final class ValueTests: XCTestCase {
 
     func testReadsOriginsAsBrowsersWriteThem() throws {
         for (text, origin) in [
-            ("*", "*"), ("https://app.example.com", "https://app.example.com"),
+            ("*", "*"), ("capacitor://localhost", "capacitor://localhost"),
+            ("https://app.example.com", "https://app.example.com"),
             ("https://App.example.com:443/", "https://app.example.com"), ("http://localhost:80", "http://localhost"),
             ("http://localhost:5173", "http://localhost:5173"), ("https://[::1]:8443", "https://[::1]:8443"),
         ] {
             XCTAssertEqual(try WebOrigin.text(parsing: text), origin)
         }
         for (text, words) in [
-            ("app.example.com", "with its scheme"), ("ftp://h", "with its scheme"), ("https://", "with its scheme"),
+            ("app.example.com", "with its scheme"), ("a b://h", "with its scheme"), ("https://", "with its scheme"),
             ("https://h/path", "write https://h."), ("https://*.example.com", "write each host in full"),
         ] {
             assertRefused(text, by: WebOrigin.text(parsing:), saying: words)

@@ -8,7 +8,7 @@ final class BoundaryTests: XCTestCase {
 
     func testThePureCoreImportsNothingThatDoesInputOrOutput() throws {
         let allowed: [String: Set<String>] = [
-            "Raft": ["CChecksum", "DequeModule", "HeapModule"], "Messaging": [],
+            "Raft": ["CChecksum", "DequeModule", "HeapModule"], "Messaging": [], "Coding": ["Messaging"],
             "Replica": ["DequeModule", "Messaging", "Raft", "Storage"],
             "Simulation": [
                 "DequeModule", "Messaging", "Raft", "Replica", "SimulatedDisk", "Storage", "Synchronization",
@@ -23,7 +23,7 @@ final class BoundaryTests: XCTestCase {
         }
     }
 
-    private static let pure = ["Raft", "Messaging", "Replica", "Simulation"]
+    private static let pure = ["Coding", "Raft", "Messaging", "Replica", "Simulation"]
 
     func testThePureCoreReadsNoClockAndDrawsNoRandomNumbers() throws {
         for file in try SourceTree.swiftSources() where Self.pure.contains(file.target) {

@@ -10,8 +10,11 @@ extension ClientHandler {
     func send(_ call: Call) throws(Problem) {
         let exchange = call.exchange
         let request = exchange.request
-        let body = try MessageBody(request, call.query, configuration)
-        if body.isText { try origins.requireOwnPage(request) }
+        let format = try BodyFormat(request, call.query)
+        // Browsers send JSON only after a preflight request, which a foreign origin fails.
+        if !format.isJSON { try origins.requireOwnPage(request) }
+        let inflated = try request.inflatedBody(limit: configuration.bodyBytesMax)
+        let body = try MessageBody(inflated ?? request.body, format: format, configuration)
         try MediaType.requireAcceptsJSON(request)
         let key = try IdempotencyKey.read(from: request)
         let overdue = body.overdue(at: replica.time)
@@ -19,12 +22,20 @@ extension ClientHandler {
         let copies = try copies(call.query)
         let reply = SendReply(body: body, preference: Preferences(request.header(.prefer)).return)
         let payloads = Command.unstampedPayloads(of: body.drafts, key: key)
-        let pending = PendingRequest(exchange, configuration: configuration) { [self] pending in
+        var pending = PendingRequest(exchange, configuration: configuration) { [self] pending in
             propose(payloads, key: key, isRepetition: overdue != nil, copies: copies, reply: reply, for: pending)
         }
+        if !format.isJSON || inflated != nil { pending.rewritten = rewrite(request, as: body) }
         guard !lifecycle.isStopping else { return relay.settle(pending, after: .stopping) }
         park(exchange)
         pending.attempt(pending)
+    }
+
+    /// A backup encodes the request now, to keep that work off the replica's thread. The primary rarely needs it.
+    private func rewrite(_ request: Request, as body: MessageBody) -> @Sendable () -> Request {
+        let limit = configuration.bodyBytesMax
+        let prepared = replica.status.role == .leader ? nil : body.jsonRequest(replacing: request, limit: limit)
+        return { prepared ?? body.jsonRequest(replacing: request, limit: limit) }
     }
 
     private func propose(
@@ -75,11 +86,11 @@ extension ClientHandler {
                 return repeatReply(reply, ids: ids, copies: copies, to: exchange, after: messages)
             }
             exchange.respond {
-                let drafts = reply.body.drafts
-                guard messages.count == drafts.count, zip(messages, drafts).allSatisfy({ $0.isStored(from: $1) }) else {
+                if let difference = Self.difference(between: messages, and: reply.body.drafts) {
                     return Problem(
                         .keyReused,
-                        "Under this key, messages \(ids.lowerBound) to \(ids.upperBound) are stored: other ones."
+                        "This Idempotency-Key was already used for \(difference). All senders share one set of keys: "
+                            + "use a UUID, or prefix the key with the sender's name."
                     ).response(to: exchange.request)
                 }
                 var response = reply.response(messages, copies: copies)
@@ -87,6 +98,20 @@ extension ClientHandler {
                 return response
             }
         }
+    }
+
+    /// Describes how the stored messages differ from those of a retry; nil if they are the same.
+    private static func difference(between messages: [Message], and drafts: [Draft]) -> String? {
+        guard messages.count == drafts.count else {
+            return "a different number of messages (\(messages.count), starting with message \(messages[0].id))"
+        }
+        guard let (message, draft) = zip(messages, drafts).first(where: { !$0.isStored(from: $1) }) else { return nil }
+        let fields = [
+            ("another sender", message.sender, draft.sender), ("another recipient", message.recipient, draft.recipient),
+            ("different content", message.content, draft.content),
+        ]
+        let difference = fields.first { ExactText($0.1) != ExactText($0.2) }?.0 ?? "another expiry"
+        return "message \(message.id), which has \(difference)"
     }
 
     /// How many copies this write needs: what the client asks for, but not fewer than the operator wants.
@@ -100,15 +125,15 @@ extension ClientHandler {
             let most = holders == 1 ? "1 voter holds" : "\(holders) voters hold"
             throw Problem(
                 .tooManyCopies,
-                "\(asked) copies are asked for, but only \(most) messages.",
+                "\(asked) copies were requested, but only \(most) messages.",
                 .init(parameter: "copies", limit: holders)
             )
         }
         if holders > 0, least > holders {
             throw Problem(
                 .tooFewCopies,
-                "This node wants \(least) copies of each message (--min-copies), but the cluster has too few voters "
-                    + "for them: \(holders). Add a node, or restart the nodes with a smaller --min-copies."
+                "This node requires \(least) copies of each message (--min-copies), but the cluster has too few "
+                    + "voters: \(holders). Add a node, or restart the nodes with a smaller --min-copies."
             )
         }
         return max(asked ?? 1, least)

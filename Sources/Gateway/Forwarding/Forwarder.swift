@@ -68,8 +68,7 @@ struct Forwarder: Sendable {
     /// The header fields of a client's request that the primary needs.
     private static let passedRequestHeaders: [HTTPField.Name] = [
         .accept, .authorization, .contentType, .idempotencyKey, .ifMatch, .ifNoneMatch, .lastEventID, .prefer,
-        .traceparent,
-        .tracestate, .userAgent,
+        .contentEncoding, .traceparent, .tracestate, .userAgent,
     ]
 
     /// Header fields that concern one connection only (RFC 9110 §7.6.1), and those that this node's server writes

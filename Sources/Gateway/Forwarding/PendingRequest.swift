@@ -11,6 +11,8 @@ struct PendingRequest: Sendable {
     let answerBy: ContinuousClock.Instant
     /// Whether the request was forwarded once, and may have been carried out.
     var isInDoubt = false
+    /// The request to forward instead of the client's own.
+    var rewritten: (@Sendable () -> Request)?
     /// Gives the request to this node's replica, at first and whenever the primary may have changed.
     let attempt: @Sendable (PendingRequest) -> Void
 

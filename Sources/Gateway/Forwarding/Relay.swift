@@ -48,7 +48,7 @@ struct Relay: Sendable {
     private func forward(_ pending: PendingRequest, to primary: Primary) {
         let left = pending.answerBy - .now
         guard left > .zero else { return pending.refuse(.timedOut) }
-        let request = pending.exchange.request
+        let request = pending.rewritten?() ?? pending.exchange.request
         let passage = request.isRepeatable ? passages.begin(to: primary.id, within: left) : nil
         let cancel = forwarder.send(request, to: primary, within: left) { result in
             if let passage { passages.end(passage) }

@@ -1,20 +1,34 @@
+import Coding
 import Messaging
 
-/// The text of a request's body, in whatever encoding it was saved.
+/// Checks that a request body is UTF-8, and explains what else it appears to be.
 enum BodyText {
-    private static let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
-
     /// Removes the byte order mark that some programs put before UTF-8 (RFC 8259 §8.1).
     ///
-    /// - Parameter type: the type of problem to throw if the text has two or four bytes for each character.
+    /// - Parameter type: the type of problem to throw for UTF-16 and UTF-32.
     static func bytes(of body: [UInt8], otherwise type: ProblemType) throws(Problem) -> [UInt8] {
-        if let encoding = WideEncoding(startOf: body) {
-            throw Problem(
-                type,
-                "The body is \(encoding.rawValue); text is sent as UTF-8. Save it as UTF-8 and send it again: "
-                    + "PowerShell does so with Out-File -Encoding utf8, not with >."
-            )
+        guard WideEncoding(startOf: body) == nil else { throw Problem(type, advice(forNonUTF8: body[...])) }
+        return body.first == 0xEF ? Array(body[...].withoutByteOrderMark) : body
+    }
+
+    /// The bytes as a string, unchanged.
+    static func string(_ bytes: ArraySlice<UInt8>) throws(Problem) -> String {
+        // ASCII saved as UTF-16 is also valid UTF-8, with every second byte zero.
+        let start = bytes.prefix(16)
+        let isWide = start.count >= 4 && start.count { $0 == 0 } * 2 >= start.count
+        guard !isWide || WideEncoding(startOf: start) == nil, let text = String(validating: bytes, as: UTF8.self) else {
+            throw Problem(.invalidBody, advice(forNonUTF8: bytes))
         }
-        return body.starts(with: mark) ? Array(body.dropFirst(mark.count)) : body
+        return text
+    }
+
+    static func advice(forNonUTF8 bytes: ArraySlice<UInt8>) -> String {
+        if bytes.starts(with: [0x1F, 0x8B]) { return "The body is compressed: add Content-Encoding: gzip." }
+        let binary = "Encode binary data as base64."
+        guard let encoding = WideEncoding(startOf: bytes) else {
+            return
+                "The body is not UTF-8. If it is text in an encoding such as Windows-1252, save it as UTF-8. \(binary)"
+        }
+        return "The body is \(encoding.rawValue). Save it as UTF-8 (in PowerShell: Out-File -Encoding utf8). \(binary)"
     }
 }

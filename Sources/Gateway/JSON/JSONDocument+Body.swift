@@ -1,3 +1,5 @@
+import Coding
+
 extension JSONDocument {
     /// Reads the body of a request. A byte order mark before it is allowed (RFC 8259 §8.1).
     ///
@@ -6,29 +8,23 @@ extension JSONDocument {
     ///   - example: a valid body, for clients that send none.
     /// - Throws: a problem that says where the text is not JSON, or what has changed it on its way.
     init(body: [UInt8], membersMax: Int, elementsMax: Int = 0, example: String) throws(Problem) {
-        guard !body.isEmpty else { throw Problem(.emptyBody, "Expected was \(example).") }
+        guard !body.isEmpty else { throw Problem(.emptyBody, "The body is empty; send an object such as \(example).") }
         let text = try BodyText.bytes(of: body, otherwise: .malformedJSON)
         do throws(JSONSyntaxError) {
             self = try JSONScanner.document(text, membersMax: membersMax, elementsMax: elementsMax)
         } catch {
-            let remedy = Self.remedy(for: body).map { " \($0)" } ?? ""
+            let remedy = Self.advice(forMalformed: body).map { " \($0)" } ?? ""
             throw Problem(.malformedJSON, "The body is not JSON: \(error).\(remedy)")
         }
     }
 
-    /// What to do if a shell has changed the body.
-    private static func remedy(for body: [UInt8]) -> String? {
-        guard String(validating: body, as: UTF8.self) != nil else {
-            return
-                "The body is not UTF-8, but perhaps Windows-1252 or the like: save the text as UTF-8 and send it again."
-        }
-        let text = String(decoding: body, as: UTF8.self).drop(while: \.isWhitespace)
+    /// What to do if the encoding is wrong, or a shell has changed the quotes.
+    static func advice(forMalformed body: [UInt8]) -> String? {
+        guard String(validating: body, as: UTF8.self) != nil else { return BodyText.advice(forNonUTF8: body[...]) }
+        let text = String(decoding: body.prefix(1024), as: UTF8.self).drop(while: \.isWhitespace)
         let inside: Substring = text.hasPrefix("{") ? text.dropFirst().drop(while: \.isWhitespace) : ""
         let start = text.prefix(40)
-        let arrived = "What arrived begins with \(start)\(start.endIndex < text.endIndex ? "…" : "")"
-        if let first = inside.first, "\u{201C}\u{201D}\u{201E}\u{2018}\u{2019}\u{AB}\u{BB}".contains(first) {
-            return "\(arrived): its quotes are typographic ones; JSON has only the straight \"."
-        }
+        let arrived = "The body begins with \(start)\(start.endIndex < text.endIndex ? "…" : "")"
         let isBare = inside.first?.isLetter == true && !text.contains("\"")
         guard text.hasPrefix("'") || inside.hasPrefix("\\") || isBare else { return nil }
         return """

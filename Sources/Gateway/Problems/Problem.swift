@@ -136,6 +136,6 @@ extension Problem {
     static let timedOut = Problem(.timedOut, "The request was not finished in time, or lost on its way.")
 
     static func invalidField(_ field: String, _ rule: String) -> Problem {
-        Problem(.invalidField, "The field \(field) \(rule).", .init(field: field))
+        Problem(.invalidField, "The field \(field.excerpt) \(rule).", .init(field: field.excerpt))
     }
 }

@@ -17,12 +17,18 @@ struct MediaType: Equatable {
         subtype = String(halves[1])
         parameters = [:]
         for part in parts.dropFirst() where !part.trimmed.isEmpty {
-            let pair = part.trimmed.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            guard pair.count == 2 else { return nil }
-            var value = pair[1].trimmed
-            if value.count >= 2, value.hasPrefix("\""), value.hasSuffix("\"") { value = value.dropFirst().dropLast() }
-            parameters[pair[0].trimmed.lowercased()] = value.lowercased()
+            guard let (name, value) = Self.parameter(part) else { return nil }
+            parameters[name] = name == "boundary" ? value : value.lowercased()
         }
+    }
+
+    /// Parses `name=value` or `name="value"`. The name is returned in lower case.
+    static func parameter(_ text: some StringProtocol) -> (name: String, value: String)? {
+        let pair = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        guard pair.count == 2 else { return nil }
+        var value = pair[1].trimmed
+        if value.count >= 2, value.hasPrefix("\""), value.hasSuffix("\"") { value = value.dropFirst().dropLast() }
+        return (pair[0].trimmed.lowercased(), String(value))
     }
 
     var name: String { "\(type)/\(subtype)" }
@@ -35,54 +41,39 @@ extension MediaType {
     static let eventsInUTF8 = "text/event-stream; charset=utf-8"
     static let lines = "application/x-ndjson"
     static let text = "text/plain"
+    static let form = "application/x-www-form-urlencoded"
+    static let multipart = "multipart/form-data"
 
-    /// - Throws: 415 unless the body is JSON in UTF-8.
-    static func requireJSON(_ request: Request) throws(Problem) { _ = try requireOne(of: [json], request) }
+    /// The name, with the aliases of NDJSON resolved.
+    var canonicalName: String {
+        type == "application" && ["jsonl", "jsonlines", "ndjson", "x-jsonlines"].contains(subtype) ? Self.lines : name
+    }
 
-    /// Which of these types the body has.
-    ///
-    /// - Throws: 415 unless it has one of them, is in UTF-8 and is not compressed.
-    static func requireOne(of names: [String], _ request: Request) throws(Problem) -> String {
-        if let coding = request.header(.contentEncoding), !coding.isEmpty, coding.lowercased() != "identity" {
+    /// - Throws: 415 unless the body is uncompressed JSON in UTF-8.
+    static func requireJSON(_ request: Request) throws(Problem) {
+        if let coding = request.contentCoding {
             throw Problem(
                 .unsupportedMediaType,
-                "The Content-Encoding is \(coding); a body is taken only as it is, not compressed.",
+                "This endpoint does not support the Content-Encoding \(coding); send the body uncompressed.",
                 headers: [.acceptEncoding: "identity"]
             )
         }
-        guard let text = request.header(.contentType) else {
-            throw unsupported("The request has no Content-Type; it must be", names)
-        }
-        if let name = names.first(where: { $0 == text }) { return name }
-        guard let mediaType = MediaType(text) else {
-            throw unsupported("The Content-Type \"\(text)\" is not a media type; it must be", names)
-        }
-        let aliases = ["application/jsonl", "application/jsonlines", "application/ndjson", "application/x-jsonlines"]
-        let given = aliases.contains(mediaType.name) ? lines : mediaType.name
-        guard let name = names.first(where: { $0 == given }) else {
-            // curl sends this type if -d is given without a type.
-            let isForm = mediaType.name == "application/x-www-form-urlencoded"
-            throw unsupported(
-                "The Content-Type is \(mediaType.name); it must be",
-                names,
-                isForm ? " With curl: -H \"Content-Type: application/json\"." : ""
+        let header = request.header(.contentType)
+        if header == json { return }
+        guard let type = header.flatMap({ MediaType($0) }), type.name == json else {
+            let cause = header.map { "The Content-Type is \($0)" } ?? "The request has no Content-Type"
+            throw Problem(
+                .unsupportedMediaType,
+                "\(cause); it must be \(json). With curl: -H \"Content-Type: \(json)\".",
+                headers: [.accept: json]
             )
         }
-        if let charset = mediaType.parameters["charset"], charset != "utf-8", charset != "utf8",
-            charset != "us-ascii"
-        {
-            throw Problem(.unsupportedMediaType, "The charset is \(charset); text is sent as UTF-8.")
-        }
-        return name
+        try type.requireUTF8()
     }
 
-    private static func unsupported(_ detail: String, _ names: [String], _ remedy: String = "") -> Problem {
-        let allowed = names.count == 1 ? names[0] : "one of \(names.joined(separator: ", "))"
-        return Problem(
-            .unsupportedMediaType,
-            "\(detail) \(allowed).\(remedy)",
-            headers: [.accept: names.joined(separator: ", ")]
-        )
+    func requireUTF8() throws(Problem) {
+        guard let charset = parameters["charset"], !["utf-8", "utf8", "us-ascii"].contains(charset) else { return }
+        throw Problem(.unsupportedMediaType, "The charset is \(charset); JSON must be UTF-8.")
     }
 
     /// - Throws: 406 unless the client accepts JSON (RFC 9110 §12.5.1).
@@ -101,7 +92,7 @@ extension MediaType {
         guard let best else {
             throw Problem(
                 .notAcceptable,
-                "This comes as \(names.joined(separator: " or ")), which Accept (\(accept)) rules out.",
+                "The response is \(names.joined(separator: " or ")), which Accept (\(accept)) excludes.",
                 .init(allowed: names)
             )
         }

@@ -46,12 +46,14 @@ package struct OriginPolicy: Sendable {
         guard request.method == .options, request.header(Self.originField) != nil,
             request.header(.accessControlRequestMethod) != nil, !allowed.isEmpty
         else { return nil }
+        // Libraries add headers of their own. The origin decides about access, so any header is allowed.
+        let requested = request.header(.accessControlRequestHeaders).map { ", \($0)" } ?? ""
         return Response(
             status: .noContent,
             headers: [
                 .allow: methods.joined(separator: ", "),
                 .accessControlAllowMethods: methods.joined(separator: ", "),
-                .accessControlAllowHeaders: Self.requestFields,
+                .accessControlAllowHeaders: Self.requestFields + requested,
                 .accessControlMaxAge: "7200",
             ]
         )
@@ -64,7 +66,11 @@ package struct OriginPolicy: Sendable {
         let host = request.targetAuthority ?? request.header(.hostField)
         let isOwn = host != nil && HostPolicy.authority(ofURL: origin)?.lowercased() == host?.lowercased()
         guard isOwn || allowsAll || allowed.contains(origin.lowercased()) else {
-            throw Problem(.foreignPage, "The request comes from a page of \(origin).")
+            throw Problem(
+                .foreignPage,
+                "The request's Origin, \(origin), does not match its Host, \(host ?? "which is missing"). "
+                    + "Allow the origin with --cors-origin, or configure the proxy to preserve Host, including the port."
+            )
         }
     }
 

@@ -1,3 +1,4 @@
+import Coding
 import HTTPServer
 import HTTPTypes
 import Logging
@@ -12,13 +13,34 @@ struct RequestLog: Sendable {
         let begun = ContinuousClock.now
         return AmendedExchange(exchange: exchange) { response in
             let time = (ContinuousClock.now - begun) / .milliseconds(1)
-            logger.debug(
-                "answered",
-                metadata: [
-                    "method": "\(exchange.request.method)", "path": "\(exchange.request.path)",
-                    "status": "\(response.status.code)", "milliseconds": "\((time * 100).rounded() / 100)",
-                ]
-            )
+            var metadata = Self.cause(of: response, path: exchange.request.path)
+            metadata["method"] = "\(exchange.request.method)"
+            metadata["path"] = "\(exchange.request.path)"
+            metadata["status"] = "\(response.status.code)"
+            metadata["milliseconds"] = "\((time * 100).rounded() / 100)"
+            logger.debug("answered", metadata: metadata)
         }
+    }
+
+    /// Why a request was refused. It is read from the response, which may come from the primary.
+    ///
+    /// The detail and the names of unknown message fields are omitted, because they can quote the content.
+    private static func cause(of response: Response, path: String) -> Logger.Metadata {
+        guard response.headers[.contentType] == Problem.mediaType,
+            case .object(let members)? = try? JSONScanner.document(response.body, membersMax: .max)
+        else { return [:] }
+        var metadata: Logger.Metadata = [:]
+        for member in members {
+            switch (member.name, member.value) {
+            case ("type", .string(let type)): metadata["problem"] = .string(type)
+            case ("field", .string(let name)):
+                let isSafe = path != "/messages" || (MessageFields.names + MessageFields.serverNames).contains(name)
+                metadata["field"] = .string(isSafe ? name : "(unknown)")
+            case ("parameter", .string(let text)), ("position", .number(let text)):
+                metadata[member.name] = .string(text.excerpt)
+            default: break
+            }
+        }
+        return metadata
     }
 }

@@ -1,6 +1,15 @@
 /// Percent-decoding (RFC 3986 §2.1), stricter than usual: text that does not decode to UTF-8, or contains NUL, is
 /// refused.
-enum PercentDecoding {
+package enum PercentDecoding {
+    /// Decodes one `name=value` of a query or a form.
+    package static func field(_ bytes: ArraySlice<UInt8>) -> (name: String, value: String)? {
+        let equals = bytes.firstIndex(of: UInt8(ascii: "=")) ?? bytes.endIndex
+        guard let name = decode(bytes[..<equals], plusIsSpace: true),
+            let value = decode(bytes[equals...].dropFirst(), plusIsSpace: true)
+        else { return nil }
+        return (name, value)
+    }
+
     /// The decoded text; nil for an invalid escape, a NUL, or bytes that are not UTF-8.
     static func decode(_ bytes: some Collection<UInt8>, plusIsSpace: Bool) -> String? {
         var decoded: [UInt8] = []

@@ -63,13 +63,10 @@ struct RequestTarget: Sendable {
         guard !bytes.isEmpty else { return [] }
         var query: [(name: String, value: String)] = []
         for piece in bytes.split(separator: UInt8(ascii: "&")) {
-            let equals = piece.firstIndex(of: UInt8(ascii: "=")) ?? piece.endIndex
-            guard let name = PercentDecoding.decode(piece[..<equals], plusIsSpace: true),
-                let value = PercentDecoding.decode(piece[equals...].dropFirst(), plusIsSpace: true)
-            else {
+            guard let field = PercentDecoding.field(piece) else {
                 throw Malformed(reason: "The query has a bad percent escape, %00, or does not decode to UTF-8.")
             }
-            query.append((name, value))
+            query.append(field)
         }
         return query
     }

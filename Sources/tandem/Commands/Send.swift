@@ -10,7 +10,7 @@ struct Send: AsyncParsableCommand {
               tandem send --from alice --to bob "hello"
             A text that is written like an option, such as --json, goes last, after two dashes; in a script, any text:
               tandem send --from alice --to bob -- "$text"
-            One message a line, from standard input, which must be UTF-8; blank lines are passed over:
+            One message a line, from standard input, which must be UTF-8; blank lines are skipped:
               tandem send --from alice --to bob <lines.txt
               tandem send --json <messages.jsonl
 
@@ -36,7 +36,7 @@ struct Send: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "How long it is good for, such as 10m, or until when, in UTC. After that nobody is given it.",
+            "When the message expires: a duration such as 10m, or a time (UTC by default).",
             valueName: "time"
         ),
         transform: Expiry.init(parsing:)
@@ -45,13 +45,13 @@ struct Send: AsyncParsableCommand {
 
     @Flag(
         help: """
-            Standard input has a JSON object a line: content, and sender, recipient and expires, which count before \
+            Read JSON from standard input: one object per line, indented objects, or an array. Their fields override \
             --from, --to and --expires. Print each message as JSON.
             """
     )
     var json = false
 
-    @Flag(help: "After a message that was refused, go on with the next.")
+    @Flag(help: "Continue after a message is refused.")
     var keepGoing = false
 
     @Argument(help: ArgumentHelp("The message; without it, standard input has one a line.", valueName: "text"))
@@ -64,13 +64,13 @@ struct Send: AsyncParsableCommand {
         if from == nil || to == nil, content != nil || !json {
             throw ValidationError("A message needs --from and --to.")
         }
-        if let copies, copies < 1 { throw ValidationError("--copies takes a number from 1.") }
+        if let copies, copies < 1 { throw ValidationError("--copies must be at least 1.") }
     }
 
     func run() async throws {
         try await cluster.withClient { client in
-            if let content {
-                let message = try message(MessageDraft(sender: from, recipient: to, content: content, expires: expires))
+            if let content, let from, let to {
+                let message = OutgoingMessage(sender: from, recipient: to, content: content, expires: expires)
                 let stored: [Message]
                 do throws(TandemError) {
                     stored = try await send([message], with: client)
@@ -82,14 +82,6 @@ struct Send: AsyncParsableCommand {
                 try await sendLines(with: client)
             }
         }
-    }
-
-    /// - Throws: if the sender or the recipient is missing.
-    func message(_ draft: MessageDraft) throws(CommandFailure) -> OutgoingMessage {
-        guard let sender = draft.sender, let recipient = draft.recipient else {
-            throw CommandFailure(status: .refused, message: "the message has no sender or no recipient")
-        }
-        return OutgoingMessage(sender: sender, recipient: recipient, content: draft.content, expires: draft.expires)
     }
 
     /// A single message is sent in the form that every release accepts.

@@ -2,19 +2,19 @@
 struct LineTally {
     /// Whether to continue after a line that can't be sent.
     let goesOn: Bool
-    private var lastSent: Int?
+    private var lastSent: TextLines.Line?
     private var worst: ExitStatus?
 
     init(goesOn: Bool) {
         self.goesOn = goesOn
     }
 
-    mutating func sent(_ line: TextLines.Line) { lastSent = line.number }
+    mutating func sent(_ line: TextLines.Line) { lastSent = line }
 
     /// Reports what was wrong with a line, and ends the command unless it is to continue. It does not continue while
     /// the cluster is away: the next lines would share the fate of this one.
     mutating func failed(_ failure: CommandFailure, _ line: TextLines.Line) throws(CommandFailure) {
-        let message = "line \(line.number): \(failure.message)"
+        let message = "\(line.location): \(failure.message)"
         guard goesOn, failure.status != .tryAgain else {
             throw CommandFailure(status: status(for: failure.status), message: message + before(failure))
         }
@@ -25,7 +25,7 @@ struct LineTally {
     /// What is known of the lines before one that ends the command.
     private func before(_ failure: CommandFailure) -> String {
         if let lastSent {
-            return "\nSent before: lines 1 to \(lastSent)" + (worst == nil ? "." : ", but for those named above.")
+            return "\nSent before: \(lastSent.range)" + (worst == nil ? "." : ", except those listed above.")
         }
         return failure.status == .uncertain || worst == .uncertain ? "" : "\nNothing was sent."
     }

@@ -6,7 +6,7 @@ struct StandardInput {
     private var isAtEnd = false
 
     /// The most bytes of one line: 64 MiB of content in escaped JSON.
-    private static let lineBytesMax = 6 * 64 << 20
+    static let lineBytesMax = 6 * 64 << 20
 
     static var isTerminal: Bool { isatty(STDIN_FILENO) == 1 }
 

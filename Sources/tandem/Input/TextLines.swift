@@ -1,3 +1,4 @@
+import Coding
 import Messaging
 
 /// Splits bytes into lines of UTF-8 text. Pure.
@@ -9,6 +10,13 @@ struct TextLines {
         /// The line's number, from 1.
         var number: Int
         var text: Result<String, NotText>
+        /// The position of a message in the JSON array that starts on this line, from 1.
+        var element: Int?
+
+        var location: String { element.map { "message \($0) of the array at line \(number)" } ?? "line \(number)" }
+
+        /// Describes the input up to and including this place.
+        var range: String { element == nil ? "lines 1 to \(number)" : "everything through \(location)" }
     }
 
     /// The line whose end has not arrived yet.
@@ -20,36 +28,28 @@ struct TextLines {
 
     /// Takes the next bytes, and returns the lines that are complete now.
     mutating func take(_ bytes: [UInt8]) -> [Line] {
-        var lines: [Line] = []
-        var start = bytes.startIndex
-        while let end = bytes[start...].firstIndex(of: UInt8(ascii: "\n")) {
-            open += bytes[start..<end]
-            lines.append(closeLine())
-            start = end + 1
+        guard let last = bytes.lastIndex(of: UInt8(ascii: "\n")) else {
+            open += bytes
+            return []
         }
-        open += bytes[start...]
-        return lines
+        open += bytes[...last]
+        defer { open = Array(bytes[(last + 1)...]) }
+        return LineSequence(open).map { line($0) }
     }
 
-    /// The last line, if nothing ends it. Text without any line feed may have carriage returns instead, as some
-    /// spreadsheets write it.
+    /// Returns what follows the last line feed.
     mutating func end() -> [Line] {
-        guard !open.isEmpty else { return [] }
-        guard count == 0, open.contains(UInt8(ascii: "\r")) else { return [closeLine()] }
-        let text = open.map { $0 == UInt8(ascii: "\r") ? UInt8(ascii: "\n") : $0 }
-        open = []
-        return take(text) + (open.isEmpty ? [] : [closeLine()])
+        defer { open = [] }
+        // Carriage returns separate lines only if the whole input has no line feed.
+        if count > 0, !open.isEmpty { open.append(UInt8(ascii: "\n")) }
+        return LineSequence(open).map { line($0) }
     }
 
-    private mutating func closeLine() -> Line {
-        defer { open.removeAll(keepingCapacity: open.count < 1 << 20) }
+    private mutating func line(_ bytes: ArraySlice<UInt8>) -> Line {
         count += 1
-        var bytes = open[...]
         if count == 1, let encoding = WideEncoding(startOf: bytes) {
             return Line(number: count, text: .failure(NotText(encoding: encoding.rawValue)))
         }
-        if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { bytes.removeFirst(3) }
-        if bytes.last == UInt8(ascii: "\r") { bytes.removeLast() }
         let text = String(validating: bytes, as: UTF8.self)
         return Line(number: count, text: text.map { .success($0) } ?? .failure(NotText(encoding: NotText.western)))
     }
@@ -64,7 +64,7 @@ struct NotText: Error, Equatable {
     static let western = "WINDOWS-1252"
 
     var explanation: String {
-        let kind = encoding == Self.western ? "an older encoding, for Western languages mostly \(encoding)" : encoding
+        let kind = encoding == Self.western ? "probably \(encoding)" : encoding
         return "not UTF-8 text, but \(kind): convert it first, with iconv -f \(encoding) -t UTF-8"
     }
 }

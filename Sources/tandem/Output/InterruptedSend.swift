@@ -6,23 +6,23 @@ final class InterruptedSend: Sendable {
     /// What is known of the lines.
     struct Lines {
         /// All up to here are stored, but for those that were refused.
-        var sent = 0
+        var sent: TextLines.Line?
         /// The last line of the request under way; nil if there is none.
-        var underWay: Int?
+        var underWay: TextLines.Line?
         var hasRefused = false
 
         var report: String {
-            let others = hasRefused ? ", but for those named above" : ""
-            let known = sent == 0 ? "No line is known to be sent" : "Sent: lines 1 to \(sent)\(others)"
-            return underWay.map { "\(known). Those up to line \($0) may be stored as well." } ?? "\(known)."
+            let others = hasRefused ? ", except those listed above" : ""
+            let known = sent.map { "Sent: \($0.range)\(others)" } ?? "No line is known to be sent"
+            return underWay.map { "\(known). Those up to \($0.location) may be stored as well." } ?? "\(known)."
         }
     }
 
     private let lines = Mutex(Lines())
 
-    func sends(through line: Int) { lines.withLock { $0.underWay = line } }
+    func sends(through line: TextLines.Line) { lines.withLock { $0.underWay = line } }
 
-    func sent(through line: Int) { lines.withLock { ($0.sent, $0.underWay) = (line, nil) } }
+    func sent(through line: TextLines.Line) { lines.withLock { ($0.sent, $0.underWay) = (line, nil) } }
 
     func refused() { lines.withLock { ($0.underWay, $0.hasRefused) = (nil, true) } }
 

@@ -9,7 +9,7 @@ enum PlainText {
             case "\n": line += "\\n"
             case "\r": line += "\\r"
             case "\t": line += "\\t"
-            case _ where scalar.properties.generalCategory == .control || isInvisibleDirection(scalar):
+            case _ where needsEscaping(scalar):
                 line += "\\u{\(String(scalar.value, radix: 16))}"
             default: line.unicodeScalars.append(scalar)
             }
@@ -23,8 +23,11 @@ enum PlainText {
         return isPlain ? text : "'\(text.replacing("'", with: "'\\''"))'"
     }
 
-    /// Changes of the writing direction, which can make a text look like another.
-    private static func isInvisibleDirection(_ scalar: Unicode.Scalar) -> Bool {
-        (0x202A...0x202E).contains(scalar.value) || (0x2066...0x2069).contains(scalar.value)
+    /// Control characters, Unicode line separators, and bidirectional controls, which can disguise a text.
+    static func needsEscaping(_ scalar: Unicode.Scalar) -> Bool {
+        switch scalar.value {
+        case 0..<0x20, 0x7F...0x9F, 0x2028...0x202E, 0x2066...0x2069: true
+        default: false
+        }
     }
 }

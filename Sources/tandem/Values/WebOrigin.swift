@@ -11,7 +11,7 @@ enum WebOrigin {
     static func text(parsing argument: String) throws -> String {
         guard argument != "*" else { return argument }
         let parts = argument.lowercased().split(separator: "://", maxSplits: 1)
-        guard parts.count == 2, let usualPort = usualPorts[String(parts[0])] else {
+        guard parts.count == 2, parts[0].wholeMatch(of: /[a-z][a-z0-9+.-]*/) != nil else {
             throw ValidationError("Write the origin with its scheme, such as https://app.example.com.")
         }
         let address = parts[1].prefix { !"/?#".contains($0) }
@@ -19,7 +19,7 @@ enum WebOrigin {
             throw ValidationError("An origin has no path: write \(parts[0])://\(address).")
         }
         var authority = try Authority(parsing: address)
-        if authority.port == usualPort { authority.port = nil }
+        if authority.port == usualPorts[String(parts[0])] { authority.port = nil }
         return "\(parts[0])://\(authority.text)"
     }
 }

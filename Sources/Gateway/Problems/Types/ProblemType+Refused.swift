@@ -5,8 +5,8 @@ extension ProblemType {
     static let invalidBody = ProblemType(
         "invalid-body",
         .unprocessableContent,
-        "The body is not an object",
-        means: "The body is JSON, but not an object; or, if several objects are accepted, not an array of them.",
+        "The body is invalid",
+        means: "The body is JSON but not an object (or an array of them), a malformed form, or not UTF-8.",
         remedy: "Send one object: to `/messages`, for example, "
             + "`{\"sender\":\"alice\",\"recipient\":\"bob\",\"content\":\"hello\"}`."
     )

@@ -6,8 +6,8 @@ extension ProblemType {
         "bad-request",
         .badRequest,
         "The request is not valid HTTP",
-        means: "The request line or the header fields break a rule of HTTP.",
-        remedy: "`detail` names the rule. The connection was closed, because nothing after it could be trusted."
+        means: "The request line or the header fields break a rule of HTTP, or a gzip body is corrupt.",
+        remedy: "`detail` names the rule. After an invalid request line or header, the server closes the connection."
     )
 
     static let emptyBody = ProblemType(
@@ -123,8 +123,7 @@ extension ProblemType {
         .unsupportedMediaType,
         "The body is of another type",
         means: "The header field `Content-Type` is missing, or names a type or a charset that this resource does not "
-            + "accept; text must be UTF-8. JSON is required because a web page elsewhere can't send it without "
-            + "asking first.",
+            + "accept; text must be UTF-8. Or its `Content-Encoding` is not supported.",
         remedy: "Set `Content-Type: application/json`, or what `detail` names."
     )
 }

@@ -1,17 +1,22 @@
 /// The contents of a JSON text, as far as this server needs them: the members of an object, or of objects in an array
 /// if that is asked for. Other nested values are checked and skipped.
-enum JSONDocument: Equatable {
+package enum JSONDocument: Equatable {
     case object([Member])
     /// - Parameter count: the number of all elements, including those that were not read.
     case array([JSONDocument], count: Int)
     case other(Value)
 
-    struct Member: Equatable {
-        var name: String
-        var value: Value
+    package struct Member: Equatable {
+        package var name: String
+        package var value: Value
+
+        package init(name: String, value: Value) {
+            self.name = name
+            self.value = value
+        }
     }
 
-    enum Value: Equatable {
+    package enum Value: Equatable {
         case string(String)
         /// The number as it is written.
         case number(String)
@@ -22,13 +27,13 @@ enum JSONDocument: Equatable {
 
         /// A number without a fraction, however it is written: JSON does not distinguish 1.0 from 1. Nil for anything
         /// else.
-        var wholeNumber: UInt64? {
+        package var wholeNumber: UInt64? {
             guard case .number(let text) = self else { return nil }
             return UInt64(text) ?? Double(text).flatMap(UInt64.init(exactly:))
         }
 
         /// The kind with its article: "a string".
-        var kind: String {
+        package var kind: String {
             switch self {
             case .string: "a string"
             case .number: "a number"
@@ -41,7 +46,7 @@ enum JSONDocument: Equatable {
     }
 
     /// The kind with its article: "an object".
-    var kind: String {
+    package var kind: String {
         switch self {
         case .object: Value.object.kind
         case .array: Value.array.kind
@@ -51,14 +56,14 @@ enum JSONDocument: Equatable {
 }
 
 /// Where and why a text is not JSON.
-struct JSONSyntaxError: Error, Equatable, CustomStringConvertible {
-    var reason: String
+package struct JSONSyntaxError: Error, Equatable, CustomStringConvertible {
+    package var reason: String
     /// Bytes from the start.
-    var offset: Int
+    package var offset: Int
     /// The line, from 1.
-    var line: Int
+    package var line: Int
     /// Bytes from the start of the line, from 1.
-    var column: Int
+    package var column: Int
 
     init(reason: String, offset: Int, in bytes: [UInt8]) {
         self.reason = reason
@@ -68,5 +73,5 @@ struct JSONSyntaxError: Error, Equatable, CustomStringConvertible {
         column = offset - (before.lastIndex(of: 0x0A).map { $0 + 1 } ?? 0) + 1
     }
 
-    var description: String { "line \(line), column \(column): \(reason)" }
+    package var description: String { "line \(line), column \(column): \(reason)" }
 }

@@ -2,62 +2,62 @@
 ///
 /// Foundation's decoder is not used for clients' requests: it accepts trailing commas and UTF-16, silently drops one of
 /// two equal names, and does not say where it stopped.
-struct JSONScanner {
+package struct JSONScanner {
     private let bytes: [UInt8]
     private var position = 0
+    private var depth = 0
 
     /// How deep arrays and objects may nest.
     static let depthMax = 64
 
-    init(_ bytes: [UInt8]) { self.bytes = bytes }
+    package init(_ bytes: [UInt8]) { self.bytes = bytes }
 
     /// Reads the whole text as one value. An object's members come in the order written, including repeated names. At
     /// most `membersMax` of them are returned; the rest is only checked.
     ///
     /// - Parameter elementsMax: if the text is an array, how many of its elements are read with their members.
-    static func document(
+    package static func document(
         _ bytes: [UInt8],
         membersMax: Int,
         elementsMax: Int = 0
     ) throws(JSONSyntaxError) -> JSONDocument {
         var scanner = JSONScanner(bytes)
         scanner.skipWhitespace()
-        let document: JSONDocument
-        if elementsMax > 0, scanner.next == UInt8(ascii: "[") {
-            document = try scanner.elements(membersMax: membersMax, elementsMax: elementsMax)
-        } else {
-            document = try scanner.element(depth: 1, membersMax: membersMax)
+        guard elementsMax > 0, scanner.next == UInt8(ascii: "[") else {
+            let document = try scanner.element(membersMax: membersMax)
+            try scanner.end()
+            return document
         }
-        scanner.skipWhitespace()
-        guard let next = scanner.next else { return document }
-        let hint = next == UInt8(ascii: "{") ? ". Several objects go one a line, as \(MediaType.lines)" : ""
-        throw scanner.error("the end of the text was expected\(hint)")
-    }
-
-    private mutating func element(depth: Int, membersMax: Int) throws(JSONSyntaxError) -> JSONDocument {
-        guard next == UInt8(ascii: "{") else { return .other(try value(depth: depth)) }
-        var members: [JSONDocument.Member] = []
-        try object(depth: depth) { member in
-            if members.count < membersMax { members.append(member) }
-        }
-        return .object(members)
-    }
-
-    private mutating func elements(membersMax: Int, elementsMax: Int) throws(JSONSyntaxError) -> JSONDocument {
         var elements: [JSONDocument] = []
         var count = 0
-        position += 1
-        skipWhitespace()
-        if take(UInt8(ascii: "]")) { return .array([], count: 0) }
-        while true {
-            skipWhitespace()
-            let element = try element(depth: 2, membersMax: membersMax)
+        try scanner.array { scanner throws(JSONSyntaxError) in
+            let element = try scanner.element(membersMax: count < elementsMax ? membersMax : 0)
+            if count < elementsMax { elements.append(element) }
             count += 1
-            if elements.count < elementsMax { elements.append(element) }
-            skipWhitespace()
-            if take(UInt8(ascii: "]")) { return .array(elements, count: count) }
-            guard take(UInt8(ascii: ",")) else { throw error("',' or ']' was expected") }
         }
+        try scanner.end()
+        return .array(elements, count: count)
+    }
+
+    /// Checks that only white space remains.
+    package mutating func end() throws(JSONSyntaxError) {
+        skipWhitespace()
+        guard let next else { return }
+        guard next == UInt8(ascii: "{") else { throw expected("the end of the text") }
+        throw error(
+            "the end of the text was expected, but found another object; use an array, or one object per line "
+                + "(application/x-ndjson)"
+        )
+    }
+
+    private mutating func element(membersMax: Int) throws(JSONSyntaxError) -> JSONDocument {
+        guard next == UInt8(ascii: "{") else { return .other(try value()) }
+        var members: [JSONDocument.Member] = []
+        try object { scanner, name throws(JSONSyntaxError) in
+            let value = try scanner.value()
+            if members.count < membersMax { members.append(JSONDocument.Member(name: name, value: value)) }
+        }
+        return .object(members)
     }
 
     private var next: UInt8? { position < bytes.count ? bytes[position] : nil }
@@ -67,7 +67,7 @@ struct JSONScanner {
     }
 
     private mutating func skipWhitespace() {
-        while let byte = next, byte == 0x20 || byte == 0x0A || byte == 0x0D || byte == 0x09 { position += 1 }
+        while let byte = next, byte.isJSONWhitespace { position += 1 }
     }
 
     private mutating func take(_ byte: UInt8) -> Bool {
@@ -76,17 +76,18 @@ struct JSONScanner {
         return true
     }
 
-    private mutating func value(depth: Int) throws(JSONSyntaxError) -> JSONDocument.Value {
-        guard depth <= Self.depthMax else { throw error("more than \(Self.depthMax) levels are not read") }
-        guard let next else { throw error("a value was expected") }
+    /// Reads the next value. The contents of an array or object are checked and skipped.
+    package mutating func value() throws(JSONSyntaxError) -> JSONDocument.Value {
+        skipWhitespace()
+        guard let next else { throw expected("a value") }
         switch next {
         case UInt8(ascii: "\""):
             return .string(try string())
         case UInt8(ascii: "{"):
-            try object(depth: depth) { _ in }
+            try object { scanner, _ throws(JSONSyntaxError) in _ = try scanner.value() }
             return .object
         case UInt8(ascii: "["):
-            try array(depth: depth)
+            try array { scanner throws(JSONSyntaxError) in _ = try scanner.value() }
             return .array
         case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"):
             let start = position
@@ -102,47 +103,53 @@ struct JSONScanner {
             try word("null")
             return .null
         default:
-            throw error("a value was expected")
+            throw expected("a value")
         }
     }
 
-    private mutating func object(
-        depth: Int,
-        _ visit: (JSONDocument.Member) -> Void
+    /// Reads an object. `member` is called with each name, and must read its value.
+    package mutating func object(_ member: (inout JSONScanner, String) throws(JSONSyntaxError) -> Void)
+        throws(JSONSyntaxError)
+    {
+        try list(from: "{", to: "}") { scanner throws(JSONSyntaxError) in
+            guard scanner.next == UInt8(ascii: "\"") else { throw scanner.expected("a name in double quotes") }
+            let name = try scanner.string()
+            scanner.skipWhitespace()
+            guard scanner.take(UInt8(ascii: ":")) else { throw scanner.expected("':'") }
+            try member(&scanner, name)
+        }
+    }
+
+    /// Reads an array. `element` must read one value each time it is called.
+    package mutating func array(_ element: (inout JSONScanner) throws(JSONSyntaxError) -> Void) throws(JSONSyntaxError)
+    {
+        try list(from: "[", to: "]", element)
+    }
+
+    @inline(__always)
+    private mutating func list(
+        from open: Unicode.Scalar,
+        to close: Unicode.Scalar,
+        _ item: (inout JSONScanner) throws(JSONSyntaxError) -> Void
     ) throws(JSONSyntaxError) {
-        position += 1
         skipWhitespace()
-        if take(UInt8(ascii: "}")) { return }
-        while true {
-            skipWhitespace()
-            guard next == UInt8(ascii: "\"") else { throw error("a name in double quotes was expected") }
-            let name = try string()
-            skipWhitespace()
-            guard take(UInt8(ascii: ":")) else { throw error("':' was expected") }
-            skipWhitespace()
-            visit(JSONDocument.Member(name: name, value: try value(depth: depth + 1)))
-            skipWhitespace()
-            if take(UInt8(ascii: "}")) { return }
-            guard take(UInt8(ascii: ",")) else { throw error("',' or '}' was expected") }
-        }
-    }
-
-    private mutating func array(depth: Int) throws(JSONSyntaxError) {
-        position += 1
+        guard depth < Self.depthMax else { throw error("nesting is limited to \(Self.depthMax) levels") }
+        guard take(UInt8(ascii: open)) else { throw expected("'\(open)'") }
         skipWhitespace()
-        if take(UInt8(ascii: "]")) { return }
-        while true {
+        if take(UInt8(ascii: close)) { return }
+        depth += 1
+        repeat {
             skipWhitespace()
-            _ = try value(depth: depth + 1)
+            try item(&self)
             skipWhitespace()
-            if take(UInt8(ascii: "]")) { return }
-            guard take(UInt8(ascii: ",")) else { throw error("',' or ']' was expected") }
-        }
+        } while take(UInt8(ascii: ","))
+        depth -= 1
+        guard take(UInt8(ascii: close)) else { throw expected("',' or '\(close)'") }
     }
 
     private mutating func word(_ word: StaticString) throws(JSONSyntaxError) {
         let text = Array(word.description.utf8)
-        guard bytes[position...].starts(with: text) else { throw error("a value was expected") }
+        guard bytes[position...].starts(with: text) else { throw expected("a value") }
         position += text.count
     }
 
@@ -184,7 +191,7 @@ extension JSONScanner {
         }
         var unescaped = Array(bytes[first..<position])
         while let byte = next {
-            if byte < 0x20 { throw error("a control character in text must be escaped") }
+            if byte < 0x20 { throw error("a control character in a string must be escaped") }
             position += 1
             switch byte {
             case UInt8(ascii: "\""): return try text(unescaped[...], at: start)
@@ -192,12 +199,12 @@ extension JSONScanner {
             default: unescaped.append(byte)
             }
         }
-        throw error("the text that begins here does not end", at: start)
+        throw error("unterminated string", at: start)
     }
 
     private func text(_ utf8: ArraySlice<UInt8>, at start: Int) throws(JSONSyntaxError) -> String {
         guard let text = String(validating: utf8, as: UTF8.self) else {
-            throw error("the text that begins here is not UTF-8", at: start)
+            throw error("the string is not UTF-8", at: start)
         }
         return text
     }
@@ -205,7 +212,7 @@ extension JSONScanner {
     /// Reads what follows a backslash.
     private mutating func escape(into text: inout [UInt8]) throws(JSONSyntaxError) {
         let start = position - 1
-        guard let letter = next else { throw error("the text ends in an escape", at: start) }
+        guard let letter = next else { throw error("unterminated escape sequence", at: start) }
         position += 1
         switch letter {
         case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"): text.append(letter)
@@ -215,7 +222,7 @@ extension JSONScanner {
         case UInt8(ascii: "r"): text.append(0x0D)
         case UInt8(ascii: "t"): text.append(0x09)
         case UInt8(ascii: "u"): text.append(contentsOf: try escapedScalar(from: start).utf8)
-        default: throw error("no such escape", at: start)
+        default: throw error("invalid escape sequence", at: start)
         }
     }
 
@@ -253,5 +260,32 @@ extension JSONScanner {
             position += 1
         }
         return value
+    }
+}
+
+// MARK: Common mistakes
+
+extension JSONScanner {
+    private static let mistakes: [(starts: [String], name: String)] = [
+        (["//", "/*", "#"], "a comment, which JSON does not allow"),
+        (["```"], "a Markdown code fence; remove it"),
+        (["'"], "a single quote; use double quotes"),
+        (["\u{201C}", "\u{201D}", "\u{201E}", "\u{2018}"], "a typographic quote; use straight double quotes"),
+        (["\u{A0}", "\u{200B}", "\u{FEFF}", "\u{1A}", "\0"], "an invisible character; remove it"),
+        (["None", "True", "False"], "a Python literal; write null, true or false"),
+    ]
+
+    private func expected(_ what: String) -> JSONSyntaxError {
+        error("\(what) was expected" + (mistake.map { ", but found \($0)" } ?? ""))
+    }
+
+    private var mistake: String? {
+        guard let next else { return "the end of the text" }
+        let rest = bytes[position...]
+        let isAfterComma = bytes[..<position].last { !$0.isJSONWhitespace } == UInt8(ascii: ",")
+        if isAfterComma && "]}".utf8.contains(next) || next == UInt8(ascii: ",") && rest.dropFirst().isBlank {
+            return "a trailing comma; remove it"
+        }
+        return Self.mistakes.first { $0.starts.contains { rest.starts(with: $0.utf8) } }?.name
     }
 }

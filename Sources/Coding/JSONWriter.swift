@@ -1,33 +1,13 @@
-import FoundationEssentials
-import Messaging
+package import Messaging
 
-/// JSON for reports and problems, which are written seldom. Names are in alphabetical order, so that equal values have
-/// equal bytes.
-enum JSONText {
-    private static let encoder: JSONEncoder = {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return encoder
-    }()
-
-    /// - Parameter value: its type must always encode: no infinite numbers, nothing that throws.
-    static func bytes(of value: some Encodable) -> [UInt8] {
-        do {
-            return Array(try encoder.encode(value))
-        } catch {
-            preconditionFailure("\(type(of: value)) did not encode: \(error)")
-        }
-    }
-}
-
-/// JSON for messages, which are written often.
+/// Writes JSON directly into a byte buffer.
 extension [UInt8] {
-    mutating func append(_ text: String) { append(contentsOf: text.utf8) }
+    @inlinable package mutating func append(_ text: String) { append(contentsOf: text.utf8) }
 
-    mutating func append(decimal number: UInt64) { append(contentsOf: String(number).utf8) }
+    package mutating func append(decimal number: UInt64) { append(contentsOf: String(number).utf8) }
 
     /// Members in the order of the documentation: id, sender, recipient, content, timestamp, hlc, expires.
-    mutating func append(json message: Message) {
+    package mutating func append(json message: Message) {
         append("{\"id\":")
         append(decimal: message.id)
         append(",\"sender\":")
@@ -47,9 +27,23 @@ extension [UInt8] {
         append("\"}")
     }
 
+    package mutating func append(json draft: Draft) {
+        append("{\"sender\":")
+        append(json: draft.sender)
+        append(",\"recipient\":")
+        append(json: draft.recipient)
+        append(",\"content\":")
+        append(json: draft.content)
+        if let expires = draft.expires {
+            append(",\"expires\":")
+            append(json: expires.description)
+        }
+        append("}")
+    }
+
     /// A string in quotes; escapes what RFC 8259 §7 wants escaped, and the line ends of Unicode: many programs end a
     /// line there, and would cut a message in two.
-    mutating func append(json text: String) {
+    package mutating func append(json text: String) {
         append(UInt8(ascii: "\""))
         let start = count
         append(contentsOf: text.utf8)

@@ -1,0 +1,27 @@
+import HTTPServer
+import HTTPTypes
+import Messaging
+
+extension IdempotencyKey {
+    /// Reads the header field `Idempotency-Key`: a text in quotes (RFC 8941 §3.3.3), or without.
+    ///
+    /// - Returns: nil if there is none.
+    static func read(from request: Request) throws(Problem) -> IdempotencyKey? {
+        guard let field = request.header(.idempotencyKey) else { return nil }
+        guard !field.contains(", ") || request.headers[fields: .idempotencyKey].count == 1 else {
+            throw Problem(.invalidKey, "There is more than one Idempotency-Key.")
+        }
+        guard let key = IdempotencyKey(unquoted(field)) else {
+            throw Problem(
+                .invalidKey,
+                "An Idempotency-Key has 1 to \(bytesMax) visible ASCII characters and spaces, in quotes or not."
+            )
+        }
+        return key
+    }
+
+    private static func unquoted(_ field: String) -> String {
+        guard field.utf8.count >= 2, field.hasPrefix("\""), field.hasSuffix("\"") else { return field }
+        return String(field.dropFirst().dropLast()).replacing("\\\"", with: "\"").replacing("\\\\", with: "\\")
+    }
+}
