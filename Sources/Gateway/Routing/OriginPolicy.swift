@@ -69,7 +69,7 @@ package struct OriginPolicy: Sendable {
             throw Problem(
                 .foreignPage,
                 "The request's Origin, \(origin), does not match its Host, \(host ?? "which is missing"). "
-                    + "Allow the origin with --cors-origin, or configure the proxy to preserve Host, including the port."
+                    + "Allow the origin with --cors-origin, or configure the proxy to preserve Host and its port."
             )
         }
     }
