@@ -73,6 +73,32 @@ final class ExampleTests: ChaosTestCase {
         }
     }
 
+    func testTheShellExampleRereadsATruncatedMessage() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        _ = try await cluster.client().send(from: "alice", to: "bob", content: "message 1")
+        // Truncates curl's first response after the id, as a crashing node does, but at a fixed offset.
+        let script = """
+            marker=$3.truncated
+            curl() {
+                if [[ -e $marker ]]; then exec curl "$@"; fi
+                touch "$marker"
+                head -c 30 < <(exec curl "$@")
+            }
+            source "$0" "$@"
+            """
+        let lastID = cluster.directory.appendingPathComponent("last-id").path
+        let follower = try start(
+            ["bash", "-c", script, "\(Self.folder)/messages.sh", "follow", "bob", lastID],
+            cluster
+        )
+        defer { follower.end() }
+        for _ in 1...400 where try follower.contents().isEmpty { try await Task.sleep(for: .milliseconds(50)) }
+        XCTAssertTrue(FileManager.default.fileExists(atPath: "\(lastID).truncated"))
+        XCTAssertEqual(try follower.contents(), ["message 1"])
+        let output = try String(contentsOf: follower.output, encoding: .utf8)
+        XCTAssertEqual(output.components(separatedBy: "{\"id\":").count, 2, output)
+    }
+
     // MARK: -
 
     private struct Running {

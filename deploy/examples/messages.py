@@ -2,9 +2,9 @@
 """Sends and follows messages with requests:
 
 messages.py send alice bob "hello"
-messages.py follow bob place.txt     prints new messages, also after a restart: place.txt keeps the last id
+messages.py follow bob last-id.txt   prints new messages; resumes after the id saved in last-id.txt
 
-TANDEM_URL has the nodes, separated by commas: any of them does.
+TANDEM_URL is a comma-separated list of node URLs.
 """
 
 import json
@@ -23,16 +23,21 @@ def send(sender, recipient, content):
     message = {"sender": sender, "recipient": recipient, "content": content}
     # The same key at each attempt: the message is stored once.
     headers = {"Idempotency-Key": str(uuid.uuid4())}
-    while True:
+    deadline = time.monotonic() + 30
+    while time.monotonic() < deadline:
         for node in NODES:
             try:
                 reply = requests.post(f"{node}/messages", json=message, headers=headers, timeout=10)
-            except (requests.ConnectionError, requests.Timeout):
+            except requests.RequestException as error:
+                failure = str(error)
                 continue
-            if reply.status_code < 500:
-                reply.raise_for_status()
+            if reply.ok:
                 return reply.json()
+            failure = reply.text
+            if reply.status_code < 500:
+                sys.exit(f"The message was rejected: {failure}")
         time.sleep(0.2)
+    sys.exit(f"No node confirmed the message in 30 s; it may or may not be stored. Last error: {failure}")
 
 
 def keep(place, last):
@@ -56,7 +61,10 @@ def follow(recipient, place):
                     for line in reply.iter_lines():
                         if not line or not reply.ok:
                             continue
-                        message = json.loads(line)
+                        try:
+                            message = json.loads(line)
+                        except ValueError:  # the stream ended inside this message: request it again
+                            break
                         if "gap" in message:  # messages up to this id were removed meanwhile
                             keep(place, message["gap"]["through"])
                         else:

@@ -1,26 +1,28 @@
 #!/usr/bin/env bash
 # Sends and follows messages with curl:
 #   messages.sh send alice bob "hello"
-#   messages.sh follow bob place.txt     prints new messages, also after a restart: place.txt keeps the last id
-# TANDEM_URL has the nodes, separated by commas: any of them does.
+#   messages.sh follow bob last-id.txt   prints new messages; resumes after the id saved in last-id.txt
+# TANDEM_URL is a comma-separated list of node URLs.
 IFS=, read -ra nodes <<<"${TANDEM_URL:-http://127.0.0.1:12345,http://127.0.0.1:12346}"
 
 send() {
-    local key node status
-    # The same key at each attempt: the message is stored once.
-    key=$(cat /proc/sys/kernel/random/uuid)
-    while :; do
+    local key node response deadline=$((SECONDS + 30))
+    # Every attempt uses the same key, so the message is stored only once.
+    key=$(od -An -N16 -tx1 /dev/urandom | tr -d ' ')
+    while ((SECONDS < deadline)); do
         for node in "${nodes[@]}"; do
-            status=$(printf %s "$3" | curl --silent --output /dev/null --write-out '%{http_code}' --max-time 10 \
+            response=$(printf %s "$3" | curl --silent --show-error --write-out ' %{http_code}' --max-time 10 \
                 --url-query "sender=$1" --url-query "recipient=$2" --header "Idempotency-Key: $key" \
-                --header 'Content-Type: text/plain' --data-binary @- "$node/messages")
-            case $status in
+                --header 'Content-Type: text/plain' --data-binary @- "$node/messages" 2>&1)
+            case ${response: -3} in
                 201) return ;;
-                4??) echo "refused with status $status" >&2 && return 1 ;;
+                4??) echo "The message was rejected: ${response% *}" >&2 && return 1 ;;
             esac
         done
         sleep 0.2
     done
+    echo "No node confirmed the message in 30 s; it may or may not be stored. Last error: ${response% *}" >&2
+    return 1
 }
 
 follow() {
@@ -28,18 +30,19 @@ follow() {
     while :; do
         for node in "${nodes[@]}"; do
             last=$(cat "$2" 2>/dev/null)
-            # One message a line; empty lines show that the node lives.
-            while read -r line || [[ -n $line ]]; do
+            # read fails on a line without a newline, so a truncated message is skipped and requested again.
+            while read -r line; do
                 case $line in
-                    '') continue ;;
-                    '{"id":'*) echo "$line" && id=${line#*\"id\":} ;;
-                    '{"gap":'*) id=${line#*\"through\":} ;; # messages up to this id were removed meanwhile
-                    *'"status":4'*) echo "$line" >&2 && return 1 ;;
-                    *) continue ;; # the node can't serve at the moment
+                    '{"id":'*) echo "$line" && id=${line#*\"id\":} || return ;;
+                    '{"gap":'*) id=${line#*\"through\":} ;; # messages up to this id were deleted
+                    *'"status":4'*) break ;;
+                    *) continue ;; # a keep-alive or a temporary error
                 esac
-                echo "${id%%[,\}]*}" >"$2.new" && mv "$2.new" "$2"
+                echo "${id%%[,\}]*}" >"$2.new" && mv "$2.new" "$2" || return
             done < <(curl --silent --no-buffer --speed-time 30 --speed-limit 1 --url-query "recipient=$1" \
                 --url-query "after=${last:-0}" "$node/messages?follow=true")
+            # An error response need not end with a newline.
+            [[ $line == *'"status":4'* ]] && echo "$line" >&2 && return 1
         done
         sleep 0.2
     done

@@ -1,7 +1,7 @@
 // Sends and follows messages with TandemClient:
 //   messages-example send alice bob "hello"
-//   messages-example follow bob place.txt     prints new messages, also after a restart: place.txt keeps the last id
-// TANDEM_URL has the nodes, separated by commas: any of them does.
+//   messages-example follow bob last-id.txt   prints new messages; resumes after the id saved in last-id.txt
+// TANDEM_URL is a comma-separated list of node URLs.
 import Foundation
 import TandemClient
 
@@ -25,7 +25,7 @@ enum Messages {
                 try Data("\(message.id)".utf8).write(to: place, options: .atomic)
             }
         } else {
-            print("messages-example send SENDER RECIPIENT TEXT, or messages-example follow RECIPIENT FILE")
+            print("Usage: messages-example send SENDER RECIPIENT TEXT | follow RECIPIENT FILE")
         }
     }
 }
