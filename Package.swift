@@ -69,7 +69,7 @@ let package = Package(
             dependencies: ["CMicroHTTPD", "Threads", httpTypes, logging],
             swiftSettings: rules
         ),
-        .target(name: "CCurl", linkerSettings: [.linkedLibrary("curl-gnutls")]),
+        .target(name: "CCurl", linkerSettings: [.linkedLibrary("curl")]),
         .target(name: "HTTPClient", dependencies: ["CCurl", "Threads", collections, httpTypes], swiftSettings: rules),
         .target(
             name: "Cluster",
@@ -221,7 +221,7 @@ let package = Package(
             name: "ReleasedTests",
             dependencies: ["OpenAPITestSupport", "ProcessTestSupport", "TandemClient", "TandemTesting"],
             path: "Tests/Released",
-            exclude: ["API", "Directories", "Interface.txt"],
+            exclude: ["API", "Directories", "Interface.txt", "releases.txt"],
             swiftSettings: rules
         ),
         .testTarget(
@@ -231,6 +231,6 @@ let package = Package(
             exclude: ["Scenarios"],
             swiftSettings: rules
         ),
-        .testTarget(name: "TidyTests", path: "Tests/Tidy", swiftSettings: rules),
+        .testTarget(name: "TidyTests", dependencies: ["ProcessTestSupport"], path: "Tests/Tidy", swiftSettings: rules),
     ]
 )

@@ -1,6 +1,8 @@
 # What the scripts of deploy/ share. Sourced, not run.
 # shellcheck shell=bash disable=SC2034
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+# Cached tools: Python environments and released programs.
+tools=$root/.build/tools
 
 # Prints each argument on a line of its own.
 say() { printf '%s\n' "$@"; }
@@ -8,6 +10,16 @@ fail() {
     printf '%s: %s\n' "${0##*/}" "$*" >&2
     exit 1
 }
+
+# Reports a wrong command line, followed by the script's own `usage`.
+usage_error() {
+    printf '%s: %s\n\n' "${0##*/}" "$1" >&2
+    usage >&2
+    exit 2
+}
+
+# Keeps the processes that a script starts away from a cluster that the caller's environment names.
+unset_cluster_variables() { unset TANDEM_URL TANDEM_JOIN TANDEM_VOTER TANDEM_WITNESS TANDEM_ADVERTISE; }
 
 # Asks a node on this machine: directly, also where http_proxy is set.
 ask() { curl --silent --noproxy '*' "$@"; }
@@ -23,20 +35,25 @@ program_settings=("${build_settings[@]}" --package-path "$root" --scratch-path "
 # What Swift needs to build and link Tandem on bare Debian 12.
 build_packages=(
     binutils curl gcc git libc6-dev libcurl4-gnutls-dev libmicrohttpd-dev libsqlite3-dev libstdc++-12-dev pkg-config
+    zlib1g-dev
 )
 
-# Installs the Debian packages named that are missing, and nothing where none is.
+has_apt() { hash dpkg-query apt-get 2>/dev/null; }
+
+# Installs the named Debian packages that are missing. Without apt, it only lists them.
 need_packages() {
     local missing=() package
-    command -v dpkg-query >/dev/null ||
-        fail "this system is not Debian. Install the equivalents of these packages yourself: $*"
+    if ! has_apt; then
+        say "This system has no apt. Assuming that equivalents of these Debian packages are installed: $*" >&2
+        return 0
+    fi
     for package in "$@"; do
         [[ $(dpkg-query --show --showformat='${db:Status-Status}' "$package" 2>/dev/null) == installed ]] ||
             missing+=("$package")
     done
     ((${#missing[@]})) || return 0
 
-    local apt=(env DEBIAN_FRONTEND=noninteractive apt-get)
+    local apt=(env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300)
     if ((EUID != 0)); then
         command -v sudo >/dev/null || fail "packages are missing. As root, run: apt-get install ${missing[*]}"
         apt=(sudo "${apt[@]}")
@@ -57,9 +74,40 @@ need_swift() {
     fi
     [[ $found =~ ^([0-9]+)\.([0-9]+)$ ]] &&
         ((BASH_REMATCH[1] > 6 || (BASH_REMATCH[1] == 6 && BASH_REMATCH[2] >= 3))) && return 0
-    fail "Swift 6.3 or newer is needed; found: ${found:-an unknown version}.
-Install the toolchain for Debian 12 as https://www.swift.org/install/linux/ says (swiftly, or the archive unpacked
-under /opt/swift), see that \`swift --version\` answers, and run this again."
+    fail "Swift 6.3 or newer is required; found: ${found:-an unknown version}.
+Install it from https://www.swift.org/install/linux/ and check that \`swift --version\` works."
+}
+
+# Installs or checks everything that a build requires.
+need_build_tools() {
+    need_libraries
+    need_swift
+}
+
+need_libraries() {
+    local header missing=()
+    # Package names differ between distributions, so a system that has the tools and headers is left alone.
+    for header in microhttpd.h curl/curl.h sqlite3.h zlib.h; do
+        gcc -E -include "$header" -x c /dev/null &>/dev/null || missing+=("$header")
+    done
+    hash curl gcc git 2>/dev/null || missing+=('curl, gcc or git')
+    [[ $(gcc -print-file-name=libstdc++.so 2>/dev/null) == /* ]] || missing+=(libstdc++.so)
+    ((${#missing[@]})) || return 0
+    has_apt || fail "not found: ${missing[*]}.
+Install curl, gcc, git and the development packages of libstdc++, libmicrohttpd, libcurl, SQLite and zlib."
+    need_packages "${build_packages[@]}"
+}
+
+# Installs PyPI packages into the virtual environment $tools/NAME. Usage: need_python_tools NAME REQUIREMENT ...
+need_python_tools() {
+    local venv=$tools/$1
+    shift
+    [[ ! -f $venv/installed || $(<"$venv/installed") != "$venv $*" ]] || return 0
+    python3 -c 'import ensurepip' 2>/dev/null || need_packages python3-venv
+    say "Installing Python packages: $*"
+    python3 -m venv --clear "$venv" || fail "cannot create the virtual environment $venv"
+    "$venv/bin/pip" install --quiet --disable-pip-version-check "$@" || fail "pip could not install (see above): $*"
+    say "$venv $*" >"$venv/installed"
 }
 
 # Whether something listens on port $1 of this machine's loopback.

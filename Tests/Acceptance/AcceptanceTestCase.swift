@@ -1,12 +1,12 @@
 import Dispatch
 import Foundation
 import HTTPClient
+import ProcessTestSupport
 import TandemTesting
 import XCTest
 
-/// The nodes under test: those that `TANDEM_URL` names, separated by commas, else a pair with a witness of our own, as
-/// `deploy/run` starts it.
-class AcceptanceTestCase: XCTestCase {
+/// Tests against the nodes in `TANDEM_URL` if `TestEnvironment` allows them, or else a throwaway pair with a witness.
+class AcceptanceTestCase: SystemTestCase {
     /// One client for the process: its connections are kept, as a service's would be.
     private static let client = HTTPClient(name: "acceptance")
     private static let shared = SharedNodes()
@@ -16,6 +16,7 @@ class AcceptanceTestCase: XCTestCase {
     let party = "test-\(UUID().uuidString)"
 
     override func setUp() async throws {
+        try await super.setUp()
         nodes = try await Self.shared.urls().map { API(url: $0, client: Self.client) }
     }
 
@@ -63,9 +64,8 @@ private actor SharedNodes {
     private var cluster: ThrowawayCluster?
 
     func urls() async throws -> [String] {
-        if let given = ProcessInfo.processInfo.environment["TANDEM_URL"], !given.isEmpty {
-            return given.split(separator: ",").map(String.init)
-        }
+        let given = TestEnvironment.current.clusterURLs
+        if !given.isEmpty { return given }
         if let cluster { return cluster.urls }
         let started = try await ThrowawayCluster.start(nodes: 2, witness: true)
         cluster = started

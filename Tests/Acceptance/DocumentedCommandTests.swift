@@ -4,7 +4,7 @@ import TandemTesting
 import XCTest
 
 /// The shell blocks of README.md and docs/ that are marked `console` print what stands below their commands.
-final class DocumentedCommandTests: XCTestCase {
+final class DocumentedCommandTests: SystemTestCase {
     private static let root = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()
         .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
 

@@ -5,7 +5,7 @@ import TandemTesting
 import XCTest
 
 /// The testing library, used as its documentation says.
-final class ThrowawayClusterTests: XCTestCase {
+final class ThrowawayClusterTests: SystemTestCase {
     private var cluster: ThrowawayCluster?
 
     override func tearDown() async throws {

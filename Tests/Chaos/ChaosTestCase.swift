@@ -76,6 +76,10 @@ class ChaosTestCase: XCTestCase {
         return (started, network, names)
     }
 
+    override func setUp() async throws {
+        try XCTSkipUnless(TestEnvironment.current.runsSystemTests, TestEnvironment.skipReason)
+    }
+
     override func tearDown() async throws {
         await cluster?.stop(printingLogs: testRun?.totalFailureCount != 0)
         names?.stop()

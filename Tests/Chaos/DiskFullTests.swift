@@ -102,7 +102,7 @@ final class DiskFullTests: ChaosTestCase {
 }
 
 /// Only the primary's disk is full.
-final class FullPrimaryTests: XCTestCase {
+final class FullPrimaryTests: ChaosTestCase {
     private var nodes: WanderingNodes?
     private var disk: SmallDisk?
 

@@ -4,7 +4,7 @@ import TandemTesting
 import XCTest
 
 /// Nodes that come back elsewhere, copies of their directories, and strangers with their names.
-final class MovedNodeTests: XCTestCase {
+final class MovedNodeTests: ChaosTestCase {
     private var nodes: WanderingNodes?
 
     private func makeNodes(ports: Int) throws -> WanderingNodes {

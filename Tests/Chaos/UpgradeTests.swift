@@ -1,24 +1,29 @@
 import Foundation
 import ProcessTestSupport
+import Raft
 import TandemClient
 import TandemTesting
 import XCTest
 
 /// Nodes of a released version are replaced by today's, one after the other and under load.
-final class UpgradeTests: XCTestCase {
+final class UpgradeTests: ChaosTestCase {
     private var nodes: WanderingNodes?
 
     override func tearDown() async throws {
         await nodes?.stopAll(printingLogs: testRun?.totalFailureCount != 0)
     }
 
-    /// `deploy/phases/upgrade` builds the program.
+    /// `Tests/Tools/phases/upgrade` builds the program.
     private func releasedProgram() throws -> String {
         guard let path = ProcessInfo.processInfo.environment["TANDEM_RELEASED"] else {
             throw XCTSkip("takes a released program, named by TANDEM_RELEASED: deploy/test upgrade")
         }
         return path
     }
+
+    /// The newest format that the released program supports, from `Tests/Released/releases.txt`.
+    private let releasedFormat =
+        ProcessInfo.processInfo.environment["TANDEM_RELEASED_FORMAT"].flatMap { UInt8($0) } ?? 1
 
     func testThreeNodesAreUpgradedUnderLoad() async throws {
         let places = ["a": 0, "b": 1, "c": 2]
@@ -63,11 +68,11 @@ final class UpgradeTests: XCTestCase {
         try await replace(order[0])
         let client = nodes.client(places[order[0]] ?? 0)
         let before = try await client.status(of: nodes.url(places[order[0]] ?? 0))
-        XCTAssertEqual(before.cluster.format, 1)
+        XCTAssertEqual(before.cluster.format, releasedFormat)
         try await replace(order[order.count - 1])
         for place in places.values {
             try await nodes.eventually("the next format is in force") {
-                try await client.status(of: nodes.url(place)).cluster.format == 2 ? true : nil
+                try await client.status(of: nodes.url(place)).cluster.format == Format.latest.rawValue ? true : nil
             }
         }
         try await load.waitForAcknowledgements()
@@ -81,7 +86,8 @@ final class UpgradeTests: XCTestCase {
             XCTAssertEqual(history.messages, histories[0].messages)
         }
 
-        // Now none can.
+        // A downgrade is refused only if the format has changed.
+        guard releasedFormat < Format.latest.rawValue else { return }
         try await nodes.stop(order[0])
         let files = try contents(of: nodes.data(order[0]).appendingPathComponent("log"))
         let old = try await nodes.start(order[0], at: places[order[0]] ?? 0, flags, program: released)

@@ -1,4 +1,5 @@
 import Foundation
+import ProcessTestSupport
 import TandemClient
 import TandemTesting
 import XCTest
@@ -6,6 +7,10 @@ import XCTest
 /// Today's program opens what released ones left on disk, whole. `Directories/make` made the archives.
 final class DirectoryTests: XCTestCase {
     private var released: ReleasedCluster?
+
+    override func setUp() async throws {
+        try XCTSkipUnless(TestEnvironment.current.runsSystemTests, TestEnvironment.skipReason)
+    }
 
     override func tearDown() async throws {
         await released?.stop(printingLogs: testRun?.totalFailureCount != 0)
@@ -21,6 +26,18 @@ final class DirectoryTests: XCTestCase {
 
     func testOpensTheDirectoriesOfAPairWhoseBackupLacksMessages() async throws {
         try await assertOpens("pair-e8919c0")
+    }
+
+    func testOpensOneStoppedNodeInFormat2() async throws {
+        try await assertOpens("one-6fa9999")
+    }
+
+    func testOpensThreeKilledNodesInFormat2() async throws {
+        try await assertOpens("three-6fa9999")
+    }
+
+    func testOpensAPairWithALaggingBackupInFormat2() async throws {
+        try await assertOpens("pair-6fa9999")
     }
 
     func testEveryArchiveHasATest() throws {

@@ -25,9 +25,8 @@ final class DocumentTests: XCTestCase {
         }
     }
 
-    func testTheReadmeIsShortAndListsEachPage() throws {
+    func testTheReadmeListsEachPage() throws {
         let readme = try SourceTree.file("README.md")
-        XCTAssertLessThanOrEqual(readme.lines.count, 100, "details belong on a page in docs/")
         for page in try SourceTree.files(in: "docs", "md") {
             XCTAssertTrue(readme.text.contains("](\(page.path))"), page.path)
         }

@@ -75,10 +75,15 @@ struct SourceTree {
         try files(in: "Sources", "swift") + files(in: "Tests", "swift") + [file("Package.swift")]
     }
 
+    /// The shell scripts that build, run and test the project.
     static func scripts() throws -> [File] {
-        try [
-            "deploy/run", "deploy/test", "deploy/package", "deploy/phases/api", "deploy/phases/elsewhere",
-            "deploy/phases/package", "deploy/lib.sh", ".ci/run",
-        ].map(file)
+        try [".ci", "deploy", "Tests/Tools", "Tests/Tools/phases"].flatMap { folder in
+            try FileManager.default
+                .contentsOfDirectory(at: root.appendingPathComponent(folder), includingPropertiesForKeys: nil)
+                .filter { try $0.resourceValues(forKeys: [.isRegularFileKey]).isRegularFile == true }
+                .filter { ["", "sh"].contains($0.pathExtension) }
+                .map { try file("\(folder)/\($0.lastPathComponent)") }
+                .filter { $0.path.hasSuffix(".sh") || $0.lines.first?.hasSuffix("sh") == true }
+        }
     }
 }
