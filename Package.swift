@@ -79,14 +79,14 @@ let package = Package(
             ],
             swiftSettings: rules
         ),
+        .target(name: "COpenAPI"),
         .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
         .target(
             name: "Gateway",
             dependencies: [
-                "CZlib", "Cluster", "Coding", "HTTPClient", "HTTPServer", "Messaging", "Raft", "Replica", "Storage",
-                httpTypes, logging,
+                "COpenAPI", "CZlib", "Cluster", "Coding", "HTTPClient", "HTTPServer", "Messaging", "Raft", "Replica",
+                "Storage", httpTypes, logging,
             ],
-            resources: [.embedInCode("openapi.yaml")],
             swiftSettings: rules
         ),
         .target(name: "TandemClient", dependencies: ["HTTPClient", "Messaging", httpTypes], swiftSettings: rules),

@@ -12,7 +12,7 @@ final class OpenAPITests: XCTestCase {
     private var routes: [Route] { ContractNode().router.routes }
 
     func testTheNodeServesThisFile() throws {
-        XCTAssertEqual(String(decoding: PackageResources.openapi_yaml, as: UTF8.self), try OpenAPI().text)
+        XCTAssertEqual(String(decoding: DocumentHandler.openAPIDocument, as: UTF8.self), try OpenAPI().text)
     }
 
     func testEveryRouteIsDocumentedAndEveryDocumentedCallIsRouted() throws {

@@ -1,9 +1,12 @@
+import COpenAPI
 import Cluster
 import HTTPServer
 import HTTPTypes
 
 /// Documents that never change while a node runs: its version, its description, its explanations.
 struct DocumentHandler: Sendable {
+    static let openAPIDocument = Array(String(cString: copenapi_document()).utf8)
+
     let version: String
 
     func version(_ call: Call) throws(Problem) {
@@ -16,7 +19,7 @@ struct DocumentHandler: Sendable {
             Response(
                 status: .ok,
                 headers: [.contentType: "application/yaml", .cacheControl: "no-cache"],
-                body: PackageResources.openapi_yaml
+                body: Self.openAPIDocument
             )
         )
     }
