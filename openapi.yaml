@@ -206,6 +206,7 @@ paths:
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
         '413': { $ref: '#/components/responses/BodyTooLarge' }
         '414': { $ref: '#/components/responses/URLTooLong' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
@@ -446,6 +447,7 @@ paths:
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '409': { $ref: '#/components/responses/MembershipConflict' }
         '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
         '413': { $ref: '#/components/responses/BodyTooLarge' }
         '414': { $ref: '#/components/responses/URLTooLong' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
@@ -491,6 +493,7 @@ paths:
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '409': { $ref: '#/components/responses/MembershipConflict' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
         '413': { $ref: '#/components/responses/BodyTooLarge' }
         '414': { $ref: '#/components/responses/URLTooLong' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
@@ -533,6 +536,7 @@ paths:
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '409': { $ref: '#/components/responses/MembershipConflict' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
         '413': { $ref: '#/components/responses/BodyTooLarge' }
         '414': { $ref: '#/components/responses/URLTooLong' }
         '421': { $ref: '#/components/responses/Misdirected' }
@@ -577,6 +581,7 @@ paths:
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '409': { $ref: '#/components/responses/NoSuccessor' }
         '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
         '413': { $ref: '#/components/responses/BodyTooLarge' }
         '414': { $ref: '#/components/responses/URLTooLong' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
@@ -626,6 +631,7 @@ paths:
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '409': { $ref: '#/components/responses/NotPromoted' }
         '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
         '413': { $ref: '#/components/responses/BodyTooLarge' }
         '414': { $ref: '#/components/responses/URLTooLong' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
@@ -701,6 +707,7 @@ paths:
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
         '413': { $ref: '#/components/responses/BodyTooLarge' }
         '414': { $ref: '#/components/responses/URLTooLong' }
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
@@ -1740,6 +1747,7 @@ components:
         - /problems/conflicting-parameters
         - /problems/no-such-member
         - /problems/no-successor
+        - /problems/precondition-failed
         - /problems/primary-known
         - /problems/other-epoch
         - /problems/not-promotable
@@ -1839,6 +1847,10 @@ components:
     ForeignPeer:
       description: Another cluster, or a member that this node does not know.
       x-problems: [foreign-peer]
+      content: *problem
+    PreconditionFailed:
+      description: The condition in `If-Match` or `If-None-Match` is false. Writable resources have no entity tags.
+      x-problems: [precondition-failed]
       content: *problem
     LengthRequired:
       description: A body without a length.

@@ -20,7 +20,11 @@ final class StatusContractTests: XCTestCase {
         let document = check.document
         for operation in try document.operations() {
             let responses = try document.responses(of: operation)
-            let ways = try ways(of: operation)
+            var ways = try ways(of: operation)
+            let method = try XCTUnwrap(HTTPRequest.Method(operation.method))
+            if [.post, .put, .delete].contains(method), !PeerPath.all.contains(operation.path) {
+                ways["412"] = { try $0.ask(method, operation.path.replacing("{id}", with: "b"), [.ifMatch: #""no""#]) }
+            }
             XCTAssertEqual(Set(responses.keys), Set(ways.keys), operation.name)
             for (status, way) in ways {
                 guard let response = responses[status] else { continue }

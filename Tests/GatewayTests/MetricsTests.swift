@@ -45,6 +45,29 @@ final class MetricsTests: GatewayTestCase {
         XCTAssertGreaterThan(try XCTUnwrap(samples["\(name)_sum{method=\"POST\",path=\"/messages\"}"]), 0)
     }
 
+    func testLongPollsDoNotCountAsSlowReads() async throws {
+        _ = try await send()
+        for query in ["", "?wait=0s", "?wait=2s"] { _ = try await ask(.get, "/messages\(query)") }
+        let samples = try await samples()
+        let labels = #"method="GET",path="/messages""#
+        XCTAssertEqual(samples["tandem_http_request_duration_seconds_count{\(labels)}"], 2)
+        XCTAssertEqual(samples["tandem_http_long_poll_duration_seconds_count{\(labels)}"], 1)
+        XCTAssertEqual(samples["tandem_http_requests_total{\(labels),status=\"200\"}"], 3)
+    }
+
+    func testProcessMetricsDescribeThisProcess() async throws {
+        let pipes = (0..<50).map { _ in Pipe() }
+        defer { withExtendedLifetime(pipes) {} }
+        let samples = try await samples()
+        func value(_ name: String) throws -> Double { try XCTUnwrap(samples["process_\(name)"], name) }
+        XCTAssertGreaterThan(try value("open_fds"), 100)
+        XCTAssertGreaterThan(try value("max_fds"), try value("open_fds"))
+        XCTAssertGreaterThan(try value("resident_memory_bytes"), 5_000_000)
+        XCTAssertGreaterThan(try value("virtual_memory_bytes"), try value("resident_memory_bytes"))
+        XCTAssertLessThanOrEqual(try value("cpu_seconds_total"), Double(clock()) / 1_000_000 + 0.1)
+        XCTAssertEqual(try value("start_time_seconds"), Date().timeIntervalSince1970, accuracy: 86_400)
+    }
+
     func testTheNodeIsThere() async throws {
         replica.update { state in
             state.status.problems = [.init(name: .degraded, detail: "The backup is out.")]

@@ -8,11 +8,15 @@ final class MeasuredExchange: Answering {
     private let measures: RouteMeasures
     private let begun = ContinuousClock.now
     private let isCounted = Atomic(false)
+    private let isLongPoll = Atomic(false)
 
     init(_ exchange: any Answering, _ measures: RouteMeasures) {
         self.exchange = exchange
         self.measures = measures
     }
+
+    /// A long poll's duration is mostly idle time, so it is kept out of the latency histogram.
+    func markAsLongPoll() { isLongPoll.store(true, ordering: .relaxed) }
 
     var request: Request { exchange.request }
 
@@ -36,7 +40,11 @@ final class MeasuredExchange: Answering {
 
     private func counted(_ response: Response) -> Response {
         if !isCounted.exchange(true, ordering: .relaxed) {
-            measures.count(status: response.status.code, after: ContinuousClock.now - begun)
+            measures.count(
+                status: response.status.code,
+                after: ContinuousClock.now - begun,
+                isLongPoll: isLongPoll.load(ordering: .relaxed)
+            )
         }
         return response
     }

@@ -27,7 +27,7 @@ struct MetricsHandler: Sendable {
                 headers: [
                     .contentType: "text/plain; version=0.0.4; charset=utf-8", .cacheControl: "no-store",
                 ],
-                body: Array(metrics.text.utf8)
+                body: Array((metrics.text + ProcessMetrics.text).utf8)
             )
         )
     }
@@ -90,9 +90,14 @@ struct MetricsHandler: Sendable {
             }
         }
         let name = "http_request_duration_seconds"
-        metrics.begin(name, .histogram, "How long answers took. For a stream, the time until it began.")
+        metrics.begin(name, .histogram, "Response latency, excluding long polls. For a stream, the time to its start.")
         for (method, path, values) in measured {
             metrics.add(name, [("method", method), ("path", path)], values.times)
+        }
+        let longPolls = "http_long_poll_duration_seconds"
+        metrics.begin(longPolls, .histogram, "The duration of requests with the wait parameter, including idle time.")
+        for (method, path, values) in measured where values.longPollTimes.counts.contains(where: { $0 > 0 }) {
+            metrics.add(longPolls, [("method", method), ("path", path)], values.longPollTimes)
         }
     }
 

@@ -5,14 +5,17 @@ struct MetricsText {
     enum Kind: String { case counter, gauge, histogram }
 
     private(set) var text = ""
+    private let prefix: String
+
+    init(prefix: String = "tandem_") { self.prefix = prefix }
 
     /// Begins a metric. Its samples follow.
     ///
     /// - Parameters:
-    ///   - name: without `tandem_`, in base units: seconds, bytes.
+    ///   - name: without the prefix, in base units: seconds, bytes.
     ///   - help: a sentence.
     mutating func begin(_ name: String, _ kind: Kind, _ help: String) {
-        text += "# HELP tandem_\(name) \(help)\n# TYPE tandem_\(name) \(kind.rawValue)\n"
+        text += "# HELP \(prefix)\(name) \(help)\n# TYPE \(prefix)\(name) \(kind.rawValue)\n"
     }
 
     mutating func add(_ name: String, _ labels: KeyValuePairs<String, String>, _ value: Double) {
@@ -33,7 +36,7 @@ struct MetricsText {
     }
 
     private mutating func add(_ name: String, _ labels: [(String, String)], _ value: Double) {
-        text += "tandem_" + name
+        text += prefix + name
         if !labels.isEmpty {
             text += "{" + labels.map { "\($0)=\"\(Self.escaped($1))\"" }.joined(separator: ",") + "}"
         }

@@ -6,16 +6,17 @@ package final class RouteMeasures: Sendable {
     struct Values: Sendable {
         var answers: [Int: UInt64] = [:]
         var times = DurationCounts()
+        var longPollTimes = DurationCounts()
     }
 
     private let counted = Mutex(Values())
 
     var values: Values { counted.withLock { $0 } }
 
-    func count(status: Int, after time: Duration) {
+    func count(status: Int, after time: Duration, isLongPoll: Bool) {
         counted.withLock { values in
             values.answers[status, default: 0] += 1
-            values.times.add(time)
+            if isLongPoll { values.longPollTimes.add(time) } else { values.times.add(time) }
         }
     }
 }

@@ -40,7 +40,7 @@ package struct ProblemType: CaseIterable, Sendable {
         .unsupportedTransferEncoding, .unsupportedVersion, .tooManyConnections,
         // The request can be read, but not carried out.
         .invalidBody, .invalidField, .keyReused, .foreignPage, .tooManyCopies, .conflictingParameters, .noSuchMember,
-        .noSuccessor,
+        .noSuccessor, .preconditionFailed,
         .primaryKnown, .otherEpoch, .notPromotable, .lossNotAccepted, .promotedApart, .memberExists,
         .membershipRefused, .unknownHost, .anotherCluster, .foreignPeer,
         // The cluster can't do it now.

@@ -71,12 +71,24 @@ package struct Router: Sendable {
             )
         }
         // From here on, every answer is counted, and logged if that is wanted.
-        let answering = log.follow(MeasuredExchange(exchange, route.measures))
+        let measured = MeasuredExchange(exchange, route.measures)
+        let answering = log.follow(measured)
         do throws(Problem) {
             let query = try Query(request.query, for: route)
-            try route.handler(
-                Call(exchange: answering, pathValues: pathValues, query: query, siblings: candidates, table: routes)
+            let call = Call(
+                exchange: answering,
+                pathValues: pathValues,
+                query: query,
+                siblings: candidates,
+                table: routes
             )
+            if method == .get {
+                let wait = try query.duration("wait", atMost: MessageSelection.waitMax)
+                if let wait, wait > .zero { measured.markAsLongPoll() }
+            } else if route.audience == .clients, method != .options {
+                try call.checkWritePreconditions()
+            }
+            try route.handler(call)
         } catch {
             answering.refuse(error)
         }

@@ -57,6 +57,15 @@ extension ProblemType {
         remedy: "Leave one of them out."
     )
 
+    static let preconditionFailed = ProblemType(
+        "precondition-failed",
+        .preconditionFailed,
+        "A precondition failed",
+        means: "The condition in `If-Match` or `If-None-Match` is false, so nothing was changed. Writable resources "
+            + "have no entity tags: only `*` can match.",
+        remedy: "Remove the header. To store a message at most once, use `Idempotency-Key`."
+    )
+
     static let unknownHost = ProblemType(
         "unknown-host",
         .misdirectedRequest,
