@@ -18,7 +18,11 @@ static const long IDLE_SECONDS_MAX = 45;
 /* A machine that comes back under its name may have another address: each new connection asks again. */
 static const long NAME_SECONDS_MAX = 1;
 
-bool ccurl_initialize(void) { return curl_global_init(CURL_GLOBAL_ALL) == CURLE_OK; }
+_Static_assert(LIBCURL_VERSION_NUM >= CCURL_VERSION_MIN_NUMBER, "install libcurl " CCURL_VERSION_MIN " or newer");
+
+bool ccurl_is_supported(void) { return curl_version_info(CURLVERSION_NOW)->version_num >= CCURL_VERSION_MIN_NUMBER; }
+
+bool ccurl_initialize(void) { return ccurl_is_supported() && curl_global_init(CURL_GLOBAL_ALL) == CURLE_OK; }
 
 void ccurl_set_common_options(CURL *easy) {
   /* Threads and SIGALRM do not mix. */

@@ -12,6 +12,8 @@ package struct HTTPServerError: Error, Equatable, CustomStringConvertible {
     package let code: Code
     /// What went wrong and what to do about it.
     package let message: String
+    /// Whether the same start may succeed later: DHCP or a VPN can assign the address after the service starts.
+    package var isTemporary = false
 
     package var description: String { message }
 
@@ -28,6 +30,15 @@ package struct HTTPServerError: Error, Equatable, CustomStringConvertible {
             code: .badAddress,
             message:
                 "can't listen on \"\(host)\" (\(reason)): give an IPv4 or IPv6 address of this machine, or localhost"
+        )
+    }
+
+    static func unassignedAddress(_ host: String) -> HTTPServerError {
+        HTTPServerError(
+            code: .badAddress,
+            message: "can't listen on \"\(host)\": no network interface has this address. Retry once it is assigned, "
+                + "or use an address of this machine",
+            isTemporary: true
         )
     }
 

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Glibc
+import HTTPClient
 
 /// The `tandem` command: a node, and the tools to use and observe a cluster.
 @main
@@ -27,6 +28,7 @@ struct Tandem: AsyncParsableCommand {
         ProcessStart.occupyStandardDescriptors()
         var variables: [String] = []
         do {
+            try checkSystem()
             let completed = try completedArguments()
             variables = completed.variables
             var command = try parseAsRoot(completed.arguments)
@@ -40,6 +42,17 @@ struct Tandem: AsyncParsableCommand {
         } catch {
             end(with: error, variables: variables)
         }
+    }
+
+    private static func checkSystem() throws(CommandFailure) {
+        // The Swift runtime reads the arguments from /proc, and silently reports none if that fails.
+        guard CommandLine.argc > 0 else {
+            throw CommandFailure(
+                status: .refused,
+                message: "can't read the command line from /proc/self/cmdline. Mount /proc: mount -t proc proc /proc"
+            )
+        }
+        if let reason = CurlLibrary.incompatibility { throw CommandFailure(status: .refused, message: reason) }
     }
 
     /// The long options of all subcommands, without their dashes.

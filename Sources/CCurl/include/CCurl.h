@@ -67,6 +67,12 @@ typedef struct {
   const char *key;
 } ccurl_tls;
 
+/* An older libcurl would ignore options that restrict protocols and keep name lookups from blocking. */
+#define CCURL_VERSION_MIN "7.87.0"
+#define CCURL_VERSION_MIN_NUMBER 0x075700
+/* Whether the library loaded at run time has at least that version. May be called before ccurl_initialize. */
+bool ccurl_is_supported(void);
+
 /* Must have returned true once before anything else here is called. */
 bool ccurl_initialize(void);
 

@@ -91,6 +91,7 @@ struct ListeningSocket: Sendable {
         var boundPort: UInt16 = 0
         let result = cmicrohttpd_listen(host, port, backlog, &boundPort)
         switch -result {
+        case EADDRNOTAVAIL: throw .unassignedAddress(host)
         case EADDRINUSE: throw .portInUse(port, of: host)
         case EMFILE, ENFILE, ENOBUFS, ENOMEM: throw .noResources("a listening socket", reason: errorText(-result))
         case 1...: throw .badAddress(host, reason: errorText(-result))
