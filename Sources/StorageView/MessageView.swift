@@ -33,7 +33,7 @@ package final class MessageView: Sendable {
     /// The most messages that are in memory only.
     private static let recentMax = 1 << 16
 
-    /// How far the index has come. `ids` finds every message up to here.
+    /// How far the index has come. `search` finds every message up to here.
     package var position: ViewPosition { state.withLock { $0.recent.position } }
 
     /// How far the files have come. What is newer must be fed again after a crash.
@@ -69,7 +69,7 @@ package final class MessageView: Sendable {
         for start in files.starts {
             let part = try ViewPart(path: files.path(after: start), after: ViewPosition(index: start, chain: .empty))
             guard parts.last.map({ $0.position.index == start }) ?? true else {
-                throw StorageError(.unavailable, "A part of the view is missing before entry \(start).")
+                throw StorageError(.unavailable, "An index file is missing before entry \(start).")
             }
             parts.append(part)
         }
@@ -95,7 +95,7 @@ package final class MessageView: Sendable {
         } catch {
             throw StorageError(
                 .ioError,
-                "The view can't be made: \(error). Make room, or make its directory writable."
+                "The index can't be created: \(error). Free disk space, or make its directory writable."
             )
         }
     }
@@ -129,7 +129,7 @@ package final class MessageView: Sendable {
             try part.insert(recent)
         } catch {
             discard(part, after: error)
-            throw StorageError(.ioError, "The view can't take in messages up to \(recent.position.index): \(error)")
+            throw StorageError(.ioError, "The index can't store messages up to \(recent.position.index): \(error)")
         }
         state.withLock { state in
             // A reader may have found the files damaged.
@@ -166,11 +166,11 @@ package final class MessageView: Sendable {
         } catch let error as StorageError {
             throw error
         } catch {
-            throw StorageError(.ioError, "The view can't go on in another file: \(error)")
+            throw StorageError(.ioError, "A new index file can't be created: \(error)")
         }
     }
 
-    private static let beingMade = StorageError(.unavailable, "The view is being made anew.")
+    private static let beingMade = StorageError(.unavailable, "The index is being rebuilt.")
 
     /// If one file is damaged, all are useless, and the index is made anew.
     private func discard(_ part: ViewPart, after error: any Error) {
@@ -187,59 +187,30 @@ package final class MessageView: Sendable {
         for part in parts { try? part.close() }
     }
 
-    /// The ids of messages with this recipient and this sender, in ascending order unless `newestFirst`.
-    ///
-    /// - Parameters:
-    ///   - recipient: nil for any; one of the two must be given.
-    ///   - after: only greater ids.
-    ///   - through: only ids up to this one, which the index must have reached.
-    package func ids(
-        recipient: String?,
-        sender: String?,
-        after: UInt64,
-        through: UInt64,
-        newestFirst: Bool = false,
-        limit: Int
-    ) throws(StorageError) -> [UInt64] {
-        guard after < through, limit > 0 else { return [] }
-        var query = ViewQuery(
-            recipient: recipient,
-            sender: sender,
-            after: after,
-            through: through,
-            newestFirst: newestFirst,
-            limit: limit
-        )
+    /// Finds the ids of the messages that match a query.
+    package func search(_ query: ViewQuery) throws(StorageError) -> ViewMatches {
+        guard query.after < query.through, query.limit > 0 else { return ViewMatches() }
         let (parts, start, end, recentIDs) = state.withLock { state in
             (state.parts, state.recent.start.index, state.recent.position.index, state.recent.ids(query))
         }
-        guard !parts.isEmpty, end.rawValue >= through else { throw Self.beingMade }
-        // Meanwhile, the recent messages may be written to the last part.
-        query.through = min(through, start.rawValue)
-        if newestFirst {
-            query.limit -= recentIDs.count
-            return recentIDs + (try ids(query, in: parts.reversed()))
-        }
-        let older = try ids(query, in: parts)
-        return older + recentIDs.prefix(limit - older.count)
-    }
-
-    private func ids(_ query: ViewQuery, in parts: [ViewPart]) throws(StorageError) -> [UInt64] {
-        var found: [UInt64] = []
-        for part in parts where found.count < query.limit {
+        guard !parts.isEmpty, end.rawValue >= query.through else { throw Self.beingMade }
+        var result = ViewMatches(ids: query.newestFirst ? recentIDs : [])
+        for part in query.newestFirst ? parts.reversed() : parts where result.ids.count < query.limit {
             var query = query
             query.after = max(query.after, part.start.rawValue)
-            query.through = min(query.through, part.position.index.rawValue)
-            query.limit -= found.count
+            // Meanwhile, the recent messages may be written to the last part.
+            query.through = min(query.through, start.rawValue, part.position.index.rawValue)
             guard query.after < query.through else { continue }
             do {
-                found += try part.ids(query)
+                try part.search(query, into: &result)
             } catch {
                 discard(part, after: error)
-                throw StorageError(.ioError, "The view can't be read: \(error)")
+                throw StorageError(.ioError, "The index can't be read: \(error)")
             }
+            if result.stoppedAt != nil { return result }
         }
-        return found
+        if !query.newestFirst { result.ids += recentIDs.prefix(query.limit - result.ids.count) }
+        return result
     }
 
     /// Writes what is in memory only, and closes the databases. Nothing else may be called afterwards.
@@ -250,7 +221,7 @@ package final class MessageView: Sendable {
         do {
             for part in state.withLock({ $0.parts }) { try part.close() }
         } catch {
-            throw StorageError(.ioError, "The view can't be closed: \(error)")
+            throw StorageError(.ioError, "The index can't be closed: \(error)")
         }
         try written.get()
     }
@@ -272,7 +243,7 @@ extension MessageView {
             do {
                 try part.remove()
             } catch {
-                throw StorageError(.ioError, "A part of the view can't be removed: \(error)")
+                throw StorageError(.ioError, "An index file can't be removed: \(error)")
             }
         }
         guard let only = state.withLock({ $0.parts.count == 1 ? $0.parts[0] : nil }) else { return }

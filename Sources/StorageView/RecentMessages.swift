@@ -6,8 +6,11 @@ import Raft
 struct RecentMessages: Sendable {
     private struct Message: Sendable {
         var id: UInt64
+        var expires: Int64
         /// Places in `names`.
         var (sender, recipient): (Int32, Int32)
+
+        var posting: Posting { Posting(id: Int64(bitPattern: id), expires: expires) }
     }
 
     /// How far the files have come.
@@ -29,7 +32,8 @@ struct RecentMessages: Sendable {
     mutating func append(_ records: [ViewRecord], through end: ViewPosition) {
         for record in records where record.id > position.index.rawValue {
             let (sender, recipient) = (place(of: record.sender), place(of: record.recipient))
-            messages.append(Message(id: record.id, sender: sender, recipient: recipient))
+            let expires = record.expires.map { Int64(clamping: $0.millisecondsSinceEpoch) } ?? Posting.never
+            messages.append(Message(id: record.id, expires: expires, sender: sender, recipient: recipient))
         }
         position = end
     }
@@ -49,7 +53,7 @@ struct RecentMessages: Sendable {
         // A name that none of these messages has.
         guard sender != .some(nil), recipient != .some(nil) else { return [] }
         func isWanted(_ message: Message) -> Bool {
-            message.id > query.after && message.id <= query.through
+            message.id > query.after && message.id <= query.through && message.expires > query.now
                 && (sender == nil || message.sender == sender) && (recipient == nil || message.recipient == recipient)
         }
         return query.newestFirst
@@ -57,15 +61,15 @@ struct RecentMessages: Sendable {
             : Array(messages.lazy.filter(isWanted).prefix(query.limit).map(\.id))
     }
 
-    /// The id of each message beside the number of its recipient.
+    /// Each message with the number of its recipient.
     ///
     /// - Parameter parties: a number for each of `names`.
-    func ids(ofRecipients parties: [Int64]) -> [(party: Int64, id: Int64)] {
-        messages.map { (parties[Int($0.recipient)], Int64(bitPattern: $0.id)) }
+    func postings(ofRecipients parties: [Int64]) -> [(party: Int64, posting: Posting)] {
+        messages.map { (parties[Int($0.recipient)], $0.posting) }
     }
 
-    /// The id of each message beside the number of its sender.
-    func ids(ofSenders parties: [Int64]) -> [(party: Int64, id: Int64)] {
-        messages.map { (parties[Int($0.sender)], Int64(bitPattern: $0.id)) }
+    /// Each message with the number of its sender.
+    func postings(ofSenders parties: [Int64]) -> [(party: Int64, posting: Posting)] {
+        messages.map { (parties[Int($0.sender)], $0.posting) }
     }
 }

@@ -49,7 +49,9 @@ final class ViewPart: Sendable {
         reached.withLock { $0 = messages.position }
     }
 
-    func ids(_ query: ViewQuery) throws -> [UInt64] { try pool.read(query.ids) }
+    func search(_ query: ViewQuery, into result: inout ViewMatches) throws {
+        try pool.read { try query.run(in: $0, into: &result) }
+    }
 
     func close() throws { try pool.close() }
 

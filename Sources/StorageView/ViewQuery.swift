@@ -1,88 +1,121 @@
 import GRDB
+package import Messaging
 
-/// One question to the index.
-struct ViewQuery {
+/// A search of the index by recipient, sender, or both.
+package struct ViewQuery {
     var recipient: String?
     var sender: String?
     var after: UInt64
     var through: UInt64
     var newestFirst: Bool
     var limit: Int
+    /// In milliseconds since 1970.
+    let now: Int64
+    /// How many rows the search may read in addition to those that yield a match.
+    var rowBudget = 1024
 
-    func ids(_ database: Database) throws -> [UInt64] {
-        var filters: [(table: ViewTable, party: Int64)] = []
+    /// - Parameters:
+    ///   - after: only greater ids match.
+    ///   - through: the greatest id that matches. The index must have reached it.
+    ///   - now: messages that have expired at this time are skipped; nil includes them.
+    package init(
+        recipient: String?,
+        sender: String?,
+        after: UInt64,
+        through: UInt64,
+        newestFirst: Bool = false,
+        limit: Int,
+        now: Timestamp? = nil
+    ) {
+        precondition(recipient != nil || sender != nil, "an index search needs a recipient or a sender")
+        self.recipient = recipient
+        self.sender = sender
+        self.after = after
+        self.through = through
+        self.newestFirst = newestFirst
+        self.limit = limit
+        self.now = now.map { Int64(clamping: $0.millisecondsSinceEpoch) } ?? -1
+    }
+
+    /// Appends the matches in one file. This is a leapfrog join: each list skips to the other's next id.
+    func run(in database: Database, into result: inout ViewMatches) throws {
+        var cursors: [PartyCursor] = []
         for (table, name) in [(ViewTable.received, recipient), (.sent, sender)] {
             guard let name else { continue }
             let found = try Int64.fetchOne(database, sql: "SELECT id FROM party WHERE name = ?", arguments: [name])
-            guard let party = found else { return [] }
-            filters.append((table, party))
+            guard let party = found else { return }
+            cursors.append(PartyCursor(table: table, party: party))
         }
-        guard let first = filters.first else { preconditionFailure("the view is asked for messages of nobody") }
-        var others = filters.dropFirst().map { MessageSet(table: $0.table, party: $0.party) }
-        let (after, through) = (Int64(clamping: after), Int64(clamping: through))
-        let rows = try first.table.rows(
-            of: first.party,
-            after: after,
-            through: through,
-            newestFirst: newestFirst,
-            in: database
-        )
-        var found: [UInt64] = []
-        while found.count < limit, let row = try rows.next() {
-            for id in newestFirst ? row.ids.reversed() : Array(row.ids) where id > after && id <= through {
-                guard found.count < limit else { break }
-                var isWanted = true
-                for other in others.indices where isWanted {
-                    isWanted = try others[other].contains(id, newestFirst: newestFirst, in: database)
+        let last = keys.upperBound
+        var candidate = keys.lowerBound
+        search: while candidate <= last, result.ids.count < limit {
+            for index in cursors.indices {
+                if candidate > cursors[index].loadedThrough {
+                    guard result.rowsRead < rowBudget + cursors.count * result.ids.count else {
+                        result.stoppedAt = (candidate - 1).magnitude
+                        return
+                    }
+                    result.rowsRead += 1
+                    try cursors[index].load(from: candidate, for: self, in: database)
                 }
-                if isWanted { found.append(UInt64(id)) }
+                let next = cursors[index].seek(candidate)
+                guard next == candidate else {
+                    candidate = next
+                    continue search
+                }
             }
+            result.ids.append(candidate.magnitude)
+            candidate += 1
         }
-        return found
+    }
+
+    /// The ids to search, negated if the newest come first, so that keys ascend in either order.
+    fileprivate var keys: ClosedRange<Int64> {
+        let (first, last) = (Int64(after) + 1, Int64(through))
+        return newestFirst ? (-last)...(-first) : first...last
     }
 }
 
-/// The messages of one recipient or sender, to look ids up in.
-private struct MessageSet {
+/// The result of a search.
+package struct ViewMatches {
+    /// In the order of the query.
+    package var ids: [UInt64] = []
+    /// The last id that was checked, if the search ran out of budget.
+    package var stoppedAt: UInt64?
+    var rowsRead = 0
+}
+
+/// Iterates over the unexpired messages of one recipient or sender, one row at a time.
+private struct PartyCursor {
     let table: ViewTable
     let party: Int64
-    /// The ids of the row that was read last, and which ids no other row can have.
-    private var known: (ids: ArraySlice<Int64>, range: ClosedRange<Int64>)?
+    /// The remaining keys up to `loadedThrough`.
+    var keys: ArraySlice<Int64> = []
+    var loadedThrough = Int64.min
 
-    init(table: ViewTable, party: Int64) {
-        self.table = table
-        self.party = party
+    /// Returns the least key from `key` on that the party may have.
+    mutating func seek(_ key: Int64) -> Int64 {
+        while let first = keys.first, first < key { keys.removeFirst() }
+        return keys.first ?? loadedThrough + 1
     }
 
-    /// - Parameter newestFirst: whether the next ids to look up are smaller.
-    mutating func contains(_ id: Int64, newestFirst: Bool, in database: Database) throws -> Bool {
-        if let known, known.range.contains(id) { return known.ids.contains(id) }
-        let found = newestFirst ? try idsDown(from: id, in: database) : try idsUp(from: id, in: database)
-        known = found
-        return found.ids.contains(id)
-    }
-
-    /// The row with `id`, or the next greater ones.
-    private func idsUp(
-        from id: Int64,
-        in database: Database
-    ) throws -> (ids: ArraySlice<Int64>, range: ClosedRange<Int64>) {
-        let ids = try table.rows(of: party, after: id - 1, through: id, in: database).next()?.ids ?? []
-        return (ids, min(id, ids.first ?? id)...(ids.last ?? .max))
-    }
-
-    /// The row with `id`, or the next smaller ones.
-    private func idsDown(
-        from id: Int64,
-        in database: Database
-    ) throws -> (ids: ArraySlice<Int64>, range: ClosedRange<Int64>) {
-        let rows = try table.rows(of: party, after: 0, through: id, newestFirst: true, in: database)
-        /// No id of this set is between the smaller ones and this one.
-        var end = Int64.max
-        while let row = try rows.next(), let first = row.ids.first, let last = row.ids.last {
-            if first <= id { return (row.ids, first...(last >= id ? last : end)) }
-            end = first - 1
+    /// Loads the first row that reaches `key`.
+    mutating func load(from key: Int64, for query: ViewQuery, in database: Database) throws {
+        let rows = try table.rows(
+            of: party,
+            after: query.newestFirst ? Int64(query.after) : key - 1,
+            through: query.newestFirst ? -key : Int64(query.through),
+            newestFirst: query.newestFirst,
+            liveAt: query.now,
+            in: database
+        )
+        while let row = try rows.next() {
+            loadedThrough = query.newestFirst ? -row.first : row.last
+            guard loadedThrough >= key else { continue }
+            let ids = row.postings.compactMap { $0.expires > query.now ? $0.id : nil }
+            keys = ArraySlice(query.newestFirst ? ids.reversed().map { -$0 } : ids)
+            return
         }
-        return ([], .min...end)
+        (keys, loadedThrough) = ([], query.keys.upperBound)
     }
 }

@@ -6,8 +6,10 @@ package struct ViewRecord: Hashable, Sendable {
     package var id: UInt64
     package var sender: ExactText
     package var recipient: ExactText
+    package var expires: Timestamp?
 
-    package init(id: UInt64, sender: String, recipient: String) {
+    package init(id: UInt64, sender: String, recipient: String, expires: Timestamp? = nil) {
+        self.expires = expires
         self.id = id
         self.sender = ExactText(sender)
         self.recipient = ExactText(recipient)

@@ -4,9 +4,8 @@ import Raft
 
 /// The tables of the index.
 enum ViewSchema {
-    /// An index of another version is made anew. Version 1 mixed up names that Unicode takes for the same text, and
-    /// version 2 had a row for each message.
-    private static let version = 3
+    /// An index of another version is rebuilt from the log.
+    private static let version = 4
 
     /// Makes the tables if the file is new.
     ///
@@ -18,16 +17,16 @@ enum ViewSchema {
         let found = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
         if found == 0 { try create(database, boot: boot, after: start) }
         guard found == 0 || found == version else {
-            throw DatabaseError(resultCode: .SQLITE_SCHEMA, message: "the view has version \(found), not \(version)")
+            throw DatabaseError(resultCode: .SQLITE_SCHEMA, message: "the index has version \(found), not \(version)")
         }
         guard let row = try Row.fetchOne(database, sql: "SELECT applied, chain, boot FROM position") else {
-            throw DatabaseError(resultCode: .SQLITE_CORRUPT, message: "the view does not know its position")
+            throw DatabaseError(resultCode: .SQLITE_CORRUPT, message: "the index has no position")
         }
         let (applied, chain, madeIn): (Int64, Int64, String) = (row["applied"], row["chain"], row["boot"])
         guard madeIn == boot else {
             throw DatabaseError(
                 resultCode: .SQLITE_CORRUPT,
-                message: "the view was not synced before the machine went down"
+                message: "the index predates the last reboot and may be incomplete"
             )
         }
         return ViewPosition(
@@ -41,10 +40,12 @@ enum ViewSchema {
             sql: """
                 CREATE TABLE party (id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE);
                 CREATE TABLE received (
-                    party INTEGER NOT NULL, last INTEGER NOT NULL, steps BLOB NOT NULL, PRIMARY KEY (party, last)
+                    party INTEGER NOT NULL, last INTEGER NOT NULL, expires INTEGER NOT NULL, steps BLOB NOT NULL,
+                    PRIMARY KEY (party, last)
                 ) WITHOUT ROWID;
                 CREATE TABLE sent (
-                    party INTEGER NOT NULL, last INTEGER NOT NULL, steps BLOB NOT NULL, PRIMARY KEY (party, last)
+                    party INTEGER NOT NULL, last INTEGER NOT NULL, expires INTEGER NOT NULL, steps BLOB NOT NULL,
+                    PRIMARY KEY (party, last)
                 ) WITHOUT ROWID;
                 CREATE TABLE position (
                     only INTEGER PRIMARY KEY CHECK (only = 1), applied INTEGER NOT NULL, chain INTEGER NOT NULL,

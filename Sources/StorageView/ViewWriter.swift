@@ -16,8 +16,8 @@ struct ViewWriter {
 
     mutating func insert(_ messages: RecentMessages, into database: Database) throws {
         let parties = try messages.names.map { try party($0, in: database) }
-        try ViewTable.received.insert(messages.ids(ofRecipients: parties), into: database)
-        try ViewTable.sent.insert(messages.ids(ofSenders: parties), into: database)
+        try ViewTable.received.insert(messages.postings(ofRecipients: parties), into: database)
+        try ViewTable.sent.insert(messages.postings(ofSenders: parties), into: database)
         try database.execute(
             sql: "UPDATE position SET applied = ?, chain = ?",
             arguments: [

@@ -143,7 +143,7 @@ final class RetentionTests: XCTestCase {
     }
 
     /// A page that read past all of them would take minutes, and keep others from reading.
-    func testExpiredMessagesAreReadPastInSteps() throws {
+    func testTheIndexSkipsExpiredMessages() throws {
         let cluster = try start(1)
         let running = try XCTUnwrap(cluster.primary().running)
         let draft = Draft(sender: "alice", recipient: "carol", content: "gone", expires: .after(.milliseconds(1)))
@@ -157,14 +157,13 @@ final class RetentionTests: XCTestCase {
             last = ids.upperBound
         }
         try cluster.eventually("all are in the index") { running.view?.position.index.rawValue == last ? true : nil }
-        var query = MessageQuery(MessageFilter(recipient: "carol"), after: 0, through: last, limit: 10)
-        for isLast in [false, true] {
-            let page = try cluster.wait { done in running.replica.reader.page(query, completion: done) }.get()
-            XCTAssertEqual(page.messages.count, 0)
-            XCTAssertEqual(page.more, !isLast)
-            query.after = page.scannedThrough
-        }
-        XCTAssertEqual(query.after, last)
+        let sent = running.replica.reader.now
+        try cluster.eventually("all have expired") { running.replica.reader.now > sent ? true : nil }
+        let query = MessageQuery(MessageFilter(recipient: "carol"), after: 0, through: last, limit: 10)
+        let page = try cluster.wait { done in running.replica.reader.page(query, completion: done) }.get()
+        XCTAssertEqual(page.messages.count, 0)
+        XCTAssertFalse(page.more)
+        XCTAssertEqual(page.scannedThrough, last)
     }
 
     func testAgeAndBytesCountToo() throws {

@@ -81,7 +81,7 @@ final class MessageViewTests: XCTestCase {
         try feed(view, [(2, "alice", "bob")])
         try view.close()
         let file = try DatabaseQueue(path: path)
-        try file.writeWithoutTransaction { try $0.execute(sql: "PRAGMA user_version = 1") }
+        try file.writeWithoutTransaction { try $0.execute(sql: "PRAGMA user_version = 3") }
         try file.close()
         XCTAssertEqual(open().position, .start)
     }
@@ -120,9 +120,9 @@ final class MessageViewTests: XCTestCase {
 
     /// A page with a wrong id would lack a message, or have one twice.
     func testNoDamagedRowIsRead() throws {
-        let row = ViewRow(party: 7, ids: [3, 4, 300, 70_000, 70_001])
+        let row = ViewRow(party: 7, postings: [Posting(id: 3), Posting(id: 300, expires: 9), Posting(id: 70_001)])
         let steps = row.steps
-        XCTAssertEqual(try ViewRow(party: 7, last: 70_001, steps: steps).ids, row.ids)
+        XCTAssertEqual(try ViewRow(party: 7, last: 70_001, steps: steps).postings, row.postings)
         for bit in 0..<steps.count * 8 {
             var damaged = steps
             damaged[bit / 8] ^= 1 << (bit % 8)
@@ -294,7 +294,7 @@ final class MessageViewTests: XCTestCase {
         newestFirst: Bool = false,
         limit: Int = 100
     ) throws -> [UInt64] {
-        try view.ids(
+        let query = ViewQuery(
             recipient: recipient,
             sender: sender,
             after: after,
@@ -302,5 +302,6 @@ final class MessageViewTests: XCTestCase {
             newestFirst: newestFirst,
             limit: limit
         )
+        return try view.search(query).ids
     }
 }

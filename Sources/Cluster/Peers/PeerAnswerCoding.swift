@@ -7,6 +7,7 @@ struct PeerAnswerCoding: Sendable {
     let own: MemberIdentity
     let ownStarts: OwnStarts
     let reads: Format
+    var isIndexOverloaded: @Sendable () -> Bool = { false }
 
     /// What an answer needs to know about its request.
     struct Question: Sendable {
@@ -48,6 +49,7 @@ struct PeerAnswerCoding: Sendable {
             switch answer.content {
             case .reply:
                 coded.addresses = answer.addresses
+                if isIndexOverloaded() { coded.indexLags = true }
                 coded.clock = question.received.map { received in
                     PeerClock.Answer(received: received, answered: Clocks.wallMicroseconds())
                 }

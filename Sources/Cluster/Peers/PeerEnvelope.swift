@@ -46,6 +46,8 @@ package struct PeerAnswer<Body: PeerValue>: PeerObject {
     package var diskFull: Bool
     /// How many bytes of entries may be on their way to the sender; absent from releases that don't say.
     package var roomBytes: Int?
+    /// True if writes outpace the sender's message index; otherwise absent.
+    package var indexLags: Bool?
     /// Only if the request had `clock`.
     package var clock: PeerClock.Answer?
     /// The addresses that members named, if they differ from the listed ones. A primary that those members don't know
@@ -135,6 +137,7 @@ extension PeerAnswer {
         hlc = try members.required("hlc")
         diskFull = try members.required("diskFull")
         roomBytes = try members.optional("roomBytes")
+        indexLags = try members.optional("indexLags")
         clock = try members.optional("clock")
         addresses = try members.optional("addresses")
         reads = try members.optional("reads")
@@ -152,6 +155,7 @@ extension PeerAnswer {
         try members.write("hlc", hlc)
         try members.write("diskFull", diskFull)
         try members.write("roomBytes", roomBytes)
+        try members.write("indexLags", indexLags)
         try members.write("clock", clock)
         try members.write("addresses", addresses)
         try members.write("reads", reads)

@@ -19,6 +19,8 @@ final class PeerTransport: Sendable {
     private let controlTimeout: Duration
     private let voteTimeout: Duration
     private let appendStallTimeout: Duration
+    /// Called when a peer reports that writes outpace its message index.
+    private let onIndexLag: @Sendable () -> Void
     private let report: @Sendable (PeerReport) -> Void
 
     /// An append has no time limit as long as bytes move: over a slow line, a large one takes its time.
@@ -34,6 +36,7 @@ final class PeerTransport: Sendable {
         client: HTTPClient,
         addresses: PeerAddresses,
         configuration: ReplicaConfiguration,
+        onIndexLag: @escaping @Sendable () -> Void,
         report: @escaping @Sendable (PeerReport) -> Void
     ) {
         self.cluster = cluster
@@ -45,6 +48,7 @@ final class PeerTransport: Sendable {
         controlTimeout = configuration.settings.electionTimeout
         voteTimeout = configuration.settings.voteTimeout
         appendStallTimeout = configuration.appendStallTimeout
+        self.onIndexLag = onIndexLag
         self.report = report
     }
 
@@ -212,6 +216,7 @@ final class PeerTransport: Sendable {
         if answer.body == nil, let known, ownStarts.history.lacks(known) { return report(.outdated(known, by: from)) }
         if answer.body == nil { return report(.otherEpoch(epoch, from: from)) }
         guard let reply else { throw PeerJSON.Incomplete() }
+        if answer.indexLags == true { onIndexLag() }
         let exchange = times.flatMap { times in
             answer.clock.map { clock in
                 ClockExchange(

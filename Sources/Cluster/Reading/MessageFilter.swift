@@ -4,21 +4,24 @@ package import Messaging
 package struct MessageFilter: Hashable, Sendable {
     package var recipient: ExactText?
     package var sender: ExactText?
+    /// Messages with an earlier timestamp don't match.
+    package var since: Timestamp?
 
     package init(recipient: String? = nil, sender: String? = nil) {
         self.recipient = recipient.map { ExactText($0) }
         self.sender = sender.map { ExactText($0) }
     }
 
-    /// Whether every message fits.
-    package var isEmpty: Bool { self == MessageFilter() }
+    /// Whether the filter names a recipient or a sender, so that the index can serve it.
+    var namesParty: Bool { recipient != nil || sender != nil }
 
     package func fits(_ message: Message) -> Bool {
         (recipient == nil || recipient == ExactText(message.recipient))
             && (sender == nil || sender == ExactText(message.sender))
+            && since.map { message.timestamp >= $0 } ?? true
     }
 
-    /// The filters that a message fits.
+    /// The filters without `since` that a message fits.
     static func fitting(_ message: Message) -> [MessageFilter] {
         [
             MessageFilter(),

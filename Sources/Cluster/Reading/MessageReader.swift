@@ -15,10 +15,12 @@ package final class MessageReader: Sendable {
     private let onDamage: @Sendable () -> Void
     let time: AgreedTime
     private let forgotten = Atomic<UInt64>(0)
+    /// Every removed message up to this id is known to have expired.
+    private let expired = Atomic<UInt64>(0)
 
     private static let scanStep: UInt64 = 1024
     private static let scanStepBytes = 4 << 20
-    /// How many messages that the index names and nobody wants, because they have expired, are read for one page.
+    /// The most messages that the index finds and one page then rejects, for example because of `since`.
     private static let unwantedMax = 5000
 
     init(
@@ -43,6 +45,16 @@ package final class MessageReader: Sendable {
     package var forgottenThrough: UInt64 { forgotten.load(ordering: .acquiring) }
 
     func forget(through id: UInt64) { forgotten.store(id, ordering: .releasing) }
+
+    /// Records whether the removed messages had all expired, in which case no reader has missed them. That is certain
+    /// only if the cluster never had a retention policy.
+    func classifyRemovals(in broker: Broker) {
+        guard broker.retention == nil, broker.forgottenThrough > expired.load(ordering: .relaxed),
+            // A snapshot alone proves nothing: the policy that removed its messages may come later in the log.
+            broker.keptAfter > log.summary.base.index.rawValue
+        else { return }
+        expired.store(broker.forgottenThrough, ordering: .releasing)
+    }
 
     /// No entry up to here can be read.
     private var floor: UInt64 { max(log.summary.base.index.rawValue, forgottenThrough) }
@@ -95,7 +107,7 @@ package final class MessageReader: Sendable {
 
     private func page(_ query: MessageQuery) throws -> MessagePage {
         var page = PageBuilder(query: query, now: time.now)
-        let view = !query.filter.isEmpty ? view : nil
+        let view = query.filter.namesParty ? view : nil
         let indexed = view?.position.rawValue ?? 0
         switch query.order {
         case .ascending:
@@ -110,14 +122,16 @@ package final class MessageReader: Sendable {
 
     /// The entries that the page has not covered and the log still has. The index may know older ids.
     private func remaining(of page: inout PageBuilder) -> ClosedRange<UInt64>? {
-        page.forget(through: floor, lastMessage: forgottenThrough)
+        let (floor, lastRemoved) = (floor, forgottenThrough)
+        let isGap = page.query.withExpired || lastRemoved > expired.load(ordering: .acquiring)
+        page.forget(through: floor, lastMessage: isGap ? lastRemoved : 0)
         return page.remaining
     }
 
     /// Whether the rest is left to the index: it is being made, and will soon cover what would take long to read. The
     /// page then ends with what it has. Throws `ReadFailure.indexing` if it has nothing.
     private func isLeftToTheView(above indexed: UInt64, _ page: inout PageBuilder) throws -> Bool {
-        guard !page.query.filter.isEmpty, !page.isDone, case .beingMade = view?.condition,
+        guard page.query.filter.namesParty, !page.isDone, case .beingMade = view?.condition,
             let remaining = remaining(of: &page),
             log.isFar(from: LogIndex(max(remaining.lowerBound - 1, indexed)), to: LogIndex(remaining.upperBound))
         else { return false }
@@ -134,19 +148,20 @@ package final class MessageReader: Sendable {
             guard query.order == .ascending || remaining.upperBound <= indexed else { return true }
             let known = remaining.lowerBound...min(remaining.upperBound, indexed)
             let wanted = query.limit - page.messages.count + 1
-            guard
-                let ids = try? feeder.view.ids(
-                    recipient: query.filter.recipient?.text,
-                    sender: query.filter.sender?.text,
-                    after: known.lowerBound - 1,
-                    through: known.upperBound,
-                    newestFirst: query.order == .descending,
-                    limit: wanted
-                )
-            else {
+            let search = ViewQuery(
+                recipient: query.filter.recipient?.text,
+                sender: query.filter.sender?.text,
+                after: known.lowerBound - 1,
+                through: known.upperBound,
+                newestFirst: query.order == .descending,
+                limit: wanted,
+                now: query.withExpired ? nil : page.now
+            )
+            guard let matches = try? feeder.view.search(search) else {
                 feeder.lookAgain()
                 return true
             }
+            let ids = matches.ids
             if ids.count > 1 { log.willRead(ids.map { LogIndex($0) }) }
             for id in ids where !page.isDone {
                 if let message = try entry(at: id).flatMap(Self.message), page.wants(message) {
@@ -158,6 +173,10 @@ package final class MessageReader: Sendable {
                     unwanted += 1
                     if unwanted == Self.unwantedMax { return false }
                 }
+            }
+            if let last = matches.stoppedAt, !page.isDone {
+                page.skip(to: last)
+                return false
             }
             if ids.count < wanted, !page.isDone {
                 page.skip(to: query.order == .ascending ? known.upperBound : known.lowerBound)
@@ -219,7 +238,7 @@ package final class MessageReader: Sendable {
         return try log.entries(from: LogIndex(id), through: LogIndex(id), bytesMax: 1).first
     }
 
-    private static func message(_ entry: Entry) throws -> Message? {
+    static func message(_ entry: Entry) throws -> Message? {
         guard entry.kind == .command, !entry.payloadElsewhere else { return nil }
         switch try Command(payload: entry.payload) {
         case .message(let draft, let hlc): return Message(draft, id: entry.index.rawValue, hlc: hlc)

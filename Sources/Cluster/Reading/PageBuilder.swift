@@ -3,7 +3,7 @@ import Messaging
 /// Collects one page of messages.
 struct PageBuilder {
     let query: MessageQuery
-    private let now: Timestamp
+    let now: Timestamp
     private(set) var messages: [Message] = []
     /// The ids that are not checked yet; nil once all are.
     private(set) var remaining: ClosedRange<UInt64>?

@@ -21,6 +21,12 @@ final class ViewFeeder: Sendable {
     private let wakeUp = Semaphore()
     private let isAsked = Atomic(false)
     private let isFarBehind = Atomic(false)
+    /// The position of the index when `noteDistance` last ran.
+    private let indexed: Atomic<UInt64>
+    /// The end of the log when the index was opened, was reset, or failed. Lag up to here is a rebuild; lag beyond it
+    /// is caused by load.
+    private let rebuildEnd: Atomic<UInt64>
+    private let isRebuilding = Atomic(false)
     private let failure = Mutex<String?>(nil)
     private let thread = WorkerThread(name: "view")
 
@@ -37,11 +43,13 @@ final class ViewFeeder: Sendable {
         self.view = view
         self.logger = logger
         self.onDamage = onDamage
+        indexed = Atomic(view.position.index.rawValue)
+        rebuildEnd = Atomic(log.summary.last.index.rawValue)
     }
 
     /// The state of the index.
     enum Condition: Sendable {
-        /// What the index lacks is little enough to be read for each page.
+        /// The index is usable. Readers scan the log for the entries that it lacks.
         case near
         /// The index is being made, and has much to read.
         case beingMade
@@ -51,7 +59,15 @@ final class ViewFeeder: Sendable {
 
     var condition: Condition {
         guard isFarBehind.load(ordering: .relaxed) else { return .near }
-        return failure.withLock { $0 }.map(Condition.stuck) ?? .beingMade
+        return failure.withLock { $0 }.map(Condition.stuck)
+            ?? (isRebuilding.load(ordering: .relaxed) ? .beingMade : .near)
+    }
+
+    /// Whether writes outpace a healthy index. Cheap enough to check for every write.
+    var isOverloaded: Bool {
+        let limit = indexed.load(ordering: .relaxed) + UInt64(ScanBudget.entriesMax / 2)
+        guard applied.load(ordering: .relaxed) > limit || isFarBehind.load(ordering: .relaxed) else { return false }
+        return !isRebuilding.load(ordering: .relaxed) && failure.withLock { $0 == nil }
     }
 
     /// The last entry that the index covers.
@@ -79,7 +95,7 @@ final class ViewFeeder: Sendable {
     }
 
     func stop() {
-        isStopping.store(true, ordering: .releasing)
+        guard !isStopping.exchange(true, ordering: .releasing) else { return }
         wakeUp.signal()
         thread.join()
     }
@@ -106,6 +122,7 @@ final class ViewFeeder: Sendable {
                 }
                 pause = pause.map { min($0 * 2, Self.pauseMax) } ?? Self.pauseMin
                 failure.withLock { $0 = "\(error)" }
+                beginRebuild()
                 noteDistance()
                 if (error as? StorageError)?.isDamage == true { onDamage() }
             }
@@ -125,19 +142,27 @@ final class ViewFeeder: Sendable {
             noteDistance()
             // What the files lack is read again after a crash; it must not be too much for one page.
             if log.isFar(from: view.writtenPosition.index, to: view.position.index) { try view.write() }
-            let (position, target) = (view.position.index, appliedIndex)
-            guard position < target else { return }
-            if position.distance(to: target) < Self.batchEntries,
-                log.bytes(of: position.next...target) < Self.batchBytes
-            {
-                wait(Self.patience)
-                isAsked.store(false, ordering: .sequentiallyConsistent)
-            }
+            let position = view.position.index
+            guard position < appliedIndex else { return }
+            waitForBatch(after: position)
             let from = max(position, log.summary.base.index).next
             let through = min(appliedIndex, from.advanced(by: Self.batchEntries - 1))
             let entries = try log.entries(from: from, through: through, bytesMax: Self.batchBytes)
             guard let last = entries.last else { return }
             try view.feed(try entries.compactMap(Self.record), through: last.index, chain: last.chain)
+        }
+    }
+
+    /// Waits in short steps, so that a burst of writes builds no backlog meanwhile.
+    private func waitForBatch(after position: LogIndex) {
+        let steps = 5
+        for _ in 0..<steps {
+            let target = appliedIndex
+            guard (1..<Self.batchEntries).contains(position.distance(to: target)),
+                log.bytes(of: position.next...target) < Self.batchBytes
+            else { break }
+            wait(Self.patience / steps)
+            isAsked.store(false, ordering: .sequentiallyConsistent)
         }
     }
 
@@ -149,14 +174,21 @@ final class ViewFeeder: Sendable {
 
     private var appliedIndex: LogIndex { LogIndex(applied.load(ordering: .sequentiallyConsistent)) }
 
+    private func beginRebuild() { rebuildEnd.store(log.summary.last.index.rawValue, ordering: .relaxed) }
+
     func noteDistance() {
-        isFarBehind.store(log.isFar(from: view.position.index, to: appliedIndex), ordering: .relaxed)
+        let (position, applied) = (max(view.position.index, log.summary.base.index), appliedIndex)
+        if indexed.exchange(position.rawValue, ordering: .relaxed) > position.rawValue { beginRebuild() }
+        let end = min(applied, LogIndex(rebuildEnd.load(ordering: .relaxed)))
+        isRebuilding.store(log.isFar(from: position, to: end), ordering: .relaxed)
+        isFarBehind.store(log.isFar(from: position, to: applied), ordering: .relaxed)
     }
 
     private static func record(_ entry: Entry) throws -> ViewRecord? {
         guard entry.kind == .command, let (sender, recipient) = try Command.parties(of: entry.payload) else {
             return nil
         }
-        return ViewRecord(id: entry.index.rawValue, sender: sender, recipient: recipient)
+        let expires = try Command.expires(entry.payload) ? MessageReader.message(entry)?.expires : nil
+        return ViewRecord(id: entry.index.rawValue, sender: sender, recipient: recipient, expires: expires)
     }
 }

@@ -23,14 +23,19 @@ extension Replica {
         completion: @escaping @Sendable (WriteOutcome) -> Void
     ) {
         precondition(!payloads.isEmpty, "a write without messages")
+        let now = Clocks.monotonic()
         let write = ClientWrite(
             payloads: payloads,
             key: key,
             isRepetition: isRepetition,
             copies: copies,
-            holdUntil: Clocks.monotonic() + hold,
+            holdUntil: now + hold,
             completion: answers.holding(completion)
         )
+        // Other nodes forward the write, and must not delay it a second time.
+        if throttle.isActive(at: now), published.leader?.id == configuration.id {
+            return throttle.delay(write, now: now)
+        }
         inbox.send(.replica(.write(write)))
     }
 
@@ -100,7 +105,16 @@ extension Replica {
         to filter: MessageFilter,
         _ receive: @escaping @Sendable (MessageNews) -> Void
     ) -> MessageSubscription {
-        feed.subscribe(filter, receive)
+        guard let since = filter.since else { return feed.subscribe(filter, receive) }
+        // The feed groups subscribers by names only. Timestamps never decrease, so early messages are a prefix.
+        var names = filter
+        names.since = nil
+        return feed.subscribe(names) { news in
+            guard case .messages(let batch) = news,
+                let early = batch.messages.prefix(while: { $0.timestamp < since }).last
+            else { return receive(news) }
+            receive(batch.after(early.id).map(MessageNews.messages) ?? .passed(through: batch.through))
+        }
     }
 
     /// Calls back with true once `index` is applied here, or with false when the time is over.

@@ -17,7 +17,7 @@ package final class Replica: Sendable {
     let directory: DataDirectory
     let client: HTTPClient
     let addresses = PeerAddresses()
-    private let view: ViewFeeder?
+    let view: ViewFeeder?
     let formation: Formation
     private let keeper: LogKeeper
     let copies: CopyAnswers
@@ -28,6 +28,7 @@ package final class Replica: Sendable {
     let answers = AnswersAfterTurn()
     let published: PublishedStatus
     let feed: MessageFeed
+    let throttle: WriteThrottle
     private let thread = WorkerThread(name: "replica")
 
     /// Reads messages for clients.
@@ -63,6 +64,10 @@ package final class Replica: Sendable {
             ViewFeeder(log: directory.log, view: view, logger: logger, onDamage: { keeper.noteDamage() })
         }
         self.view = feeder
+        let isIndexOverloaded: @Sendable () -> Bool = { feeder?.isOverloaded ?? false }
+        throttle = WriteThrottle(queuedMax: configuration.heldMax, isIndexOverloaded: isIndexOverloaded) { [inbox] in
+            inbox.send(.replica(.write($0)))
+        }
         reader = MessageReader(
             log: directory.log,
             view: feeder,
@@ -88,7 +93,8 @@ package final class Replica: Sendable {
         answerCoding = PeerAnswerCoding(
             own: formation.own,
             ownStarts: OwnStarts(directory.recovered.starts),
-            reads: configuration.settings.reads
+            reads: configuration.settings.reads,
+            isIndexOverloaded: isIndexOverloaded
         )
         copies = CopyAnswers(
             directory: directory,
@@ -117,6 +123,7 @@ package final class Replica: Sendable {
     package func stop() {
         client.close()
         formation.stop()
+        throttle.stop()
         inbox.send(.stop)
         thread.join()
         keeper.stop()
@@ -172,6 +179,9 @@ package final class Replica: Sendable {
                 client: client,
                 addresses: addresses,
                 configuration: configuration,
+                onIndexLag: { [throttle, heartbeat = configuration.settings.heartbeatInterval] in
+                    throttle.peerLags(until: Clocks.monotonic() + heartbeat * 2)
+                },
                 report: { [inbox] in inbox.send(.replica(.peerReport($0))) }
             ),
             keeper: keeper,

@@ -62,6 +62,7 @@ struct ReplicaLoop {
             }
             inputs.removeAll(keepingCapacity: true)
             core.endTurn()
+            shell.reader.classifyRemovals(in: core.applied.broker)
             turns.add(Clocks.monotonic().since(now))
             noteLeaderContact()
             let isOver = mustStop || core.failure != nil

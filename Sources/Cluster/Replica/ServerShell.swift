@@ -14,7 +14,7 @@ final class ServerShell: ReplicaShell {
     /// Nil if there is no index of recipients and senders.
     private let view: ViewFeeder?
     private let feed: MessageFeed
-    private let reader: MessageReader
+    let reader: MessageReader
     private let ownAddress: OwnAddress
     private let inbox: Inbox<ThreadInput>
     private let logger: Logger

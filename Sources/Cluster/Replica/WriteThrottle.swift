@@ -1,0 +1,90 @@
+import Dispatch
+import Raft
+import Replica
+import Synchronization
+
+/// Delays writes before they are proposed while the message index of any node can't keep up.
+///
+/// It paces writes instead of blocking them, so one backup with a hung disk can't stop the cluster.
+final class WriteThrottle: Sendable {
+    private struct State {
+        /// In the order of `due`.
+        var queue: [(write: ClientWrite, due: Instant)] = []
+        var isStopped = false
+    }
+
+    private let state = Mutex(State())
+    /// When the last report of a peer's lag lapses, in monotonic nanoseconds.
+    private let peerLagsUntil = Atomic<UInt64>(0)
+    private let queuedMax: Int
+    private let isIndexOverloaded: @Sendable () -> Bool
+    private let admit: @Sendable (ClientWrite) -> Void
+
+    private static let messagesPerSecond = 10_000
+    private static let bytesPerSecond = 32 << 20
+    private static let delayMax = Duration.seconds(1)
+    private static let checkInterval = DispatchTimeInterval.milliseconds(2)
+
+    /// - Parameter admit: proposes a write. It must not block.
+    init(
+        queuedMax: Int,
+        isIndexOverloaded: @escaping @Sendable () -> Bool,
+        admit: @escaping @Sendable (ClientWrite) -> Void
+    ) {
+        self.queuedMax = queuedMax
+        self.isIndexOverloaded = isIndexOverloaded
+        self.admit = admit
+    }
+
+    func isActive(at now: Instant) -> Bool {
+        now.nanoseconds < peerLagsUntil.load(ordering: .relaxed) || isIndexOverloaded()
+    }
+
+    /// Records that a peer's index is overloaded. The peer repeats this in every reply for as long as it is true.
+    func peerLags(until end: Instant) { peerLagsUntil.store(end.nanoseconds, ordering: .relaxed) }
+
+    /// Admits the write after a delay proportional to its size, or as soon as the indexes have caught up.
+    func delay(_ write: ClientWrite, now: Instant) {
+        let bytes = write.payloads.reduce(0) { $0 + $1.count }
+        let cost = max(
+            Duration.seconds(write.payloads.count) / Self.messagesPerSecond,
+            Duration.seconds(bytes) / Self.bytesPerSecond
+        )
+        let refusal = state.withLock { state -> NotAccepted? in
+            guard !state.isStopped else { return .stopping }
+            guard state.queue.count < queuedMax else { return .overloaded }
+            if state.queue.isEmpty { scheduleCheck() }
+            let start = state.queue.last?.due ?? now
+            state.queue.append((write, min(start + cost, now + Self.delayMax)))
+            return nil
+        }
+        if let refusal { write.completion(.notAccepted(refusal)) }
+    }
+
+    /// Refuses the queued writes and all later ones.
+    func stop() {
+        let queue = state.withLock { state in
+            defer { state = State(isStopped: true) }
+            return state.queue
+        }
+        for (write, _) in queue { write.completion(.notAccepted(.stopping)) }
+    }
+
+    /// Admits the writes that are due, and returns whether any remain.
+    func admitDue(at now: Instant) -> Bool {
+        let isActive = isActive(at: now)
+        return state.withLock { state in
+            let count = state.queue.firstIndex { isActive && $0.due > now } ?? state.queue.count
+            // Under the lock, so that no write reaches the replica after `stop`.
+            for (write, _) in state.queue.prefix(count) { admit(write) }
+            state.queue.removeFirst(count)
+            return !state.queue.isEmpty
+        }
+    }
+
+    private func scheduleCheck() {
+        DispatchQueue.global().asyncAfter(deadline: .now() + Self.checkInterval) { [self] in
+            if admitDue(at: Clocks.monotonic()) { scheduleCheck() }
+        }
+    }
+}
