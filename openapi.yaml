@@ -1118,7 +1118,8 @@ components:
       in: query
       description: |
         Only messages that are not older: a time, a day, or how long ago (`10m`, `2h`, `7d`), by the messages' own
-        timestamps. A time to come counts as now, because clocks differ. Excludes `after`.
+        timestamps. With a future time, earlier messages are skipped even if they arrive during a wait or a stream.
+        Excludes `after`.
       schema:
         anyOf:
           - { type: string, pattern: '^[1-9][0-9]{0,2}[smhd]$' }
@@ -1130,8 +1131,9 @@ components:
       name: wait
       in: query
       description: |
-        Where there is no message, how long to wait for the next one, up to 60 s. The answer comes with it, or is an empty
-        page when the time is over, or earlier from a node that stops or has lost its primary. Excludes `before` and `order=desc`. The default is 0.
+        How long to wait if there is no message. Up to 60 s is accepted, but the node returns an empty page after at most
+        45 s, before proxies time out, or earlier if it stops or loses its primary. Excludes `before` and `order=desc`.
+        The default is 0.
       schema: { type: string, pattern: '^([0-9]|[1-5][0-9]|60)s$' }
       example: 20s
     follow:
@@ -1389,7 +1391,7 @@ components:
         next:
           type: string
           format: uri-reference
-          description: Where to go on, also when `more` is false.
+          description: The next page, also when `more` is false. It starts after the last id that the node scanned.
         more:
           type: boolean
           description: Whether there may be more now.

@@ -104,7 +104,7 @@ package final class FakeReplica: ReplicaService {
             return message
         }
         let news = NewMessages([message], through: message.id)
-        for (filter, receive) in read(\.subscribers).values where MessageFilter.fitting(message).contains(filter) {
+        for (filter, receive) in read(\.subscribers).values where filter.fits(message) {
             receive(.messages(news))
         }
     }

@@ -97,10 +97,10 @@ class ReceiveTests: GatewayTestCase {
         let lost = try await ask(.get, "/messages?after=3")
         XCTAssertEqual(lost.status, 410)
         XCTAssertEqual(try lost.object()["firstId"] as? Int, 1)
-        XCTAssertTrue(lost.text.contains("Go on with after=0"), lost.text)
+        XCTAssertTrue(lost.text.contains("Resume with after=0"), lost.text)
         replica.update { ($0.status.epoch, $0.status.fork) = (1, 1) }
         let promoted = try await ask(.get, "/messages?after=3")
-        XCTAssertTrue(promoted.text.contains("Go on with after=1"), promoted.text)
+        XCTAssertTrue(promoted.text.contains("Resume with after=1"), promoted.text)
     }
 
     /// Many programs end a line at these characters, in the middle of a message.

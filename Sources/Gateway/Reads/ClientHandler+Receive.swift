@@ -18,7 +18,7 @@ extension ClientHandler {
             return follow(selection, after: resumed, as: endless, for: call.exchange)
         }
         selection.comesAsLines = form.mediaType == MediaType.lines
-        let wait = selection.wait ?? .zero
+        let wait = selection.effectiveWait ?? .zero
         park(call.exchange, longer: wait)
         let pending = PendingRequest(call.exchange, configuration: configuration, wait: wait) {
             [self, selection] pending in
@@ -102,7 +102,8 @@ extension ClientHandler {
                 switch result {
                 case .success(let place):
                     var selection = selection
-                    selection.start = .after(place)
+                    // Links to other pages are valid only if `after` is less than `before`.
+                    selection.start = .after(min(place, (selection.before ?? .max) - 1))
                     page(selection, through: index, consistency, for: pending, isPlaceFound: true)
                 case .failure(let failure): refuse(pending.exchange, failure)
                 }
@@ -113,10 +114,10 @@ extension ClientHandler {
             case .success(let page):
                 // Only a client that had come so far misses what was removed.
                 if let last = page.forgottenThrough, selection.missesMessages, !isPlaceFound {
-                    let detail = "Messages up to \(last) are no longer kept; go on with after=\(last)."
+                    let detail = "Messages up to \(last) are no longer kept. Resume with after=\(last)."
                     return pending.exchange.refuse(.noLongerKept(detail, replica.status))
                 }
-                if let limit = selection.wait, page.messages.isEmpty, !page.more {
+                if let limit = selection.effectiveWait, page.messages.isEmpty, !page.more {
                     return wait(
                         selection,
                         after: page,
@@ -134,23 +135,17 @@ extension ClientHandler {
     /// Refuses reads while this node's messages may differ from the others'.
     func requireSameHistory() throws(Problem) {
         guard replica.status.historyDiffers else { return }
-        throw Problem(.historyDiffers, "This node's messages are not known to be the others'. See /status.")
+        throw Problem(.historyDiffers, "This node's log may have diverged from the cluster's. See /status.")
     }
 
     /// Answers a read that failed on this node.
     func refuse(_ exchange: any Answering, _ failure: ReadFailure) {
         switch failure {
-        case .overloaded: exchange.refuse(Problem(.overloaded, "Too many reads wait for this node's disk."))
+        case .overloaded: exchange.refuse(Problem(.overloaded, "Too many reads are queued on this node. Retry later."))
         case .repairing:
-            exchange.refuse(
-                Problem(
-                    .repairing,
-                    "What was asked for is damaged on this node's disk, and is being "
-                        + "repaired."
-                )
-            )
+            exchange.refuse(Problem(.repairing, "This node is repairing corrupt data. Retry, or use another node."))
         case .indexing:
-            let detail = "This node's index of recipients and senders is being made, and nothing was found yet."
+            let detail = "This node is rebuilding its message index. Retry, or use another node."
             exchange.refuse(Problem(.indexing, detail))
         case .expired: exchange.refuse(.noLongerKept("The message has expired.", replica.status))
         case .storage(let reason):
@@ -171,7 +166,7 @@ extension Problem {
     /// again, so a client that waited for greater ones would miss them.
     static func neverGiven(_ id: UInt64, _ status: ReplicaStatus) -> Problem {
         let detail =
-            "No message has an id as great as \(id): those that had were lost, or are another cluster's. Go on with "
+            "Id \(id) is beyond the end of the log: the message was lost, or belongs to another cluster. Resume with "
             + "after=\(status.lastCertain)."
         return Problem(.noLongerKept, detail, .init(firstId: status.lastCertain + 1))
     }

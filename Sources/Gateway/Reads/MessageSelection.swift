@@ -30,13 +30,22 @@ struct MessageSelection: Hashable, Sendable {
     var isFollowed: Bool
     /// Whether the page has one message on each line.
     var comesAsLines = false
+    /// `since`, if it is in the future: no id corresponds to it yet.
+    private var futureStart: Timestamp?
 
-    /// After a longer wait, something between client and node may have given up.
+    /// The greatest `wait` that is accepted.
     static let waitMax = Duration.seconds(60)
+
+    /// How long the node really waits. Proxies commonly treat a node as failed after 50 s (HAProxy) or 60 s (nginx).
+    var effectiveWait: Duration? { wait.map { min($0, .seconds(45)) } }
 
     init(_ query: Query, limitMax: Int, now: Timestamp) throws(Problem) {
         filter = try MessageFilter(query)
-        start = try Self.start(query, now: now)
+        let since = try query.startTime("since")
+        start = try Self.start(query, since: since?.resolved(at: now))
+        // A relative time moves with each request, so as a filter it would make a resumed stream skip messages.
+        filter.since = since?.fixed
+        if let time = since?.fixed, time > now { futureStart = time }
         before = try query.number("before", in: 1...UInt64(Int64.max))
         order = try query.word("order")
         limit = try query.number("limit", in: 1...UInt64(limitMax)).map { Int($0) }
@@ -49,10 +58,10 @@ struct MessageSelection: Hashable, Sendable {
 
     private enum Follow: String, CaseIterable { case `true`, `false` }
 
-    private static func start(_ query: Query, now: Timestamp) throws(Problem) -> Start {
-        if let moment = try query.moment("since", now: now) {
+    private static func start(_ query: Query, since: Timestamp?) throws(Problem) -> Start {
+        if let moment = since {
             guard try query.one("after") == nil else {
-                throw conflict("since", "since and after both say where to begin: leave one of them out.")
+                throw conflict("since", "since and after both set the starting point. Use only one of them.")
             }
             return .since(moment)
         }
@@ -69,14 +78,12 @@ struct MessageSelection: Hashable, Sendable {
         case .latest where order == .descending:
             throw Self.conflict(
                 "order",
-                "after=latest asks for what comes from now on, order=desc for the newest there is: leave one of them "
-                    + "out."
+                "after=latest selects future messages, so it can't be combined with order=desc."
             )
         case .latest where before != nil:
             throw Self.conflict(
                 "before",
-                "after=latest asks for what comes from now on, before for what is older than an id: leave one of them "
-                    + "out."
+                "after=latest selects future messages, so it can't be combined with before."
             )
         case .after(let after):
             if let before, before <= after {
@@ -103,7 +110,7 @@ struct MessageSelection: Hashable, Sendable {
             ("consistency", consistency != nil), ("min_id", minimumID != nil), ("wait", wait != nil),
         ]
         guard let (name, _) = others.first(where: \.1) else { return }
-        throw Self.conflict(name, "\(name) can't be used with a stream: leave it out.")
+        throw Self.conflict(name, "\(name) can't be used with a stream. Remove the parameter.")
     }
 
     /// Whether the client would miss messages that are no longer kept. One that begins at the start, or with the
@@ -138,12 +145,12 @@ struct MessageSelection: Hashable, Sendable {
     func next(after page: MessagePage) -> String {
         var next = self
         if order == .descending {
-            next.before = page.scannedThrough
+            if page.scannedThrough <= Int64.max { next.before = page.scannedThrough }
+        } else if let futureStart, page.messages.isEmpty, !page.more {
+            next.start = .since(futureStart)
         } else {
-            // After the last page, the last message serves as the place, because it is the same on every node.
-            let last = page.more ? nil : page.messages.last?.id
             let after = if case .after(let id) = start { id } else { UInt64(0) }
-            next.start = .after(last ?? max(after, page.scannedThrough))
+            next.start = .after(max(after, page.scannedThrough))
         }
         return next.target
     }
@@ -168,7 +175,7 @@ struct MessageSelection: Hashable, Sendable {
         case .after(0) where order == .descending: break
         case .after(let id): parameters.append(("after", String(id)))
         case .latest: parameters.append(("after", "latest"))
-        case .since: break
+        case .since(let time): parameters.append(("since", time.description))
         }
         if let before { parameters.append(("before", String(before))) }
         if let order { parameters.append(("order", order.rawValue)) }

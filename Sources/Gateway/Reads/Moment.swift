@@ -13,20 +13,10 @@ extension Query {
     }
 
     /// A moment (RFC 3339), a day, or how long ago: `10m`, `2h`, `7d`.
-    func moment(_ name: String, now: Timestamp) throws(Problem) -> Timestamp? {
+    func startTime(_ name: String) throws(Problem) -> StartTime? {
         guard let text = try one(name) else { return nil }
-        if let ago = Duration(shortForm: text) {
-            let now = now.millisecondsSinceEpoch
-            return Timestamp(millisecondsSinceEpoch: now - min(now, UInt64(ago / .milliseconds(1))))
-        }
-        guard let moment = Timestamp(lenient: text) else {
-            throw Self.invalid(
-                name,
-                text,
-                "a time such as 2026-12-18T09:30:00Z, a day such as 2026-12-18, or how long ago, such as 10m, 2h or 7d"
-            )
-        }
-        return moment
+        guard let time = StartTime(lenient: text) else { throw Self.invalid(name, text, StartTime.forms) }
+        return time
     }
 }
 
