@@ -1,6 +1,6 @@
 import HTTPClient
 import HTTPTypes
-import Messaging
+public import Messaging
 
 extension TandemClient {
     /// A page of messages, in the order of their ids or the newest first.
@@ -36,8 +36,7 @@ extension TandemClient {
         order: MessageOrder = .ascending,
         before: UInt64? = nil
     ) async throws(TandemError) -> MessagePage {
-        let deadline = ContinuousClock.now + configuration.timeout
-        var list = ListCall(
+        let list = ListCall(
             recipient: recipient,
             sender: sender,
             after: String(after),
@@ -46,12 +45,39 @@ extension TandemClient {
             limit: limit,
             consistency: consistency
         )
+        return try await firstNonemptyPage(list)
+    }
+
+    /// The first page of the messages from a point in time. Continue with `after: page.next`.
+    ///
+    /// ```swift
+    /// let recent = try await client.messages(recipient: "bob", since: .ago(.seconds(600)))
+    /// ```
+    ///
+    /// For a future time the page is empty, and `next` is the latest id. Use `follow` to wait for such a time.
+    public func messages(
+        recipient: String? = nil,
+        sender: String? = nil,
+        since: StartTime,
+        limit: Int? = nil
+    ) async throws(TandemError) -> MessagePage {
+        // For a future time, the node's link to the next page has no id.
+        let fallback = since.fixed == nil ? "latest" : String(try await latestID())
+        return try await firstNonemptyPage(
+            ListCall(recipient: recipient, sender: sender, after: fallback, since: since, limit: limit)
+        )
+    }
+
+    /// Skips empty pages that are not the last, until the timeout.
+    private func firstNonemptyPage(_ list: ListCall) async throws(TandemError) -> MessagePage {
+        let deadline = ContinuousClock.now + configuration.timeout
+        var list = list
         var pause = CallPlan.firstPause
         while true {
             let page = try await page(list)
             guard page.messages.isEmpty, page.hasMore, ContinuousClock.now + pause < deadline else { return page }
             if !list.goOn(from: page.next) {
-                try await sleep(pause, because: "the node's index is being made")
+                try await sleep(pause, because: "the node is rebuilding its index")
                 pause = min(pause * 2, CallPlan.lastPause)
             }
         }
@@ -95,7 +121,7 @@ extension TandemClient {
     ) throws(TandemError) -> MessagePage {
         let answer = try decode(MessageList.self, from: response, of: list.call)
         guard let next = list.place(in: answer.next) ?? answer.messages.last?.id ?? list.place else {
-            throw TandemError(.invalidResponse, "GET \(list.call.target): the answer does not say where to go on")
+            throw TandemError(.invalidResponse, "GET \(list.call.target): the response has no link to the next page")
         }
         return MessagePage(
             messages: answer.messages,
@@ -118,6 +144,8 @@ private struct ListCall {
     var sender: String?
     /// An id, or `latest`.
     var after: String
+    /// Sent instead of `after`.
+    var since: StartTime?
     var before: UInt64?
     var order = MessageOrder.ascending
     var limit: Int?
@@ -127,8 +155,9 @@ private struct ListCall {
         var call = Call(.get, "/messages", isWrite: false)
         call.query("recipient", recipient)
         call.query("sender", sender)
+        call.query("since", since)
         // `order` and `before` are sent only if they matter, because earlier releases don't know them.
-        if order == .ascending || after != "0" { call.query("after", after) }
+        if since == nil, order == .ascending || after != "0" { call.query("after", after) }
         call.query("before", before)
         if order != .ascending { call.query("order", order.rawValue) }
         call.query("limit", limit)
@@ -152,6 +181,7 @@ private struct ListCall {
     /// Continues from there. Returns false if that is where this page began.
     mutating func goOn(from next: UInt64) -> Bool {
         guard next != place else { return false }
+        since = nil
         if order == .ascending { after = String(next) } else { before = next }
         return true
     }

@@ -1,47 +1,75 @@
-/// Reads server-sent events (WHATWG HTML §9.2), however their bytes are split. Pure.
+/// Parses server-sent events (WHATWG HTML §9.2), however their bytes are split.
 struct EventReader {
     struct Event: Equatable {
         /// Nil if the event does not change the id.
         var id: String?
-        var name = ""
+        var name = "message"
         var data: [UInt8] = []
     }
 
-    /// The incomplete last line.
-    private var rest: [UInt8] = []
-    private var event = Event()
+    private static let (lineFeed, carriageReturn) = (UInt8(ascii: "\n"), UInt8(ascii: "\r"))
+    private static let byteOrderMark = Array("\u{FEFF}".utf8)
 
-    /// Takes the next bytes, and returns the events that are complete now.
-    mutating func read(_ piece: [UInt8]) -> [Event] {
+    private let eventBytesMax: Int
+    /// The incomplete last line.
+    private var line: [UInt8] = []
+    private var event = Event()
+    private var isFirstLine = true
+    private var endedWithCarriageReturn = false
+
+    /// - Parameter eventBytesMax: the default fits the largest message, 16 MiB, with every byte escaped as six.
+    init(eventBytesMax: Int = 100 << 20) { self.eventBytesMax = eventBytesMax }
+
+    /// Consumes the next bytes, and returns the events that they complete.
+    mutating func read(_ chunk: [UInt8]) throws(TandemError) -> [Event] {
+        let (lineFeed, carriageReturn) = (Self.lineFeed, Self.carriageReturn)
         var events: [Event] = []
-        var start = 0
-        while let end = piece[start...].firstIndex(of: UInt8(ascii: "\n")) {
-            rest.append(contentsOf: piece[start..<end])
-            if rest.last == UInt8(ascii: "\r") { rest.removeLast() }
-            if rest.isEmpty {
-                if event != Event() { events.append(event) }
-                event = Event()
-            } else {
-                take(line: rest)
-            }
-            rest.removeAll(keepingCapacity: true)
-            start = end + 1
+        var rest = chunk[...]
+        while let end = rest.firstIndex(where: { $0 == lineFeed || $0 == carriageReturn }) {
+            try append(rest[..<end])
+            let completesCRLF = endedWithCarriageReturn && line.isEmpty && rest[end] == lineFeed
+            if !completesCRLF, let event = endLine() { events.append(event) }
+            endedWithCarriageReturn = rest[end] == carriageReturn
+            rest = rest[(end + 1)...]
         }
-        rest.append(contentsOf: piece[start...])
+        try append(rest)
         return events
     }
 
-    private mutating func take(line: [UInt8]) {
+    private mutating func append(_ bytes: ArraySlice<UInt8>) throws(TandemError) {
+        guard event.data.count + line.count + bytes.count <= eventBytesMax else {
+            throw TandemError(
+                .invalidResponse,
+                "a stream event exceeds \(eventBytesMax) bytes; check that the URL points to a Tandem node"
+            )
+        }
+        line.append(contentsOf: bytes)
+    }
+
+    private mutating func endLine() -> Event? {
+        if isFirstLine, line.starts(with: Self.byteOrderMark) { line.removeFirst(Self.byteOrderMark.count) }
+        isFirstLine = false
+        guard line.isEmpty else {
+            parseField()
+            line.removeAll(keepingCapacity: true)
+            return nil
+        }
+        defer { event = Event() }
+        if !event.data.isEmpty { event.data.removeLast() }
+        return event == Event() ? nil : event
+    }
+
+    private mutating func parseField() {
         let name = line.prefix { $0 != UInt8(ascii: ":") }
         var value = line.dropFirst(name.count + 1)
         if value.first == UInt8(ascii: " ") { value = value.dropFirst() }
         // Comments have an empty name. Other fields are not needed here.
         switch String(decoding: name, as: UTF8.self) {
         case "data":
-            if !event.data.isEmpty { event.data.append(UInt8(ascii: "\n")) }
             event.data.append(contentsOf: value)
-        case "event": event.name = String(decoding: value, as: UTF8.self)
-        case "id": event.id = String(decoding: value, as: UTF8.self)
+            event.data.append(Self.lineFeed)
+        case "event": event.name = value.isEmpty ? Event().name : String(decoding: value, as: UTF8.self)
+        case "id" where !value.contains(0): event.id = String(decoding: value, as: UTF8.self)
         default: break
         }
     }

@@ -21,6 +21,9 @@ actor Follower {
     private var fetched: ArraySlice<Message> = []
     /// The error that follows the fetched messages.
     private var failure: TandemError?
+    private var clusterTime = ClusterTimeEstimate()
+    /// A node has confirmed that the undelivered messages up to this id have expired.
+    private var expiredThrough: UInt64 = 0
 
     init(client: TandemClient, recipient: String?, sender: String?, after: UInt64) {
         self.client = client
@@ -32,16 +35,40 @@ actor Follower {
     /// The next message; nil if the task is cancelled.
     func next() async throws -> Message? {
         do {
-            while fetched.isEmpty {
+            while true {
+                while let message = fetched.first {
+                    let isExpired = try await hasExpired(message)
+                    fetched = fetched.dropFirst()
+                    if !isExpired { return message }
+                }
                 if let failure { throw failure }
                 try await fetch()
+                if let newest = fetched.last { clusterTime.advance(to: newest.timestamp) }
             }
-            return fetched.popFirst()
         } catch let error as TandemError where error.code == .cancelled {
             return nil
         } catch is CancellationError {
             return nil
         }
+    }
+
+    /// Whether a message expired while it was buffered. The estimated time only prompts the question and a node
+    /// decides it, so a wrong local clock can't drop a live message.
+    private func hasExpired(_ message: Message) async throws(TandemError) -> Bool {
+        guard let expires = message.expires else { return false }
+        guard message.id > expiredThrough else { return true }
+        guard clusterTime.hasReached(expires) else { return false }
+        let live = try await client.messages(
+            recipient: recipient,
+            sender: sender,
+            after: message.id - 1,
+            limit: 1,
+            consistency: .stale
+        )
+        expiredThrough = live.start
+        guard message.id > expiredThrough else { return true }
+        clusterTime.rewind(before: expires)
+        return false
     }
 
     private func fetch() async throws {
@@ -63,6 +90,8 @@ actor Follower {
 
     private func begin() async throws {
         let news = try await client.news(recipient: recipient, sender: sender, after: after, lastEvent: lastEvent)
+        // Ids can be reused after a forced promotion, which ends all streams.
+        expiredThrough = 0
         switch news {
         case .stream(let stream):
             self.stream = stream

@@ -15,7 +15,7 @@ extension TandemClient {
     /// ```
     ///
     /// Messages come as a stream from one node, and from the next one where that ends. Little more is fetched than is
-    /// taken.
+    /// taken. Messages that expire before they are taken are skipped.
     ///
     /// - Parameters:
     ///   - recipient: Only messages to this one.
@@ -28,6 +28,26 @@ extension TandemClient {
     ) -> AsyncThrowingStream<Message, any Error> {
         let follower = Follower(client: self, recipient: recipient, sender: sender, after: after)
         return AsyncThrowingStream { try await follower.next() }
+    }
+
+    /// Follows messages from a point in time, which may be in the future.
+    ///
+    /// ```swift
+    /// for try await message in try await client.follow(since: .ago(.seconds(600))) { print(message.content) }
+    /// ```
+    public func follow(
+        recipient: String? = nil,
+        sender: String? = nil,
+        since: StartTime
+    ) async throws(TandemError) -> AsyncThrowingStream<Message, any Error> {
+        let start = try await messages(recipient: recipient, sender: sender, since: since, limit: 1).start
+        let follower = Follower(client: self, recipient: recipient, sender: sender, after: start)
+        return AsyncThrowingStream {
+            while let message = try await follower.next() {
+                if !since.excludes(message) { return message }
+            }
+            return nil
+        }
     }
 
     /// Messages that come after this call, without end: `follow` from the latest id there is.

@@ -11,6 +11,9 @@ public struct MessagePage: Hashable, Sendable {
     /// What the read was, as the node says it: `linearizable`, or `stale; applied=1042; age=12`.
     public let consistency: String?
 
+    /// The id just before the first message of an ascending page, or `next` if the page is empty.
+    package var start: UInt64 { messages.first.map { max($0.id, 1) - 1 } ?? next }
+
     /// Makes a page, for tests and for stand-ins of a client.
     public init(messages: [Message], next: UInt64, hasMore: Bool, consistency: String? = nil) {
         self.messages = messages

@@ -10,7 +10,7 @@ extension Receive {
         guard let problem = error.problem, problem.name == "no-longer-kept" else { throw error }
         let place = if let first = problem.firstId { first - 1 } else { try await client.latestID() }
         let what = place == 0 ? "the last message was lost" : "messages up to \(place) are no longer kept"
-        StandardError.write("tandem: \(what); going on with the next")
+        StandardError.write("tandem: \(what); continuing with the next message")
         return place
     }
 }

@@ -8,6 +8,7 @@ struct Receive: AsyncParsableCommand {
         discussion: """
               tandem receive --to bob
               tandem receive --to bob --last 10
+              tandem receive --to bob --since 10m
               tandem receive --to bob --after 1042 --follow
               tandem receive --after latest --follow
 
@@ -34,6 +35,15 @@ struct Receive: AsyncParsableCommand {
     )
     var after = Place.id(0)
 
+    @Option(
+        help: ArgumentHelp("Only messages since \(StartTime.forms).", valueName: "time"),
+        transform: { text in
+            guard let time = StartTime(lenient: text) else { throw ValidationError("Use \(StartTime.forms).") }
+            return time
+        }
+    )
+    var since: StartTime?
+
     @Option(help: ArgumentHelp("Begin with the newest messages, this many.", valueName: "count"))
     var last: Int?
 
@@ -49,9 +59,10 @@ struct Receive: AsyncParsableCommand {
     func validate() throws {
         if let limit, limit < 1 { throw ValidationError("--limit takes a number from 1.") }
         if let last, last < 1 { throw ValidationError("--last takes a number from 1.") }
-        if last != nil, limit != nil { throw ValidationError("--last and --limit don't go together.") }
+        if last != nil, limit != nil { throw ValidationError("--last can't be combined with --limit.") }
+        if since != nil, after != .id(0) { throw ValidationError("--since can't be combined with --after.") }
         if after == .latest, last != nil || !follow {
-            throw ValidationError("--after latest is for messages to come: it goes with --follow, and without --last.")
+            throw ValidationError("--after latest requires --follow and can't be combined with --last.")
         }
     }
 
@@ -67,7 +78,7 @@ struct Receive: AsyncParsableCommand {
             } else if let id = UInt64(text) {
                 self = .id(id)
             } else {
-                throw ValidationError("An id is a whole number, as tandem send prints it; or write latest.")
+                throw ValidationError("Use a message id as printed by tandem send, or latest.")
             }
         }
 
@@ -99,8 +110,9 @@ struct Receive: AsyncParsableCommand {
                 let start = if let place { place } else { try await printFirst(with: client) }
                 place = start
                 for try await message in client.follow(recipient: to, sender: from, after: start) {
-                    try StandardOutput.print(try text(of: message))
                     place = message.id
+                    if since?.excludes(message) == true { continue }
+                    try StandardOutput.print(try text(of: message))
                     left -= 1
                     if left == 0 { return }
                 }
@@ -113,14 +125,21 @@ struct Receive: AsyncParsableCommand {
         }
     }
 
+    /// The id after which `--since` or `--after` starts.
+    private func startID(with client: TandemClient) async throws -> UInt64 {
+        guard let since else { return after.id }
+        return try await client.messages(recipient: to, sender: from, since: since, limit: 1).start
+    }
+
     /// Prints the newest messages, if they are asked for.
     ///
     /// - Returns: the id after which to continue.
     private func printFirst(with client: TandemClient) async throws -> UInt64 {
-        if case .id(let id) = after, last == nil { return id }
+        let start = try await startID(with: client)
+        if after != .latest, last == nil { return start }
         do {
             let latest = try await client.latestID()
-            guard latest > after.id else { return max(latest, after.id) }
+            guard latest > start else { return start }
             var messages: [Message] = []
             var end = latest + 1
             var hasMore = last != nil
@@ -128,7 +147,7 @@ struct Receive: AsyncParsableCommand {
                 let page = try await client.messages(
                     recipient: to,
                     sender: from,
-                    after: after.id,
+                    after: start,
                     limit: min(left, Self.pageSize),
                     order: .descending,
                     before: end
@@ -143,14 +162,15 @@ struct Receive: AsyncParsableCommand {
         {
             throw CommandFailure(
                 status: .refused,
-                message: "\(error.message)\nOnly nodes of a newer version know the newest messages: upgrade this one."
+                message: "\(error.message)\nThis node is too old for --last and --after latest: upgrade it."
             )
         }
     }
 
     private func printPages(with client: TandemClient) async throws {
         var left = limit ?? .max
-        var place = after.id
+        let start = try await startID(with: client)
+        var place = start
         var hasMore = true
         while hasMore && left > 0 {
             do {
@@ -163,11 +183,11 @@ struct Receive: AsyncParsableCommand {
                 try printLines(page.messages)
                 left -= page.messages.count
                 (place, hasMore) = (page.next, page.hasMore)
-            } catch let error as TandemError where error.code == .unavailable && place > after.id {
+            } catch let error as TandemError where error.code == .unavailable && place > start {
                 // The same command again would print them twice.
                 throw CommandFailure(
                     status: .uncertain,
-                    message: "\(error.message)\nPrinted up to id \(place): go on with --after \(place)."
+                    message: "\(error.message)\nPrinted up to id \(place). Resume with --after \(place)."
                 )
             } catch let error as TandemError {
                 place = try await Self.passGap(error, with: client)
@@ -176,6 +196,7 @@ struct Receive: AsyncParsableCommand {
     }
 
     private func printLines(_ messages: [Message]) throws {
+        let messages = messages.filter { since?.excludes($0) != true }
         if !messages.isEmpty { try StandardOutput.print(try messages.map(text).joined(separator: "\n")) }
     }
 

@@ -1,0 +1,23 @@
+import FoundationEssentials
+import Messaging
+
+/// Estimates the cluster's time. It starts from the local clock, which may be wrong, and learns from the cluster.
+struct ClusterTimeEstimate {
+    /// When the cluster's clock showed 1970-01-01.
+    private var epoch = ContinuousClock.now - .seconds(Date().timeIntervalSince1970)
+
+    /// Limits how often a clock that is ahead needs another correction.
+    private static let correctionMargin = Duration.milliseconds(100)
+
+    func hasReached(_ time: Timestamp) -> Bool { epoch <= Self.epoch(ifNowIs: time) }
+
+    /// Records that the cluster has reached this time.
+    mutating func advance(to time: Timestamp) { epoch = min(epoch, Self.epoch(ifNowIs: time)) }
+
+    /// Records that the cluster has not reached this time yet.
+    mutating func rewind(before time: Timestamp) { epoch = Self.epoch(ifNowIs: time) + Self.correctionMargin }
+
+    private static func epoch(ifNowIs time: Timestamp) -> ContinuousClock.Instant {
+        .now - .milliseconds(time.millisecondsSinceEpoch)
+    }
+}
