@@ -66,7 +66,7 @@ let package = Package(
         .target(name: "CMicroHTTPD", linkerSettings: [.linkedLibrary("microhttpd")]),
         .target(
             name: "HTTPServer",
-            dependencies: ["CMicroHTTPD", "Threads", httpTypes, logging],
+            dependencies: ["CMicroHTTPD", "Threads", collections, httpTypes, logging],
             swiftSettings: rules
         ),
         .target(name: "CCurl", linkerSettings: [.linkedLibrary("curl")]),
@@ -95,10 +95,12 @@ let package = Package(
             dependencies: ["HTTPClient", "TandemClient", httpTypes],
             swiftSettings: rules
         ),
+        .systemLibrary(name: "CAllocator"),
         .executableTarget(
             name: "tandem",
             dependencies: [
-                "Cluster", "Coding", "Gateway", "HTTPClient", "HTTPServer", "Messaging", "Raft", "Storage",
+                "CAllocator", "Cluster", "Coding", "Gateway", "HTTPClient", "HTTPServer", "Messaging", "Raft",
+                "Storage",
                 "StorageView",
                 "TandemClient", "Threads", argumentParser, httpTypes, logging,
             ],

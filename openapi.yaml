@@ -253,6 +253,8 @@ paths:
         - $ref: '#/components/parameters/min_id'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/follow'
+        - $ref: '#/components/parameters/positions'
+        - $ref: '#/components/parameters/lastEventId'
         - $ref: '#/components/parameters/Last-Event-ID'
       responses:
         '200':
@@ -264,6 +266,7 @@ paths:
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
             Vary: { $ref: '#/components/headers/Vary' }
             X-Accel-Buffering: { $ref: '#/components/headers/X-Accel-Buffering' }
+            Last-Event-ID: { $ref: '#/components/headers/Last-Event-ID' }
           content:
             application/json:
               schema: { $ref: '#/components/schemas/MessageList' }
@@ -1141,6 +1144,18 @@ components:
       in: query
       description: Messages without end, one a line, or as events. The default is `false`.
       schema: { type: string, enum: ['true', 'false'] }
+    positions:
+      name: positions
+      in: query
+      description: |
+        With `follow=true`, adds lines such as `{"position":{"through":1042}}`. Resume with `after=1042`, so that the
+        deletion of other recipients' messages is not reported as a gap.
+      schema: { type: string, enum: ['true', 'false'] }
+    lastEventId:
+      name: lastEventId
+      in: query
+      description: For streams, the same as the `Last-Event-ID` header, which takes precedence.
+      schema: { type: string, pattern: '^([0-9]{1,18}(\.[0-9]{1,18})?)?$' }
     Prefer:
       name: Prefer
       in: header
@@ -1261,6 +1276,10 @@ components:
     Idempotency-Replayed:
       description: It was stored before, under the same key, and not again.
       schema: { type: string, enum: ['true'] }
+    Last-Event-ID:
+      description: The position at which a stream starts. Resume from it if the stream ends before the first message.
+      schema: { type: string }
+      example: '1042'
     X-Accel-Buffering:
       description: Keeps a proxy from holding events back.
       schema: { type: string }

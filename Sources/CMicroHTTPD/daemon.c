@@ -171,6 +171,18 @@ struct MHD_Response *cmicrohttpd_reply(const uint8_t *body, size_t body_bytes) {
   return MHD_create_response_from_buffer(body_bytes, (void *)body, MHD_RESPMEM_MUST_COPY);
 }
 
+static ssize_t read_nothing(void *closure, uint64_t position, char *buffer, size_t buffer_bytes) {
+  (void)closure, (void)position, (void)buffer, (void)buffer_bytes;
+  return MHD_CONTENT_READER_END_OF_STREAM;
+}
+
+struct MHD_Response *cmicrohttpd_reply_without_length(void) {
+  struct MHD_Response *response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 1, read_nothing, NULL, NULL);
+  /* Turns chunking off: 0.9.75 would send a last chunk even for HEAD and 304. */
+  if (response != NULL) MHD_set_response_options(response, MHD_RF_HTTP_VERSION_1_0_ONLY, MHD_RO_END);
+  return response;
+}
+
 struct streamed_reply {
   void *stream;
   cmicrohttpd_stream_read read;
@@ -192,13 +204,15 @@ static void on_stream_released(void *closure) {
   free(reply);
 }
 
-struct MHD_Response *cmicrohttpd_streamed_reply(void *stream, cmicrohttpd_stream_read read,
+struct MHD_Response *cmicrohttpd_streamed_reply(int64_t length, void *stream, cmicrohttpd_stream_read read,
                                                 cmicrohttpd_stream_released released) {
   struct streamed_reply *reply = malloc(sizeof *reply);
   if (reply == NULL) return NULL;
   *reply = (struct streamed_reply){.stream = stream, .read = read, .released = released};
+  uint64_t size = length < 0 ? MHD_SIZE_UNKNOWN : (uint64_t)length;
+  size_t block_bytes = length < 0 ? 16 * 1024 : 32 * 1024;
   struct MHD_Response *response =
-      MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 16 * 1024, on_stream_read, reply, on_stream_released);
+      MHD_create_response_from_callback(size, block_bytes, on_stream_read, reply, on_stream_released);
   if (response == NULL) free(reply);
   return response;
 }

@@ -55,6 +55,8 @@ int cmicrohttpd_listen(const char *host, uint16_t port, int backlog, uint16_t *b
   set_option(listener, IPPROTO_TCP, TCP_KEEPINTVL, 10);
   set_option(listener, IPPROTO_TCP, TCP_KEEPCNT, 3);
   set_option(listener, IPPROTO_TCP, TCP_USER_TIMEOUT, 30000);
+  /* Otherwise the kernel would queue megabytes for each client that does not read. */
+  set_option(listener, IPPROTO_TCP, TCP_NOTSENT_LOWAT, 64 * 1024);
   if (bind(listener, (struct sockaddr *)&address, address_bytes) != 0 || listen(listener, backlog) != 0 ||
       getsockname(listener, (struct sockaddr *)&address, &address_bytes) != 0) {
     int error = errno;
@@ -189,6 +191,7 @@ const char *cmicrohttpd_error_text(int error, char *text, size_t text_bytes) {
   return strerror_r(error, text, text_bytes);
 }
 
-void cmicrohttpd_limit_send_buffer(int descriptor, int bytes) {
-  set_option(descriptor, SOL_SOCKET, SO_SNDBUF, bytes);
+bool cmicrohttpd_is_writable(int descriptor) {
+  struct pollfd wanted = {descriptor, POLLOUT, 0};
+  return poll(&wanted, 1, 0) > 0;
 }

@@ -20,8 +20,8 @@ package protocol Answering: Sendable {
 
 /// The body of an answer that continues, as handlers see a `ResponseStream`.
 package protocol StreamWriting: Sendable {
-    /// Returns false if the stream is over.
-    @discardableResult func write(_ bytes: [UInt8]) -> Bool
+    /// Returns false if the stream is over. The stream keeps `reservation` until the bytes are sent.
+    @discardableResult func write(_ bytes: [UInt8], holding reservation: MemoryReservation?) -> Bool
     /// Ends the body after what was written.
     func finish()
     /// Calls `body` once the stream has ended, for whatever reason.

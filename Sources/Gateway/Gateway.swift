@@ -47,6 +47,7 @@ package final class Gateway: Sendable {
         var serverConfiguration = configuration.server
         serverConfiguration.serverName = "tandem/\(configuration.version)"
         serverConfiguration.bodyBytesMax = configuration.bodyBytesMax
+        serverConfiguration.bodyCopies = GatewayConfiguration.bodyCopies
         serverConfiguration.peerPaths = PeerPath.all
         serverConfiguration.probePaths = ["/livez", "/readyz", "/metrics"]
         // After each answer, a loop visits every waiting connection. So connections that wait for long get a loop of
@@ -57,10 +58,13 @@ package final class Gateway: Sendable {
             logger: logger,
             handler: { [router] exchange in router.handle(exchange) },
             connectionClosed: peers.connectionClosed,
-            refusal: { [origins = OriginPolicy(allowed: configuration.corsOrigins)] refusal in
+            refusal: { [origins = OriginPolicy(allowed: configuration.corsOrigins)] refusal, request in
                 let problem = Problem(refusal)
                 var response = problem.response(instance: nil, outcome: problem.type.writeOutcome)
-                origins.admit(&response)
+                if refusal == .tooManyConnections, request?.opensEventStream == true {
+                    response = StreamForm.retryLater
+                }
+                origins.admit(&response, from: request?.origin)
                 return response
             }
         )
@@ -148,4 +152,9 @@ package final class Gateway: Sendable {
             cluster: { replica.status.clusterID?.description }
         )
     }
+}
+
+extension RequestSummary {
+    /// Whether the request looks like that of an `EventSource`. Clients that also accept JSON understand a 503.
+    fileprivate var opensEventStream: Bool { method == "GET" && accept == MediaType.events }
 }

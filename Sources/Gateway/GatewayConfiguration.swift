@@ -96,7 +96,17 @@ package struct GatewayConfiguration: Sendable {
     }
 
     /// Enough for the largest message with each byte of its content written as `\u00XX`, and for the other fields.
-    var bodyBytesMax: Int { 6 * contentBytesMax + (16 << 10) }
+    var bodyBytesMax: Int { Self.bodyBytesMax(for: contentBytesMax) }
+
+    private static func bodyBytesMax(for contentBytesMax: Int) -> Int { 6 * contentBytesMax + (16 << 10) }
+
+    /// A write is in memory as the request body, the parsed messages, their log entries and the response.
+    static let bodyCopies = 4
+
+    /// The smallest memory budget whose half for requests holds the largest one.
+    package static func memoryBytesMin(contentBytesMax: Int) -> Int {
+        2 * bodyCopies * bodyBytesMax(for: contentBytesMax)
+    }
 }
 
 extension GatewayConfiguration {

@@ -19,6 +19,8 @@ package struct HTTPClientRequest: Sendable {
     package var stallTimeout: Duration?
     /// The most bytes of a response's body.
     package var responseBytesMax: Int
+    /// Called with `Content-Length` before the body is received. If it returns false, the response is too large.
+    package var admitsResponse: (@Sendable (_ bytes: Int) -> Bool)?
     /// How many redirects are followed. 0: a redirect is a response like any other.
     package var redirectsMax: Int
     /// Whether the server may get this request twice. When a kept-alive connection ends before a byte of the answer

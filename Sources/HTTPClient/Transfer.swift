@@ -84,7 +84,8 @@ final class Transfer {
     func receive(body piece: some Collection<UInt8>) -> PieceOutcome {
         progress()
         if isStream { return passOn(piece) }
-        guard piece.count <= request.responseBytesMax - body.count else {
+        let isAdmitted = !body.isEmpty || request.admitsResponse?(head.contentLength ?? 0) != false
+        guard isAdmitted, piece.count <= request.responseBytesMax - body.count else {
             isTooLarge = true
             return .unwanted
         }

@@ -19,28 +19,13 @@ final class ServerCounters: Sendable {
     let connections = Atomic<Int>(0)
     /// Connections that were accepted and have not sent a request yet.
     let waiting = Atomic<Int>(0)
-    /// The bytes received of incomplete bodies. Those of peers have room of their own, so that clients' uploads never
-    /// stop the cluster's writes.
-    private let clientBodyBytes = Atomic<Int>(0)
-    private let peerBodyBytes = Atomic<Int>(0)
-    /// The bytes of large answers that their clients have not taken yet.
-    let replyBytesInFlight = Atomic<Int>(0)
+    /// Clients that lost their memory because they stalled while it was short.
+    let stalledClients = Atomic<Int>(0)
     /// Connections dropped because the process had no descriptor for them.
     let descriptorShortages = Atomic<Int>(0)
     private let isDraining = Atomic<Bool>(false)
     private let noConnection = Semaphore()
     private let refusals = Mutex<[String: Int]>([:])
-
-    var bodyBytesInFlight: Int { clientBodyBytes.value + peerBodyBytes.value }
-
-    func bodyBytesInFlight(on loop: HTTPServerMetrics.LoopKind) -> Int {
-        loop == .peers ? peerBodyBytes.value : clientBodyBytes.value
-    }
-
-    /// - Parameter bytes: negative once they are no longer in flight.
-    func addBodyBytes(_ bytes: Int, on loop: HTTPServerMetrics.LoopKind) {
-        if loop == .peers { peerBodyBytes.add(bytes) } else { clientBodyBytes.add(bytes) }
-    }
 
     /// Notes that a connection counted in `connections` was closed.
     func connectionEnded() {

@@ -18,7 +18,7 @@ package final class HTTPServer: Sendable {
     private let logger: Logger
     private let handler: @Sendable (Exchange) -> Void
     private let connectionClosed: @Sendable (String) -> Void
-    private let refusal: @Sendable (Refusal) -> Response
+    private let refusal: @Sendable (Refusal, RequestSummary?) -> Response
     private let counters = ServerCounters()
     private let phase = Mutex(Phase.new)
     private let loops = Mutex<[LoopHandle]>([])
@@ -27,13 +27,13 @@ package final class HTTPServer: Sendable {
 
     /// All three closures are called on the server's threads and must not block. `handler` gets every complete request.
     /// `connectionClosed` gets the tag of each connection that has one, when it ends. `refusal` renders the answers to
-    /// requests that the server itself refuses.
+    /// requests that the server itself refuses, with a summary of the request if its head was read.
     package init(
         configuration: HTTPServerConfiguration,
         logger: Logger,
         handler: @escaping @Sendable (Exchange) -> Void,
         connectionClosed: @escaping @Sendable (_ tag: String) -> Void,
-        refusal: @escaping @Sendable (Refusal) -> Response
+        refusal: @escaping @Sendable (Refusal, RequestSummary?) -> Response
     ) {
         precondition(configuration.requestLoops > 0, "no loop for ordinary requests")
         precondition(
@@ -89,7 +89,12 @@ package final class HTTPServer: Sendable {
             loops: loops.withLock { $0 }.map(\.metrics),
             connections: counters.connections.value,
             connectionsWaiting: counters.waiting.value,
-            bodyBytesInFlight: counters.bodyBytesInFlight,
+            memoryLimit: configuration.memory.limit,
+            memoryUsed: MemoryBudget.Use.allCases.reduce(into: [:]) {
+                $0[$1] = configuration.memory.usedBytes(for: $1)
+            },
+            memoryWaiters: configuration.memory.waiterCount,
+            stalledClientsTotal: counters.stalledClients.value,
             descriptorShortagesTotal: counters.descriptorShortages.value,
             refusalsTotal: counters.refusalCounts
         )
@@ -127,11 +132,16 @@ package final class HTTPServer: Sendable {
     private func startLoops(_ configuration: HTTPServerConfiguration) throws(HTTPServerError) {
         let kinds =
             [HTTPServerMetrics.LoopKind](repeating: .requests, count: configuration.requestLoops) + [.streams, .peers]
+        // Peers have a budget of their own, so that clients can never hold up replication.
+        let peerMemory = MemoryBudget(limit: configuration.memory.limit)
+        peerMemory.onPressure { [weak self] in self?.reportMemoryPressure(toPeerLoop: true) }
+        configuration.memory.onPressure { [weak self] in self?.reportMemoryPressure(toPeerLoop: false) }
         for (number, kind) in kinds.enumerated() {
             let loop = LoopHandle(kind: kind, inbox: try LoopInbox(), counters: LoopCounters())
             let environment = ConnectionLoop.Environment(
                 kind: kind,
                 configuration: configuration,
+                memory: kind == .peers ? peerMemory : configuration.memory,
                 inbox: loop.inbox,
                 counters: loop.counters,
                 serverCounters: counters,
@@ -144,6 +154,12 @@ package final class HTTPServer: Sendable {
                 ConnectionLoop.run(environment, isReady: isReady)
             }
             loops.withLock { $0.append(loop) }
+        }
+    }
+
+    private func reportMemoryPressure(toPeerLoop: Bool) {
+        for loop in loops.withLock({ $0 }) where (loop.kind == .peers) == toPeerLoop {
+            loop.inbox.post(.memoryPressure)
         }
     }
 

@@ -22,12 +22,14 @@ package struct HTTPServerConfiguration: Sendable {
     /// The same for requests on the peers loop. A whole batch goes to a peer at once, so the greatest one that any node
     /// takes from a client must fit: 96 MiB, or 128 MiB in base64, as earlier releases send it.
     package var peerBodyBytesMax = 144 * 1024 * 1024
-    /// The most bytes of incomplete bodies from clients, and as many from peers. A request beyond it is answered
-    /// ``Refusal/overloaded``.
-    package var bodyBytesInFlightMax = 512 * 1024 * 1024
-    /// The most bytes of large answers that clients have not taken yet. One beyond it is replaced by
-    /// ``Refusal/overloaded``.
-    package var replyBytesInFlightMax = 512 * 1024 * 1024
+    /// The budget for clients' requests, responses and streams, which the server shares with its handlers.
+    package var memory = MemoryBudget(limit: 512 << 20)
+    /// How many copies of a request body exist while it is handled. Memory is reserved for all of them.
+    package var bodyCopies = 1
+    /// How long a request waits for memory before it gets ``Refusal/overloaded``.
+    package var memoryWait: Duration = .seconds(3)
+    /// While memory is short, a client that makes no progress for this long is disconnected.
+    package var stallTimeout: Duration = .seconds(1)
     /// The most time from the request line to the body's last byte, and from accepting a connection to its first
     /// request.
     package var receiveTimeout: Duration = .seconds(30)

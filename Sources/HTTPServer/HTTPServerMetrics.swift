@@ -26,8 +26,13 @@ package struct HTTPServerMetrics: Equatable, Sendable {
     package var connections: Int
     /// Connections that were accepted and have not sent a request yet.
     package var connectionsWaiting: Int
-    /// The bytes received of incomplete bodies.
-    package var bodyBytesInFlight: Int
+    package var memoryLimit: Int
+    /// The reserved bytes of the memory budget.
+    package var memoryUsed: [MemoryBudget.Use: Int]
+    /// Requests and streams that wait for memory.
+    package var memoryWaiters: Int
+    /// Clients that lost their memory because they stalled while it was short.
+    package var stalledClientsTotal: Int
     /// Connections dropped for want of a file descriptor.
     package var descriptorShortagesTotal: Int
     /// The number of refusals by ``Refusal/name``.

@@ -43,7 +43,7 @@ final class LocalCluster {
                 logger: LocalCluster.logger,
                 handler: { endpoint.handle($0) },
                 connectionClosed: { endpoint.connectionClosed($0) },
-                refusal: { _ in Response(status: .badRequest) }
+                refusal: { _, _ in Response(status: .badRequest) }
             )
         }
     }

@@ -46,7 +46,7 @@ final class MembersServer: Sendable {
                 exchange.respond(answer(question))
             },
             connectionClosed: { _ in },
-            refusal: { _ in Response(status: .badRequest) }
+            refusal: { _, _ in Response(status: .badRequest) }
         )
         url = "http://127.0.0.1:\(try server.start())"
     }

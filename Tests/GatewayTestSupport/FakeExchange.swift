@@ -75,6 +75,7 @@ package final class FakeStream: StreamWriting {
     private struct State {
         var text: [UInt8]
         var waiting = 0
+        var reservations: [MemoryReservation?] = []
         var isTaken = true
         var isFinished = false
         var onEnd: (@Sendable () -> Void)?
@@ -94,7 +95,7 @@ package final class FakeStream: StreamWriting {
     /// The client takes everything.
     package func drain() {
         let body = state.withLock { state in
-            (state.waiting, state.isTaken) = (0, true)
+            (state.waiting, state.isTaken, state.reservations) = (0, true, [])
             defer { state.onDrained = nil }
             return state.onDrained
         }
@@ -110,11 +111,14 @@ package final class FakeStream: StreamWriting {
         body?()
     }
 
-    package func write(_ bytes: [UInt8]) -> Bool {
+    package func write(_ bytes: [UInt8], holding reservation: MemoryReservation?) -> Bool {
         state.withLock { state in
             guard !state.isFinished else { return false }
             state.text += bytes
-            if !state.isTaken { state.waiting += bytes.count }
+            if !state.isTaken {
+                state.waiting += bytes.count
+                state.reservations.append(reservation)
+            }
             return true
         }
     }

@@ -59,6 +59,7 @@ package final class FakeReplica: ReplicaService {
         package var keys: [IdempotencyKey: ClosedRange<UInt64>] = [:]
         package var subscribers: [Int: (filter: MessageFilter, receive: @Sendable (MessageNews) -> Void)] = [:]
         package var lastSubscriber = 0
+        fileprivate var notified: UInt64 = 0
     }
 
     private let state: Mutex<State>
@@ -107,6 +108,7 @@ package final class FakeReplica: ReplicaService {
         for (filter, receive) in read(\.subscribers).values where filter.fits(message) {
             receive(.messages(news))
         }
+        update { $0.notified = message.id }
     }
 
     /// Tells those who wait for messages something else.
@@ -255,7 +257,11 @@ package final class FakeReplica: ReplicaService {
             return (state.lastSubscriber, state.status.appliedIndex)
         }
         receive(.stored(through: applied))
-        return MessageSubscription { [self] in update { $0.subscribers[number] = nil } }
+        return MessageSubscription { [self] in
+            read(\.notified)
+        } end: { [self] in
+            update { $0.subscribers[number] = nil }
+        }
     }
 
     package func place(

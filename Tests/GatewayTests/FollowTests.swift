@@ -174,7 +174,7 @@ final class FollowTests: GatewayTestCase {
             piece("id: 4\n\n", through: "4"),
             .failed(.timedOut, mayHaveBeenReceived: true)
         )
-        XCTAssertEqual(try stream("/messages").text, ":\n\nretry: 1000\nid: 3\n\nid: 4\n\n")
+        XCTAssertEqual(try stream("/messages").text, ":\nretry: 1000\nid: 3\n\nid: 4\n\n")
         XCTAssertEqual(sender.sent.map { $0.headers[.lastEventID] }, [nil, "3", "4"])
 
         replica.update { $0.primaries = [.b] }
@@ -185,7 +185,7 @@ final class FollowTests: GatewayTestCase {
         replica.update { $0.primaries = [.b] }
         sender.answer(piece("event: gap\n\n", through: "0"), .failed(.timedOut, mayHaveBeenReceived: true))
         let lost = try stream("/messages?after=9")
-        XCTAssertEqual(lost.text, ":\n\nretry: 1000\nid: 0\n\nevent: gap\n\n", "its last message was lost")
+        XCTAssertEqual(lost.text, ":\nretry: 1000\nid: 0\n\nevent: gap\n\n", "its last message was lost")
     }
 
     /// Otherwise a client that comes back would be told of messages for others that were removed.

@@ -48,7 +48,7 @@ final class FuzzTests: XCTestCase {
         server.server.stop()
         XCTAssertEqual(server.server.metrics.connections, 0, "seed \(seed)")
         XCTAssertEqual(server.server.metrics.sum(\.parked), 0, "seed \(seed)")
-        XCTAssertEqual(server.server.metrics.bodyBytesInFlight, 0, "seed \(seed)")
+        XCTAssertEqual(server.server.metrics.memoryInUse, 0, "seed \(seed)")
     }
 
     private func assertServes(_ server: ServerUnderTest, seed: UInt64) throws {

@@ -137,55 +137,6 @@ final class LimitTests: XCTestCase {
         XCTAssertEqual(server.server.metrics.sum(\.connections, of: .peers), 1)
     }
 
-    func testMemoryForBodiesIsBounded() throws {
-        let server = try ServerUnderTest(self, configure: { $0.bodyBytesInFlightMax = 100_000 })
-        let first = try server.connect()
-        try first.send("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 90000\r\n\r\na")
-        server.wait(for: 90000, of: "body bytes in flight", \.bodyBytesInFlight)
-        let second = try server.connect()
-        try second.send("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 90000\r\n\r\n")
-        try second.send(String(repeating: "a", count: 90000))
-        XCTAssertEqual(try second.reply().status, 503)
-        let third = try server.connect()
-        try third.send("POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n10000\r\n")
-        try third.send(String(repeating: "a", count: 65536) + "\r\n0\r\n\r\n")
-        XCTAssertEqual(try third.reply().body, "overloaded")
-        try first.send(String(repeating: "a", count: 89999))
-        XCTAssertEqual(try first.reply().status, 200)
-        server.wait(for: 0, of: "body bytes in flight", \.bodyBytesInFlight)
-    }
-
-    func testMemoryForAnswersIsBounded() throws {
-        let body = [UInt8](repeating: 65, count: 20_000_000)
-        let server = try ServerUnderTest(self, configure: { $0.replyBytesInFlightMax = 30_000_000 }) { exchange in
-            exchange.respond(Response(status: .ok, body: body))
-        }
-        let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
-        // It takes nothing, and the kernel has no room for all of it.
-        let slow = try server.connect()
-        try slow.send(get)
-        server.handled.wait(for: 1)
-        let second = try server.connect()
-        try second.send(get)
-        XCTAssertEqual(try second.reply().body, "overloaded")
-        XCTAssertEqual(try slow.reply().body.utf8.count, body.count)
-        let third = try server.connect()
-        try third.send(get)
-        XCTAssertEqual(try third.reply().status, 200)
-    }
-
-    /// Otherwise slow uploads to a backup would keep its primary's messages from it.
-    func testClientsLeaveRoomForPeers() throws {
-        let server = try ServerUnderTest(self, configure: { $0.bodyBytesInFlightMax = 100_000 })
-        let upload = try server.connect()
-        try upload.send("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 90000\r\n\r\na")
-        server.wait(for: 90000, of: "body bytes in flight", \.bodyBytesInFlight)
-        let peer = try server.connect()
-        try peer.send("POST /replicate HTTP/1.1\r\nHost: h\r\nContent-Length: 50000\r\n\r\n")
-        try peer.send(String(repeating: "a", count: 50_000))
-        XCTAssertEqual(try peer.reply().status, 200)
-    }
-
     /// The library does not say whose request it can't read.
     func testAnotherClientsMistakeHarmsNoUpload() throws {
         let server = try ServerUnderTest(self, configure: { $0.requestLoops = 1 })

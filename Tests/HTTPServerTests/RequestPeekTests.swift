@@ -20,13 +20,19 @@ final class RequestPeekTests: XCTestCase {
         for text in ["", "\r\n", "G", "GET / HTTP/1.1", "GET / HTTP/1.1\r\n", "GET / HTTP/1.1\r\nA: b\r\n"] {
             XCTAssertEqual(peek(text), .incomplete, text)
         }
-        XCTAssertEqual(peek("GET /x?y HTTP/1.1\r\n\r\n"), .head(target: "/x?y", accept: ""))
-        XCTAssertEqual(peek("\r\n\nGET /x HTTP/1.0\n\nmore"), .head(target: "/x", accept: ""))
+        XCTAssertEqual(
+            peek("GET /x?y HTTP/1.1\r\n\r\n"),
+            .head(RequestSummary(method: "GET", target: "/x?y", accept: ""))
+        )
+        XCTAssertEqual(
+            peek("\r\n\nGET /x HTTP/1.0\n\nmore"),
+            .head(RequestSummary(method: "GET", target: "/x", accept: ""))
+        )
     }
 
     func testFindsAccept() {
         let text = "GET / HTTP/1.1\r\nHost: h\r\naCCept:  text/event-stream\t\r\nAccept: */*\r\n\r\nAccept: no\r\n"
-        XCTAssertEqual(peek(text), .head(target: "/", accept: "text/event-stream, */*"))
+        XCTAssertEqual(peek(text), .head(RequestSummary(method: "GET", target: "/", accept: "text/event-stream, */*")))
     }
 
     func testLengths() {
@@ -36,7 +42,8 @@ final class RequestPeekTests: XCTestCase {
             let found = peek("POST / HTTP/1.1\r\ncontent-Length: \(length)\r\n\r\n")
             let expected =
                 isGood
-                ? RequestPeek.head(target: "/", accept: "") : .refused(.badRequest("Content-Length is not a number."))
+                ? RequestPeek.head(RequestSummary(method: "POST", target: "/", accept: ""))
+                : .refused(.badRequest("Content-Length is not a number."))
             XCTAssertEqual(found, expected, length)
         }
         XCTAssertEqual(
@@ -67,7 +74,10 @@ final class RequestPeekTests: XCTestCase {
         XCTAssertEqual(peek("GET \(url)"), .incomplete)
         let start = "GET / HTTP/1.1\r\n"
         XCTAssertEqual(refusal(of: start + "a:\r\nb:\r\nc:\r\nd:\r\n"), .headersTooLarge)
-        XCTAssertEqual(peek(start + "a:\r\nb:\r\nc:\r\n\r\n"), .head(target: "/", accept: ""))
+        XCTAssertEqual(
+            peek(start + "a:\r\nb:\r\nc:\r\n\r\n"),
+            .head(RequestSummary(method: "GET", target: "/", accept: ""))
+        )
         XCTAssertEqual(refusal(of: start + "a:" + String(repeating: "b", count: 199)), .headersTooLarge)
         XCTAssertEqual(refusal(of: start + "a:" + String(repeating: "b", count: 199) + "\r\n"), .headersTooLarge)
         XCTAssertEqual(refusal(of: String(repeating: "\r\n", count: RequestPeek.bytesMax(limits) / 2)), .urlTooLong)

@@ -23,6 +23,14 @@ final class StreamStateTests: XCTestCase {
         XCTAssertEqual(state.next(atMost: 2), .wait)
     }
 
+    func testAChunkEndsWithAnEvent() {
+        var state = StreamState(first: Array("a\n\nb\nc\n\n".utf8), bufferBytesMax: 20)
+        XCTAssertEqual(state.write(Array("d\n\n".utf8)), .none)
+        for chunk in ["a\n\n", "b\nc\n\n", "d\n\n"] {
+            XCTAssertEqual(state.next(atMost: 6), .bytes(ArraySlice(chunk.utf8)))
+        }
+    }
+
     func testFinishSendsWhatIsBuffered() {
         var state = StreamState(bufferBytesMax: 10)
         XCTAssertEqual(state.write([1]), .none)

@@ -122,15 +122,21 @@ final class StreamTests: XCTestCase {
         for _ in 0..<3 { XCTAssertEqual(try client.chunk(), ":\n\n") }
     }
 
-    func testHeadOfAStreamHasNoBody() throws {
-        let (streams, ended) = (Streams(), Log<String>())
-        let server = try server(streams, ended: ended)
-        let client = try server.connect()
-        for _ in 0..<2 {
-            try client.send("HEAD" + get.dropFirst(3))
-            XCTAssertEqual(try client.reply(toHead: true).status, 200)
+    func testResponsesWithoutABodyClaimNoWrongLength() throws {
+        let ended = Log<Bool>()
+        let server = try ServerUnderTest(self) { exchange in
+            if exchange.request.method == .head { exchange.respondStreaming(.text("x")).onEnd { ended.append(true) } }
+            exchange.respond(.text(String(exchange.request.path.dropFirst()), status: .notModified))
         }
-        ended.wait(for: 2)
+        for (request, status, length) in [("HEAD /", 200, nil), ("GET /", 304, nil), ("GET /abc", 304, "3")] {
+            let client = try server.connect()
+            try client.send("\(request) HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
+            let reply = try client.reply(toHead: true)
+            XCTAssertEqual(reply.status, status)
+            XCTAssertEqual(reply["content-length"], length)
+            XCTAssertEqual(try client.rest(), "")
+        }
+        ended.wait(for: 1)
     }
 
     func testStreamOfAnAnsweredExchangeHasEnded() throws {

@@ -109,6 +109,8 @@ void cmicrohttpd_inspect(struct MHD_Connection *connection, const char *method, 
 
 /* A reply with this body, which is copied. NULL without memory. */
 struct MHD_Response *cmicrohttpd_reply(const uint8_t *body, size_t body_bytes);
+/* A reply with neither a body nor Content-Length, which ends its connection. NULL without memory. */
+struct MHD_Response *cmicrohttpd_reply_without_length(void);
 
 /* The next bytes of a reply of unknown length: how many were written into `room`, 0 after suspending, or one of the
    two below. */
@@ -119,8 +121,8 @@ typedef int64_t (*cmicrohttpd_stream_read)(void *stream, uint8_t *room, size_t r
 #define CMICROHTTPD_STREAM_ABORT (-2)
 /* The library is done with the stream. */
 typedef void (*cmicrohttpd_stream_released)(void *stream);
-/* A reply whose body comes from `read`. NULL without memory: then nothing will be released. */
-struct MHD_Response *cmicrohttpd_streamed_reply(void *stream, cmicrohttpd_stream_read read,
+/* A reply whose body comes from `read`; `length` is -1 if unknown. NULL without memory: nothing is released then. */
+struct MHD_Response *cmicrohttpd_streamed_reply(int64_t length, void *stream, cmicrohttpd_stream_read read,
                                                 cmicrohttpd_stream_released released);
 
 /* `packed` has names and values by turns, each with a NUL at its end. */
@@ -142,8 +144,8 @@ int64_t cmicrohttpd_peek(int descriptor, uint8_t *room, size_t room_bytes);
 int64_t cmicrohttpd_send(int descriptor, const uint8_t *bytes, size_t bytes_count);
 /* Throws away what was received: true while the peer may still send. */
 bool cmicrohttpd_discard(int descriptor);
-/* Bounds the memory that the kernel keeps for bytes on their way to a client. */
-void cmicrohttpd_limit_send_buffer(int descriptor, int bytes);
+/* Whether a send would not block. */
+bool cmicrohttpd_is_writable(int descriptor);
 void cmicrohttpd_shutdown(int descriptor);
 void cmicrohttpd_shutdown_sending(int descriptor);
 void cmicrohttpd_close(int descriptor);

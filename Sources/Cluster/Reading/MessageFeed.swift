@@ -27,20 +27,28 @@ final class MessageFeed: Sendable {
     private let inbox = Inbox<Input>()
     private let lastID = Atomic<UInt64>(0)
     private let applied = Atomic<UInt64>(0)
+    /// Every subscriber has been notified of everything up to here.
+    private let notified = Atomic<UInt64>(0)
     private let subscribers = Atomic(0)
     private let queuedBytes = Atomic(0)
     private let isCutOff: @Sendable () -> Bool
+    private let time: @Sendable () -> Timestamp
     private let thread = WorkerThread(name: "feed")
 
     /// The most bytes of messages that wait to be handed out. Beyond that, subscribers read the log.
-    private static let queuedBytesMax = 32 << 20
+    private static let queuedBytesMax = 16 << 20
     /// How often subscribers are told how far they have everything, so that they can go on from there elsewhere.
     private static let placeInterval = Duration.seconds(15)
     /// How long a node without a primary keeps its subscribers. Other nodes may be able to serve them.
     private static let patience = Duration.seconds(3)
 
-    /// - Parameter isCutOff: whether this node has not heard of a primary for a while.
-    init(isCutOff: @escaping @Sendable () -> Bool) { self.isCutOff = isCutOff }
+    /// - Parameters:
+    ///   - time: the time by which messages expire.
+    ///   - isCutOff: whether this node has not heard from a primary for a while.
+    init(time: @escaping @Sendable () -> Timestamp, isCutOff: @escaping @Sendable () -> Bool) {
+        self.time = time
+        self.isCutOff = isCutOff
+    }
 
     func start() {
         thread.start { [self] in run() }
@@ -70,15 +78,10 @@ final class MessageFeed: Sendable {
         applied.store(index, ordering: .sequentiallyConsistent)
         // Checked after the store, so that a new subscriber sees either this index or these messages.
         guard isWanted else { return }
-        let bytes = messages.map(Self.bytes) ?? 0
+        let bytes = messages?.approximateBytes ?? 0
         let isFull = queuedBytes.load(ordering: .relaxed) + bytes > Self.queuedBytesMax
         if !isFull { queuedBytes.add(bytes, ordering: .relaxed) }
         inbox.send(.applied(isFull ? nil : messages, through: index))
-    }
-
-    /// How much memory messages take, about: each has some beside its texts.
-    private static func bytes(of messages: [Message]) -> Int {
-        messages.reduce(0) { $0 + 128 + $1.sender.utf8.count + $1.recipient.utf8.count + $1.content.utf8.count }
     }
 
     // MARK: The readers' side
@@ -98,6 +101,8 @@ final class MessageFeed: Sendable {
             )
         )
         return MessageSubscription { [self] in
+            notified.load(ordering: .acquiring)
+        } end: { [self] in
             subscribers.subtract(1, ordering: .sequentiallyConsistent)
             inbox.send(.unsubscribe(id))
         }
@@ -120,7 +125,10 @@ final class MessageFeed: Sendable {
                     subscriber.receive(.stored(through: max(subscriber.from, groups.through)))
                     if isLeaving { subscriber.receive(.cutOff) }
                 case .unsubscribe(let id): groups.remove(id)
-                case .applied(let messages, let through): groups.tell(messages, through: through, taking: queuedBytes)
+                case .applied(let messages, let through):
+                    groups.tell(messages, through: through, at: time())
+                    notified.store(through, ordering: .releasing)
+                    queuedBytes.subtract(messages?.approximateBytes ?? 0, ordering: .relaxed)
                 case .leave:
                     isLeaving = true
                     groups.cutOff { _ in true }
@@ -158,15 +166,14 @@ final class MessageFeed: Sendable {
             if members[filter]?.isEmpty == true { members[filter] = nil }
         }
 
-        mutating func tell(_ messages: [Message]?, through: UInt64, taking queuedBytes: borrowing Atomic<Int>) {
+        mutating func tell(_ messages: [Message]?, through: UInt64, at now: Timestamp) {
             self.through = max(self.through, through)
             guard let messages else {
                 for subscriber in members.values.joined() { subscriber.value.receive(.stored(through: through)) }
                 return
             }
-            queuedBytes.subtract(MessageFeed.bytes(of: messages), ordering: .relaxed)
             var wanted: [MessageFilter: [Message]] = [:]
-            for message in messages {
+            for message in messages where !message.hasExpired(at: now) {
                 for filter in MessageFilter.fitting(message) where members[filter] != nil {
                     wanted[filter, default: []].append(message)
                 }
@@ -205,8 +212,13 @@ package enum MessageNews: Sendable {
 /// A subscription to new messages.
 package final class MessageSubscription: Sendable {
     private let end: Mutex<(@Sendable () -> Void)?>
+    /// How far the subscriber has been notified. It also advances over messages that don't match the filter.
+    package let position: @Sendable () -> UInt64
 
-    package init(_ end: @escaping @Sendable () -> Void) { self.end = Mutex(end) }
+    package init(position: @escaping @Sendable () -> UInt64, end: @escaping @Sendable () -> Void) {
+        self.position = position
+        self.end = Mutex(end)
+    }
 
     /// Ends the subscription; calls that are under way still arrive. Any thread, any number of times.
     package func cancel() {

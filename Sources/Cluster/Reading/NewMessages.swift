@@ -7,19 +7,19 @@ package final class NewMessages: Sendable {
     package let messages: [Message]
     /// Everything up to this id was checked.
     package let through: UInt64
-    private let texts = Mutex<[String: [UInt8]]>([:])
+    private let renderings = Mutex<[String: any Sendable]>([:])
 
     package init(_ messages: [Message], through: UInt64) {
         self.messages = messages
         self.through = through
     }
 
-    /// What `render` makes of the messages, once for each form.
-    package func text(as form: String, _ render: ([Message]) -> [UInt8]) -> [UInt8] {
-        if let text = texts.withLock({ $0[form] }) { return text }
-        let text = render(messages)
-        texts.withLock { $0[form] = text }
-        return text
+    /// The result of `render`, which is cached by `key` unless it is nil.
+    package func rendering<Value: Sendable>(for key: String, _ render: () -> Value?) -> Value? {
+        if let cached = renderings.withLock({ $0[key] }) as? Value { return cached }
+        guard let value = render() else { return nil }
+        renderings.withLock { $0[key] = value }
+        return value
     }
 
     /// The messages with greater ids; nil if there are none.
@@ -27,5 +27,12 @@ package final class NewMessages: Sendable {
         guard let first = messages.first, first.id <= id else { return messages.isEmpty ? nil : self }
         let rest = messages.filter { $0.id > id }
         return rest.isEmpty ? nil : NewMessages(rest, through: through)
+    }
+}
+
+extension Sequence<Message> {
+    /// About how many bytes the messages take, in memory or as JSON.
+    package var approximateBytes: Int {
+        reduce(0) { $0 + 128 + $1.sender.utf8.count + $1.recipient.utf8.count + $1.content.utf8.count }
     }
 }

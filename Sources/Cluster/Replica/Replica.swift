@@ -82,7 +82,7 @@ package final class Replica: Sendable {
             view: feeder,
             logger: logger
         )
-        feed = MessageFeed(isCutOff: { [published] in published.status().isCutOff })
+        feed = MessageFeed(time: { [reader] in reader.now }, isCutOff: { [published] in published.status().isCutOff })
         formation = Formation(
             configuration: configuration,
             directory: directory,

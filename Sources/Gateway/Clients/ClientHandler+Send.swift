@@ -20,7 +20,12 @@ extension ClientHandler {
         let overdue = body.overdue(at: replica.time)
         if let overdue, key == nil { throw overdue }
         let copies = try copies(call.query)
-        let reply = SendReply(body: body, preference: Preferences(request.header(.prefer)).return)
+        let reservation = body.isBatch || inflated != nil ? try reserveExpansion(of: request, to: body) : nil
+        let reply = SendReply(
+            body: body,
+            preference: Preferences(request.header(.prefer)).return,
+            reservation: reservation
+        )
         let payloads = Command.unstampedPayloads(of: body.drafts, key: key)
         var pending = PendingRequest(exchange, configuration: configuration) { [self] pending in
             propose(payloads, key: key, isRepetition: overdue != nil, copies: copies, reply: reply, for: pending)
@@ -29,6 +34,19 @@ extension ClientHandler {
         guard !lifecycle.isStopping else { return relay.settle(pending, after: .stopping) }
         park(exchange)
         pending.attempt(pending)
+    }
+
+    /// The server reserved memory by the size of the request. Compressed or many short messages need more.
+    private func reserveExpansion(of request: Request, to body: MessageBody) throws(Problem) -> MemoryReservation? {
+        let size = body.drafts.reduce(0) {
+            $0 + 64 + $1.sender.utf8.count + $1.recipient.utf8.count + $1.content.utf8.count
+        }
+        guard size > max(2 * request.body.count, MemoryBudget.exemptBytesMax) else { return nil }
+        let cost = size * GatewayConfiguration.bodyCopies
+        guard let reservation = request.reservation ?? configuration.server.memory.reserve(cost, for: .requests),
+            reservation.grow(to: cost)
+        else { throw Problem(Refusal.overloaded) }
+        return reservation
     }
 
     /// A backup encodes the request now, to keep that work off the replica's thread. The primary rarely needs it.
@@ -58,7 +76,7 @@ extension ClientHandler {
             case .repeated(let ids, let copies): repeatReply(reply, ids: ids, copies: copies, to: pending.exchange)
             case .notAccepted(.expired):
                 // This says which message it is.
-                pending.exchange.refuse(reply.body.overdue(at: self.replica.time) ?? Problem(.expired))
+                pending.refuse(reply.body.overdue(at: self.replica.time) ?? Problem(.expired))
             case .notAccepted(let reason): relay.settle(pending, after: reason)
             }
         }

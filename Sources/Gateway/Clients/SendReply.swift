@@ -6,6 +6,8 @@ import Messaging
 struct SendReply: Sendable {
     let body: MessageBody
     let preference: Preferences.Return?
+    /// Keeps the memory of an expanded body reserved until the write ends.
+    let reservation: MemoryReservation?
 
     func response(ids: ClosedRange<UInt64>, stamps: [HybridTimestamp], copies: Int) -> Response {
         let messages = zip(zip(ids, stamps), body.drafts).map { place, draft in

@@ -8,7 +8,7 @@ import Replica
 /// Streams of messages: `GET /messages` as server-sent events, or as lines with `follow=true`.
 extension ClientHandler {
     static let heartbeatInterval = Duration.seconds(15)
-    /// The most bytes that may wait for a client in addition to one page.
+    /// A client with more unsent bytes gets no further messages until it has read them.
     private static let bufferedBytesMax = 256 << 10
 
     /// - Parameter resumed: the last event that the client got.
@@ -43,6 +43,8 @@ extension ClientHandler {
                 replica.place(before: moment, through: latest) { [self] result in
                     switch result {
                     case .success(let place): begin(place)
+                    case .failure where form == .events && !exchange.request.isForwarded:
+                        exchange.respond(StreamForm.retryLater)
                     case .failure(let failure): refuse(exchange, failure)
                     }
                 }
@@ -73,24 +75,15 @@ extension ClientHandler {
         }
     }
 
-    func lastEventID(_ request: Request) throws(Problem) -> EventID? {
-        guard let field = request.header(.lastEventID), !field.isEmpty else { return nil }
-        guard let id = EventID(field) else {
-            throw Problem(.invalidParameter, "Last-Event-ID is \"\(field)\", which is not an id of a stream.")
+    /// `EventSource` polyfills resume with a parameter instead of the header.
+    func lastEventID(_ call: Call) throws(Problem) -> EventID? {
+        func parse(_ name: String, _ text: String?) throws(Problem) -> EventID? {
+            guard let text, !text.isEmpty else { return nil }
+            guard let id = EventID(text) else { throw Query.invalid(name, text, "an event id such as 1042") }
+            return id
         }
-        return id
-    }
-
-    func streamHead(_ form: StreamForm, body: [UInt8] = []) -> Response {
-        Response(
-            status: .ok,
-            headers: [
-                .contentType: form.contentType, .cacheControl: "no-store", .vary: "Accept", .consistency: "prefix",
-                // nginx would keep events back until it has 4 KiB.
-                .accelBuffering: "no",
-            ],
-            body: body
-        )
+        let parameter = try parse("lastEventId", call.query.one("lastEventId"))
+        return try parse("Last-Event-ID", call.exchange.request.header(.lastEventID)) ?? parameter
     }
 
     private func stream(
@@ -101,30 +94,31 @@ extension ClientHandler {
         for exchange: any Answering
     ) {
         let epoch = replica.status.epoch
+        let key = "\(form.rawValue)\(epoch)"
         let stream = exchange.respondStreaming(
-            streamHead(form, body: form.beginning(at: EventID(place, epoch: epoch)) + text),
+            form.head(at: EventID(place, epoch: epoch), followedBy: text),
             heartbeat: form.heartbeat,
             every: Self.heartbeatInterval
         )
         let follower = MessageFollower(
             replica: replica,
+            memory: configuration.server.memory,
             filter: filter,
             after: place,
             pageLimit: configuration.listLimitMax
         ) { follower, event in
             switch event {
-            case .messages(let news):
-                let text = news.text(as: "\(form)\(epoch)") { form.text(of: $0, epoch: epoch) }
-                if stream.bufferedBytes == 0 || stream.bufferedBytes + text.count <= Self.bufferedBytesMax {
-                    return stream.write(text) ? .goOn : .stop
-                }
-                // The client is slow: nothing more is read for it until it has taken the rest.
-                stream.whenDrained { if stream.write(text) { follower.goOn() } }
-                return .wait
-            case .passed(let index): return stream.write(form.place(EventID(index, epoch: epoch))) ? .goOn : .stop
+            case .messages(let news, let isLive):
+                let text = follower.encode(news, key: key) { form.text(of: news.messages, epoch: epoch) }
+                guard let text else { return .pause }
+                guard stream.write(text.bytes, holding: text.reservation) else { return .stop }
+                if isLive, text.reservation != nil, stream.bufferedBytes <= Self.bufferedBytesMax { return .proceed }
+                stream.whenDrained { follower.resume() }
+                return .pause
+            case .passed(let index):
+                return stream.write(form.place(EventID(index, epoch: epoch)), holding: nil) ? .proceed : .stop
             case .forgotten(let index):
-                return stream.write(form.gap(through: EventID(index, epoch: epoch))) ? .goOn : .stop
-            case .caughtUp: return .goOn
+                return stream.write(form.gap(through: EventID(index, epoch: epoch)), holding: nil) ? .proceed : .stop
             case .ended:
                 stream.finish()
                 return .stop

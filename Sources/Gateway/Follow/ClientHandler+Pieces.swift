@@ -1,4 +1,5 @@
 import Cluster
+import Dispatch
 import HTTPServer
 import HTTPTypes
 import Messaging
@@ -16,7 +17,7 @@ extension ClientHandler {
     func passOnPieces(after resumed: EventID?, as form: StreamForm, to exchange: any Answering) {
         // Even without a primary: browsers come back after the end of a stream, but never after a 503.
         let stream = exchange.respondStreaming(
-            streamHead(form, body: resumed.map(form.beginning) ?? form.heartbeat),
+            form.head(at: resumed),
             heartbeat: form.heartbeat,
             every: Self.heartbeatInterval
         )
@@ -35,10 +36,22 @@ extension ClientHandler {
     ) {
         relay.forwarder.send(request, after: place, isPiece: true, to: primary, within: Self.pieceTimeout) {
             [self] result in
+            // This node had no memory for the piece. The stream waits, as it does on other nodes.
+            if case .success(let response) = result, response.headers[.primary] == nil {
+                return DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(1)) { [self] in
+                    guard stream.write([], holding: nil) else { return }
+                    passOnPiece(of: request, after: place, as: form, from: primary, to: stream)
+                }
+            }
             guard case .success(let response) = result, response.status == .ok,
                 let next = response.headers[.lastEventID], let id = EventID(next)
             else { return stream.finish() }
-            guard stream.write((place == nil ? form.beginning(at: id) : []) + response.body) else { return }
+            if place == nil {
+                stream.write(form.beginning(at: id), holding: nil)
+            } else if response.body.isEmpty, next != place {
+                stream.write(form.place(id), holding: nil)
+            }
+            guard stream.write(response.body, holding: response.reservation) else { return }
             stream.whenDrained { [self] in
                 passOnPiece(of: request, after: next, as: form, from: primary, to: stream)
             }
@@ -52,27 +65,31 @@ extension ClientHandler {
         let epoch = replica.status.epoch
         let follower = MessageFollower(
             replica: replica,
+            memory: configuration.server.memory,
             filter: filter,
             after: place,
             pageLimit: configuration.listLimitMax
-        ) { _, event in
+        ) { follower, event in
             switch event {
-            case .messages(let news):
-                exchange.respond {
-                    form.piece(form.text(of: news.messages, epoch: epoch), through: EventID(news.through, epoch: epoch))
+            case .messages(let news, _):
+                let text = follower.encode(news, key: "\(form.rawValue)\(epoch)") {
+                    form.text(of: news.messages, epoch: epoch)
                 }
+                guard let text else { return .pause }
+                var response = form.piece(text.bytes, through: EventID(news.through, epoch: epoch))
+                response.reservation = text.reservation
+                exchange.respond(response)
             case .forgotten(let index):
                 let id = EventID(index, epoch: epoch)
                 exchange.respond(form.piece(form.gap(through: id), through: id))
-            case .passed, .caughtUp: return .goOn
-            case .ended: exchange.respond(form.piece([], through: EventID(place, epoch: epoch)))
+            case .passed: return .proceed
+            case .ended: exchange.respond(form.piece([], through: EventID(follower.stop(), epoch: epoch)))
             }
             return .stop
         }
         exchange.onHangUp { follower.stop() }
         exchange.park(until: Self.pieceWait) {
-            follower.stop()
-            return form.piece([], through: EventID(follower.place, epoch: epoch))
+            form.piece([], through: EventID(follower.stop(), epoch: epoch))
         }
         follower.start()
     }

@@ -13,32 +13,36 @@ extension ClientHandler {
         for exchange: any Answering
     ) {
         let limit = selection.limit ?? configuration.listLimit
-        let nothing: @Sendable () -> Response = { MessageList(page, of: selection).response(consistency) }
+        let emptyPage: @Sendable (UInt64) -> Response = { position in
+            MessageList(MessagePage(messages: [], more: false, scannedThrough: position), of: selection).response(
+                consistency
+            )
+        }
         let follower = MessageFollower(
             replica: replica,
+            memory: configuration.server.memory,
             filter: selection.filter,
             after: page.scannedThrough,
             pageLimit: limit
-        ) { _, event in
+        ) { follower, event in
             switch event {
-            case .messages(let news):
-                exchange.respond {
-                    let found = MessagePage(news, limit: limit)
-                    return MessageList(found, of: selection).response(consistency)
+            case .messages(let news, _):
+                let list = MessageList(MessagePage(news, limit: limit), of: selection)
+                let body = follower.encode(news, count: limit, key: "\(selection.comesAsLines)\(list.next)") {
+                    list.body
                 }
+                guard let body else { return .pause }
+                exchange.respond(list.response(consistency, body: body.bytes, holding: body.reservation))
                 return .stop
-            case .passed, .caughtUp: return .goOn
+            case .passed: return .proceed
             // The next page says what was removed. Another node may have more messages.
             case .forgotten, .ended:
-                exchange.respond(with: nothing)
+                exchange.respond(emptyPage(follower.stop()))
                 return .stop
             }
         }
         exchange.onHangUp { follower.stop() }
-        exchange.park(until: max(.zero, deadline - .now)) {
-            follower.stop()
-            return nothing()
-        }
+        exchange.park(until: max(.zero, deadline - .now)) { emptyPage(follower.stop()) }
         follower.start()
     }
 }

@@ -9,43 +9,49 @@ enum StreamForm: String, Sendable {
     case events
     /// One JSON object a line.
     case lines
+    /// The same, with lines that report the position. Released clients don't expect those, so they are opt-in.
+    case linesWithPositions
 
-    var mediaType: String {
-        switch self {
-        case .events: MediaType.events
-        case .lines: MediaType.lines
-        }
+    var mediaType: String { self == .events ? MediaType.events : MediaType.lines }
+
+    /// Sent on an idle stream, so that proxies keep the connection and a missing client is noticed. A blank line after
+    /// the comment would be an empty event for some SSE libraries.
+    var heartbeat: [UInt8] { Array((self == .events ? ":\n" : "\n").utf8) }
+
+    private static let retry = Array("retry: 1000\n".utf8)
+
+    /// An event stream that ends at once. `EventSource` reconnects after that, but never after an error status.
+    static var retryLater: Response { events.head(at: nil, followedBy: retry) }
+
+    /// The start of a stream's response.
+    ///
+    /// - Parameter id: the position, if it is known yet.
+    func head(at id: EventID?, followedBy text: [UInt8] = []) -> Response {
+        var headers: HTTPFields = [
+            .contentType: self == .events ? MediaType.eventsInUTF8 : mediaType,
+            .cacheControl: "no-store", .vary: "Accept", .consistency: "prefix",
+            // nginx would buffer events until it has 4 KiB.
+            .accelBuffering: "no",
+        ]
+        headers[.lastEventID] = id?.description
+        return Response(status: .ok, headers: headers, body: (id.map(beginning) ?? heartbeat) + text)
     }
 
-    var contentType: String { self == .events ? MediaType.eventsInUTF8 : mediaType }
+    /// The first bytes of a stream: how soon to reconnect, and where to resume if no message arrives.
+    func beginning(at id: EventID) -> [UInt8] { (self == .events ? Self.retry : []) + place(id) }
 
-    /// Sent during silence, so that proxies keep the connection and a missing client is noticed.
-    var heartbeat: [UInt8] {
-        switch self {
-        case .events: Array(":\n\n".utf8)
-        case .lines: [0x0A]
-        }
-    }
-
-    /// The first bytes of a stream: how soon to reconnect after its end, and where to continue if no message comes
-    /// before.
-    func beginning(at id: EventID) -> [UInt8] {
-        switch self {
-        case .events: Array("retry: 1000\n".utf8) + place(id)
-        case .lines: []
-        }
-    }
-
-    /// Tells a client where to continue, without a message.
+    /// Tells a client where to resume, without a message.
     func place(_ id: EventID) -> [UInt8] {
         switch self {
         case .events: Array("id: \(id)\n\n".utf8)
         case .lines: []
+        case .linesWithPositions: Array("{\"position\":{\"through\":\(id.message)}}\n".utf8)
         }
     }
 
     func text(of messages: [Message], epoch: UInt64) -> [UInt8] {
         var text: [UInt8] = []
+        text.reserveCapacity(messages.approximateBytes + 64 * messages.count)
         for message in messages {
             if self == .events {
                 text.append("id: \(EventID(message.id, epoch: epoch))\nevent: message\ndata: ")
@@ -63,7 +69,7 @@ enum StreamForm: String, Sendable {
     func gap(through id: EventID) -> [UInt8] {
         switch self {
         case .events: Array("id: \(id)\nevent: gap\ndata: {\"through\":\(id.message)}\n\n".utf8)
-        case .lines: Array("{\"gap\":{\"through\":\(id.message)}}\n".utf8)
+        case .lines, .linesWithPositions: Array("{\"gap\":{\"through\":\(id.message)}}\n".utf8)
         }
     }
 }

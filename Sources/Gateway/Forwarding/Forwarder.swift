@@ -4,6 +4,7 @@ import HTTPServer
 import HTTPTypes
 import Raft
 import Replica
+import Synchronization
 
 /// Sends HTTP requests: `HTTPClient`, or a stand-in.
 package protocol RequestSending: Sendable {
@@ -49,7 +50,7 @@ struct Forwarder: Sendable {
         var headers = headers(of: request)
         if let place { headers[.lastEventID] = place }
         if isPiece { headers[.takesPieces] = "1" }
-        let outgoing = HTTPClientRequest(
+        var outgoing = HTTPClientRequest(
             method: request.method == .head ? .get : request.method,
             url: primary.url + request.originForm(answeredWithin: limit, besides: configuration.requestTimeout),
             headers: headers,
@@ -60,8 +61,16 @@ struct Forwarder: Sendable {
             isRepeatable: request.isRepeatable
         )
         let sender = request.waitsForMessages ? waitingSender : sender
+        // The response to a write is never refused, because the write may be committed.
+        guard outgoing.method == .get else {
+            return sender.start(outgoing) { completion($0.map { Self.response(from: $0, of: primary) }) }
+        }
+        let memory = ResponseMemory(budget: configuration.server.memory, use: isPiece ? .streams : .responses)
+        outgoing.admitsResponse = memory.admits
         return sender.start(outgoing) { result in
-            completion(result.map { Self.response(from: $0, of: primary) })
+            let (isRefused, reservation) = memory.state.withLock { ($0.isRefused, $0.reservation.take()) }
+            if isRefused { return completion(.success(Problem(Refusal.overloaded).response(to: request))) }
+            completion(result.map { Self.response(from: $0, of: primary, holding: reservation) })
         }
     }
 
@@ -86,10 +95,30 @@ struct Forwarder: Sendable {
         return headers
     }
 
-    private static func response(from answer: HTTPClientResponse, of primary: Primary) -> Response {
+    private static func response(
+        from answer: HTTPClientResponse,
+        of primary: Primary,
+        holding reservation: MemoryReservation? = nil
+    ) -> Response {
         var headers: HTTPFields = [:]
         for field in answer.headers where !ownResponseHeaders.contains(field.name) { headers.append(field) }
         headers[.primary] = primary.url
-        return Response(status: answer.status, headers: headers, body: answer.body)
+        return Response(status: answer.status, headers: headers, body: answer.body, reservation: reservation)
+    }
+}
+
+/// Reserves the memory for the primary's response before its body is received.
+private final class ResponseMemory: Sendable {
+    let state = Mutex<(isRefused: Bool, reservation: MemoryReservation?)>((false, nil))
+    private let budget: MemoryBudget
+    private let use: MemoryBudget.Use
+
+    init(budget: MemoryBudget, use: MemoryBudget.Use) { (self.budget, self.use) = (budget, use) }
+
+    func admits(_ bytes: Int) -> Bool {
+        guard bytes > MemoryBudget.exemptBytesMax else { return true }
+        let reservation = budget.reserve(bytes, for: use)
+        state.withLock { $0 = (reservation == nil, reservation) }
+        return reservation != nil
     }
 }

@@ -20,7 +20,10 @@ struct MetricsHandler: Sendable {
         addMembers(status, to: &metrics)
         addTimes(status, to: &metrics)
         addRequests(call.table, to: &metrics)
-        if let server = server.metrics { addServer(server, to: &metrics) }
+        if let server = server.metrics {
+            addServer(server, to: &metrics)
+            addMemory(server, to: &metrics)
+        }
         call.exchange.respond(
             Response(
                 status: .ok,
@@ -130,6 +133,26 @@ struct MetricsHandler: Sendable {
         metrics.begin("waiting_requests", .gauge, "Requests that wait for a primary, or for enough copies.")
         metrics.add("waiting_requests", ["for": "primary"], Double(measures.heldRequests))
         metrics.add("waiting_requests", ["for": "commit"], Double(measures.pendingWrites))
+    }
+
+    private func addMemory(_ server: HTTPServerMetrics, to metrics: inout MetricsText) {
+        metrics.add("memory_budget_bytes", .gauge, "The memory budget (--max-memory).", Double(server.memoryLimit))
+        metrics.begin("memory_used_bytes", .gauge, "The reserved part of the memory budget.")
+        for use in MemoryBudget.Use.allCases {
+            metrics.add("memory_used_bytes", ["use": "\(use)"], Double(server.memoryUsed[use] ?? 0))
+        }
+        metrics.add(
+            "memory_waiting_requests",
+            .gauge,
+            "Requests and streams waiting for memory.",
+            Double(server.memoryWaiters)
+        )
+        metrics.add(
+            "stalled_clients_disconnected_total",
+            .counter,
+            "Clients disconnected because they stalled while memory was short.",
+            Double(server.stalledClientsTotal)
+        )
     }
 
     private func addServer(_ server: HTTPServerMetrics, to metrics: inout MetricsText) {

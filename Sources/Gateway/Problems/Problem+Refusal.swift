@@ -24,7 +24,7 @@ extension Problem {
         case .answerTimeout:
             self.init(.timedOut, "The request was not finished in time.")
         case .overloaded:
-            self.init(.overloaded, "Too many bodies are being received.")
+            self.init(.overloaded, "The node's memory budget is exhausted. Retry later, or raise --max-memory.")
         case .tooManyConnections:
             self.init(.tooManyConnections, "The node has as many connections as it serves.")
         case .draining:

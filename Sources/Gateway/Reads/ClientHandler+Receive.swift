@@ -11,7 +11,7 @@ extension ClientHandler {
         var selection = try MessageSelection(call.query, limitMax: configuration.listLimitMax, now: replica.time)
         let form = try form(of: selection, call.exchange.request)
         try requireSameHistory()
-        let resumed = try lastEventID(call.exchange.request)
+        let resumed = try lastEventID(call)
         if let endless = form.endless {
             try selection.requireEndless()
             if replica.status.kind == .witness { return passOnPieces(after: resumed, as: endless, to: call.exchange) }
@@ -44,7 +44,8 @@ extension ClientHandler {
             : [MediaType.json, MediaType.lines] + (mayStream ? [MediaType.events] : [])
         switch try MediaType.choose(among: types, for: request) {
         case MediaType.events: return (MediaType.events, .events)
-        case let type: return (type, selection.isFollowed ? .lines : nil)
+        case let type where !selection.isFollowed: return (type, nil)
+        case let type: return (type, selection.reportsPositions ? .linesWithPositions : .lines)
         }
     }
 
@@ -95,7 +96,8 @@ extension ClientHandler {
         through index: UInt64,
         _ consistency: ConsistencyReport,
         for pending: PendingRequest,
-        isPlaceFound: Bool = false
+        isPlaceFound: Bool = false,
+        granted: MemoryReservation? = nil
     ) {
         if case .since(let moment) = selection.start {
             return replica.place(before: moment, through: index) { [self] result in
@@ -126,7 +128,18 @@ extension ClientHandler {
                         for: pending.exchange
                     )
                 }
-                pending.exchange.respond(MessageList(page, of: selection).response(consistency))
+                respond(to: pending.exchange, with: page.messages, granted: granted) {
+                    MessageList(page, of: selection).response(consistency)
+                } readAgain: {
+                    self.page(
+                        selection,
+                        through: index,
+                        consistency,
+                        for: pending,
+                        isPlaceFound: isPlaceFound,
+                        granted: $0
+                    )
+                }
             case .failure(let failure): refuse(pending.exchange, failure)
             }
         }

@@ -56,10 +56,20 @@ extension ClientHandler {
         }
     }
 
-    private func read(_ id: UInt64, for exchange: any Answering, otherwise absent: @escaping @Sendable () -> Void) {
+    private func read(
+        _ id: UInt64,
+        for exchange: any Answering,
+        granted: MemoryReservation? = nil,
+        otherwise absent: @escaping @Sendable () -> Void
+    ) {
         replica.message(id: id) { [self] result in
             switch result {
-            case .success(let message?): exchange.respond(response(message, to: exchange.request))
+            case .success(let message?):
+                respond(to: exchange, with: [message], granted: granted) {
+                    response(message, to: exchange.request)
+                } readAgain: {
+                    self.read(id, for: exchange, granted: $0, otherwise: absent)
+                }
             case .success(nil): absent()
             case .failure(let failure): refuse(exchange, failure)
             }
@@ -73,7 +83,7 @@ extension ClientHandler {
         let known = request.header(.ifNoneMatch)?.split(separator: ",").map(\.trimmed) ?? []
         let isKnown = known.contains { $0 == "*" || $0 == tag || $0 == "W/\(tag)" }
         var body: [UInt8] = []
-        if !isKnown { body.append(json: message) }
+        body.append(json: message)
         return Response(
             status: isKnown ? .notModified : .ok,
             headers: [

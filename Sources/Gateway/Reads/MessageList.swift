@@ -18,7 +18,10 @@ struct MessageList: Sendable {
         comesAsLines = selection.comesAsLines
     }
 
-    func response(_ consistency: ConsistencyReport) -> Response {
+    /// - Parameter body: a `body` that is shared with other responses.
+    func response(_ consistency: ConsistencyReport, body: [UInt8]? = nil, holding reservation: MemoryReservation? = nil)
+        -> Response
+    {
         let back = previous.map { ", <\($0)>; rel=\"prev\"" } ?? ""
         return Response(
             status: .ok,
@@ -29,12 +32,15 @@ struct MessageList: Sendable {
                 .consistency: consistency.fieldValue,
                 .link: "<\(next)>; rel=\"next\"" + back,
             ],
-            body: comesAsLines ? StreamForm.lines.text(of: page.messages, epoch: 0) : body
+            body: body ?? self.body,
+            reservation: reservation
         )
     }
 
-    private var body: [UInt8] {
+    var body: [UInt8] {
+        if comesAsLines { return StreamForm.lines.text(of: page.messages, epoch: 0) }
         var body: [UInt8] = []
+        body.reserveCapacity(page.messages.approximateBytes + 1024)
         body.append("{\"messages\":[")
         for (position, message) in page.messages.enumerated() {
             if position > 0 { body.append(",") }

@@ -28,6 +28,8 @@ struct MessageSelection: Hashable, Sendable {
     var wait: Duration?
     /// Whether the answer is a stream without end.
     var isFollowed: Bool
+    /// Whether a stream of lines also reports its position.
+    var reportsPositions: Bool
     /// Whether the page has one message on each line.
     var comesAsLines = false
     /// `since`, if it is in the future: no id corresponds to it yet.
@@ -52,11 +54,12 @@ struct MessageSelection: Hashable, Sendable {
         consistency = try query.word("consistency")
         minimumID = try query.number("min_id", in: 0...UInt64(Int64.max))
         wait = try query.duration("wait", atMost: Self.waitMax).flatMap { $0 > .zero ? $0 : nil }
-        isFollowed = try query.word("follow") == Follow.true
+        isFollowed = try query.word("follow") == Flag.true
+        reportsPositions = try query.word("positions") == Flag.true
         try requireSense()
     }
 
-    private enum Follow: String, CaseIterable { case `true`, `false` }
+    private enum Flag: String, CaseIterable { case `true`, `false` }
 
     private static func start(_ query: Query, since: Timestamp?) throws(Problem) -> Start {
         if let moment = since {

@@ -14,7 +14,7 @@ package struct OriginPolicy: Sendable {
 
     private static let exposed =
         "Consistency, Durability, ETag, Idempotency-Replayed, Link, Location, Preference-Applied, Primary, "
-        + "Retry-After, Tandem-Cluster"
+        + "Retry-After, Tandem-Cluster, Last-Event-ID"
     private static let requestFields =
         "Accept, Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID, Prefer, "
         + "Tandem-Cluster, traceparent, tracestate"
@@ -23,21 +23,21 @@ package struct OriginPolicy: Sendable {
     func admit(_ exchange: any Answering) -> any Answering {
         guard !allowed.isEmpty else { return exchange }
         let origin = exchange.request.header(Self.originField)
-        let isAllowed = origin.map { allowsAll || allowed.contains($0.lowercased()) } ?? false
-        return AmendedExchange(exchange: exchange) { response in
-            // A browser must not give a page an answer that it cached for another one.
-            if !allowsAll { response.headers.append(HTTPField(name: .vary, value: "Origin")) }
-            guard isAllowed || allowsAll else { return }
-            response.headers[.accessControlAllowOrigin] = allowsAll ? "*" : origin
-            response.headers[.accessControlExposeHeaders] = Self.exposed
-        }
+        return AmendedExchange(exchange: exchange) { addHeaders(to: &$0, for: origin) }
     }
 
-    /// Lets pages read an answer that the server itself gives, before anybody has looked at the request. Its origin is
-    /// then unknown, so this works for all pages or for those of a single origin.
-    func admit(_ response: inout Response) {
-        guard allowed.count == 1, let origin = allowed.first else { return }
-        response.headers[.accessControlAllowOrigin] = origin
+    /// Lets a page read a response of the HTTP server itself. If the server has not read the request's origin, this
+    /// works only where a single origin is allowed.
+    func admit(_ response: inout Response, from origin: String?) {
+        guard !allowed.isEmpty else { return }
+        addHeaders(to: &response, for: origin ?? (allowed.count == 1 ? allowed.first : nil))
+    }
+
+    private func addHeaders(to response: inout Response, for origin: String?) {
+        // A browser must not give a page a response that it cached for another origin.
+        if !allowsAll { response.headers.append(HTTPField(name: .vary, value: "Origin")) }
+        guard allowsAll || origin.map({ allowed.contains($0.lowercased()) }) == true else { return }
+        response.headers[.accessControlAllowOrigin] = allowsAll ? "*" : origin
         response.headers[.accessControlExposeHeaders] = Self.exposed
     }
 

@@ -17,7 +17,10 @@ package enum Routes {
             .get(
                 "/messages",
                 query: MessageFilter.parameterNames
-                    + ["after", "since", "before", "order", "limit", "consistency", "min_id", "wait", "follow"],
+                    + [
+                        "after", "since", "before", "order", "limit", "consistency", "min_id", "wait", "follow",
+                        "positions", "lastEventId",
+                    ],
                 later: ["cursor"],
                 mayLast: ["min_id", "wait", "follow"],
                 clients.receive

@@ -5,21 +5,25 @@ package import HTTPTypes
 package struct Response: Sendable {
     package var status: HTTPResponse.Status
     package var headers: HTTPFields
-    /// Not sent for HEAD, 204 and 304.
+    /// Not sent for HEAD, 204 and 304. HEAD and 304 report its length.
     package var body: [UInt8]
     /// Whether the connection ends after this reply.
     package var closesConnection: Bool
+    /// The memory reserved for the body. Without it, the server charges a large body to the budget itself.
+    package var reservation: MemoryReservation?
 
     package init(
         status: HTTPResponse.Status,
         headers: HTTPFields = [:],
         body: [UInt8] = [],
-        closesConnection: Bool = false
+        closesConnection: Bool = false,
+        reservation: MemoryReservation? = nil
     ) {
         self.status = status
         self.headers = headers
         self.body = body
         self.closesConnection = closesConnection
+        self.reservation = reservation
     }
 
     /// RFC 9110 §6.4.1: 204 and 304 end with their headers.

@@ -39,11 +39,11 @@ package final class ResponseStream: Sendable {
     }
 
     /// Sends more bytes, soon. Returns false if the stream is over: finished, without a client, or cut off because the
-    /// client was too slow.
+    /// client was too slow. The stream keeps `reservation` until the bytes are sent.
     @discardableResult
-    package func write(_ bytes: [UInt8]) -> Bool {
+    package func write(_ bytes: [UInt8], holding reservation: MemoryReservation? = nil) -> Bool {
         let (action, isOpen) = shared.withLock { shared in
-            let action = shared.state.write(bytes)
+            let action = shared.state.write(bytes, holding: reservation)
             return (action, shared.state.phase == .open)
         }
         if action == .tell { inbox.post(.streamChanged(self)) }
@@ -78,6 +78,8 @@ package final class ResponseStream: Sendable {
     }
 
     // MARK: - For the loop's thread only
+
+    var holdsMemory: Bool { shared.withLock { $0.state.holdsMemory } }
 
     var isCut: Bool { shared.withLock { $0.state.phase == .cut } }
 

@@ -1,3 +1,5 @@
+import DequeModule
+
 /// Bytes on their way to a stream's client. Pure. Limited, so that a client that does not read costs no more than its
 /// buffer.
 struct StreamState {
@@ -46,20 +48,26 @@ struct StreamState {
 
     private(set) var phase = Phase.open
     private var reader = Reader.active
-    private var buffer: [UInt8] = []
+    /// Written bytes are not copied, because many streams may share them.
+    private var buffer: Deque<(bytes: [UInt8], reservation: MemoryReservation?)> = []
+    /// How many bytes of the buffer's first element are sent.
     private var sent = 0
+    private(set) var bufferedBytes = 0
     private let bufferBytesMax: Int
 
+    /// How far from the end of a chunk to look for the end of an event.
+    private static let lookBackBytesMax = 4 << 10
+
     init(first: [UInt8] = [], bufferBytesMax: Int) {
-        buffer = first
         self.bufferBytesMax = bufferBytesMax
+        _ = write(first)
     }
 
-    var bufferedBytes: Int { buffer.count - sent }
+    var holdsMemory: Bool { buffer.contains { $0.reservation != nil } }
 
     /// Adds bytes to the buffer. More than `bufferBytesMax` are accepted only in one piece; the next write then cuts
     /// the stream.
-    mutating func write(_ bytes: [UInt8]) -> Action {
+    mutating func write(_ bytes: [UInt8], holding reservation: MemoryReservation? = nil) -> Action {
         guard phase == .open else { return .refused }
         // Nothing new must not put off the next sign of life.
         guard !bytes.isEmpty else { return .none }
@@ -67,7 +75,8 @@ struct StreamState {
             cut()
             return .tell
         }
-        if buffer.isEmpty { buffer = bytes } else { buffer += bytes }
+        buffer.append((bytes, reservation))
+        bufferedBytes += bytes.count
         return wake()
     }
 
@@ -82,7 +91,7 @@ struct StreamState {
         guard phase == .open || phase == .finishing else { return }
         phase = .cut
         buffer = []
-        sent = 0
+        bufferedBytes = 0
     }
 
     /// The next bytes for the library.
@@ -96,11 +105,29 @@ struct StreamState {
                 reader = .waiting
                 return .wait
             }
-            let bytes = buffer[sent..<min(buffer.count, sent + count)]
-            sent = bytes.endIndex
-            if sent == buffer.count { (buffer, sent) = ([], 0) }
-            return .bytes(bytes)
+            let chunk = removeChunk(atMost: count)
+            bufferedBytes -= chunk.count
+            return .bytes(chunk)
         }
+    }
+
+    /// A chunk ends where a write or an event ends if possible: some SSE clients corrupt events that span chunks.
+    private mutating func removeChunk(atMost count: Int) -> ArraySlice<UInt8> {
+        let bytes = buffer[0].bytes
+        guard bytes.count - sent > count else {
+            var chunk = buffer.removeFirst().bytes[sent...]
+            sent = 0
+            while let next = buffer.first, chunk.count + next.bytes.count <= count {
+                chunk += buffer.removeFirst().bytes
+            }
+            return chunk
+        }
+        let earliest = sent + max(1, count - Self.lookBackBytesMax)
+        var end = sent + count
+        while end > earliest, bytes[end - 1] != 0x0A || bytes[end - 2] != 0x0A { end -= 1 }
+        if end == earliest { end = sent + count }
+        defer { sent = end }
+        return bytes[sent..<end]
     }
 
     /// Called when the loop resumes a waiting connection. Returns false if it was not waiting.
@@ -111,7 +138,7 @@ struct StreamState {
 
     /// Notes that the connection has ended. Returns true the first time.
     mutating func end() -> Bool {
-        defer { (phase, buffer, sent) = (.over, [], 0) }
+        defer { (phase, buffer, bufferedBytes) = (.over, [], 0) }
         return phase != .over
     }
 

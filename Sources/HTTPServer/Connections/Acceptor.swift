@@ -11,7 +11,7 @@ final class Acceptor {
         let counters: ServerCounters
         let control: AcceptorControl
         let logger: Logger
-        let refusal: @Sendable (Refusal) -> Response
+        let refusal: @Sendable (Refusal, RequestSummary?) -> Response
     }
 
     /// A connection that no loop serves yet, or any more.
@@ -180,10 +180,9 @@ final class Acceptor {
             entry.hasSentBytes = true
             switch RequestPeek(peekRoom[..<count], limits: environment.configuration) {
             case .incomplete: break
-            case .head(let target, let accept):
+            case .head(let request):
                 if !isNew { release(entry) }
-                let isProbe = environment.configuration.probePaths.contains { $0 == RequestPeek.path(of: target) }
-                return direct(entry, to: kind(target: target, accept: accept), isProbe: isProbe)
+                return direct(entry, to: kind(target: request.target, accept: request.accept), request)
             case .refused(let refusal):
                 if !isNew { release(entry) }
                 forgetWaiting()
@@ -246,10 +245,13 @@ final class Acceptor {
         return configuration.isStream(target, accept) ? .streams : .requests
     }
 
-    private func direct(_ entry: Pending, to kind: HTTPServerMetrics.LoopKind, isProbe: Bool = false) {
+    private func direct(_ entry: Pending, to kind: HTTPServerMetrics.LoopKind, _ request: RequestSummary? = nil) {
+        let isProbe = environment.configuration.probePaths.contains {
+            $0 == RequestPeek.path(of: request?.target ?? "")
+        }
         if entry.isSurplus, kind != .peers, !isProbe {
             forgetWaiting()
-            return refuse(entry.socket, .tooManyConnections)
+            return refuse(entry.socket, .tooManyConnections, request)
         }
         environment.counters.waiting.subtract(1)
         let candidates = environment.loops.lazy.filter { $0.kind == kind }
@@ -262,17 +264,17 @@ final class Acceptor {
         loop.inbox.post(.serve(entry.socket, once: entry.isSurplus && isProbe))
     }
 
-    private func refuse(_ socket: Socket, _ refusal: Refusal) {
+    private func refuse(_ socket: Socket, _ refusal: Refusal, _ request: RequestSummary? = nil) {
         environment.counters.refused(refusal)
-        socket.sendLastWords(lastWords(refusal))
+        socket.sendLastWords(lastWords(refusal, request))
         socket.shutdownSending()
         // Closing a socket with unread bytes would send a reset, which can overtake the refusal.
         guard lingeringCount < lingeringMax, socket.discardReceived() else { return socket.close() }
         keep(Pending(socket: socket, isLingering: true), for: .arrivals, until: now + .seconds(1))
     }
 
-    private func lastWords(_ refusal: Refusal) -> [UInt8] {
-        environment.refusal(refusal).lastWords(serverName: environment.configuration.serverName)
+    private func lastWords(_ refusal: Refusal, _ request: RequestSummary? = nil) -> [UInt8] {
+        environment.refusal(refusal, request).lastWords(serverName: environment.configuration.serverName)
     }
 }
 

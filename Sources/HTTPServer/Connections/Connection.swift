@@ -14,8 +14,10 @@ final class Connection {
     enum Phase {
         /// Between requests. Can transition to: `awaitingHead`.
         case idle
-        /// The request line has arrived. Can transition to: `receiving`, `replying`, `idle`.
+        /// The request line has arrived. Can transition to: `awaitingMemory`, `receiving`, `replying`, `idle`.
         case awaitingHead
+        /// The connection is suspended until there is memory for the body. Can transition to: `awaitingHead`.
+        case awaitingMemory
         /// The body is arriving. Can transition to: `handling`, `replying`, `idle`.
         case receiving
         /// The handler is running. Can transition to: `parked`, `replying`.
@@ -37,6 +39,15 @@ final class Connection {
         let method: HTTPRequest.Method
         let target: RequestTarget
         let headers: HeaderBlock
+
+        var summary: RequestSummary {
+            RequestSummary(
+                method: method.rawValue,
+                target: target.raw,
+                accept: headers.value(.accept) ?? "",
+                origin: headers.value(.origin)
+            )
+        }
     }
 
     let id: ConnectionID
@@ -70,10 +81,13 @@ final class Connection {
     var parkedSince: ContinuousClock.Instant
     /// Whether the watcher waits for the client's hang-up. It does so until the descriptor is closed.
     var isWatched = false
-    /// The bytes of this connection that are counted in `bodyBytesInFlight`.
-    var bodyBytesInFlight = 0
-    /// The same in `replyBytesInFlight`.
-    var replyBytesInFlight = 0
+    /// The memory of the body that is being received or sent.
+    var reservation: MemoryReservation?
+    /// Whether the current request has already waited for memory.
+    var hasAwaitedMemory = false
+    /// While `replying`: the rest of a large body, which other connections may share.
+    var unsent: ArraySlice<UInt8>?
+    var progress: TransferProgress
 
     init(
         id: ConnectionID,
@@ -90,6 +104,7 @@ final class Connection {
         idleUntil = deadline
         receiveUntil = deadline
         parkedSince = deadline
+        progress = TransferProgress(at: loop.now)
     }
 
     var awaitsHead: Bool {

@@ -16,7 +16,7 @@ extension ConnectionLoop {
 
     func connectionClosed(_ connection: Connection) {
         switch connection.phase {
-        case .parked, .streamWaiting: preconditionFailure("the library closed a suspended connection")
+        case .awaitingMemory, .parked, .streamWaiting: preconditionFailure("the library closed a suspended connection")
         case .idle, .awaitingHead, .receiving, .handling, .resuming, .replying, .streaming: break
         }
         deadlines.remove(connection.id.slot)
@@ -35,10 +35,7 @@ extension ConnectionLoop {
         connection.head = nil
         connection.intake = nil
         connection.target = nil
-        environment.serverCounters.addBodyBytes(-connection.bodyBytesInFlight, on: environment.kind)
-        connection.bodyBytesInFlight = 0
-        environment.serverCounters.replyBytesInFlight.subtract(connection.replyBytesInFlight)
-        connection.replyBytesInFlight = 0
+        (connection.reservation, connection.unsent, connection.hasAwaitedMemory) = (nil, nil, false)
         connection.phase = .idle
         connection.idleUntil = now + environment.configuration.idleTimeout
         setDeadline(connection, min(connection.idleUntil, now + .seconds(1)))

@@ -40,6 +40,8 @@ extension ConnectionLoop {
             passStreamDeadline(of: connection)
         case .parked:
             passParkedDeadline(of: connection)
+        case .awaitingMemory:
+            break  // The budget keeps this deadline.
         case .handling:
             preconditionFailure("a deadline passed inside the handler")
         }
@@ -48,8 +50,7 @@ extension ConnectionLoop {
     /// Refuses a request that the library is still reading. The library has written nothing since the last reply, and
     /// can add nothing, so these bytes are in order.
     func sendLastWords(_ refusal: Refusal, to connection: Connection) {
-        environment.serverCounters.refused(refusal)
-        let reply = environment.refusal(refusal)
+        let reply = response(to: refusal, on: connection)
         connection.socket.sendLastWords(reply.lastWords(serverName: environment.configuration.serverName))
         connection.socket.shutdownSending()
         connection.hasLastWords = true
@@ -69,7 +70,7 @@ extension ConnectionLoop {
             connection.isWatched = watcher.watch(connection.socket, for: .hangUp, key: connection.id.key)
         }
         let refusal = environment.refusal
-        switch exchange.expire(at: now, fallback: { refusal(.answerTimeout) }) {
+        switch exchange.expire(at: now, fallback: { refusal(.answerTimeout, nil) }) {
         case .settled:
             break  // Its message is in the inbox.
         case .later(let time):
@@ -98,7 +99,7 @@ extension ConnectionLoop {
             case .streaming, .streamWaiting:
                 environment.counters.hangUps.add(1)
                 connection.stream?.cut()
-            case .idle, .awaitingHead, .receiving, .handling, .resuming, .replying:
+            case .idle, .awaitingHead, .awaitingMemory, .receiving, .handling, .resuming, .replying:
                 break  // The library reads and writes, so it notices by itself.
             }
         }

@@ -12,6 +12,10 @@ extension ConnectionLoop {
             if let connection = slots[stream.connectionID], connection.stream === stream {
                 streamChanged(connection, stream)
             }
+        case .memoryWaitEnded(let id, let reservation):
+            if let connection = slots[id] { endMemoryWait(of: connection, with: reservation) }
+        case .memoryPressure:
+            disconnectStalledClients()
         case .drain:
             drain(idleTimeout: environment.configuration.drainIdleTimeout)
         case .stop:
@@ -21,8 +25,6 @@ extension ConnectionLoop {
 
     /// The acceptor has already counted the connection.
     private func serve(_ socket: Socket, _ daemon: MHDDaemon) {
-        // Otherwise the kernel would keep megabytes for each client that reads its stream slowly.
-        if environment.kind == .streams { socket.limitSendBuffer(to: 256 << 10) }
         guard isStopping || !daemon.add(socket) else { return }
         servedOnce.remove(socket.descriptor)
         if isStopping { socket.close() }
@@ -77,6 +79,8 @@ extension ConnectionLoop {
                 connection.idleUntil = min(connection.idleUntil, limit)
                 connection.receiveUntil = min(connection.receiveUntil, limit)
                 setDeadline(connection, min(connection.deadline, limit))
+            case .awaitingMemory:
+                endMemoryWait(of: connection, with: nil)
             case .replying, .streaming:
                 connection.stream?.finish()
                 setDeadline(connection, min(connection.deadline, now + sendingTimeout))
@@ -94,7 +98,7 @@ extension ConnectionLoop {
         for connection in slots.all {
             guard case .parked = connection.phase, let exchange = connection.exchange else { continue }
             // False: the exchange was answered just before, and its message is in the inbox.
-            if exchange.conclude(fallback: { farewell(.answerTimeout) }) { resume(connection) }
+            if exchange.conclude(fallback: { farewell(.answerTimeout, nil) }) { resume(connection) }
         }
         let limit = now + .seconds(1)
         while slots.count > 0, now < limit || suspendedCount > 0 {

@@ -17,7 +17,7 @@ extension ConnectionLoop {
 
     private func connectionAtFault(status: Int, isAboutChunks: Bool) -> Connection? {
         // Also those that were refused already: the library may go on reading them.
-        let candidates = slots.all
+        let candidates = slots.all.filter { !($0.awaitsHead && $0.hasAwaitedMemory) }
         if isAboutChunks { return candidates.filter(\.isReceiving).only }
         // A complete head is passed to `headArrived` at once, unless the library failed on it.
         if let whole = candidates.first(where: { $0.awaitsHead && $0.library.hasWholeHead }) { return whole }

@@ -8,17 +8,18 @@ extension ConnectionLoop {
         environment.counters.requests.add(1)
         connection.phase = .awaitingHead
         connection.target = target.count <= environment.configuration.urlBytesMax ? Array(target) : nil
-        let configuration = environment.configuration
-        receive(
-            on: connection,
-            until: now + (isDraining ? configuration.drainReceiveTimeout : configuration.receiveTimeout)
-        )
+        receive(on: connection, until: now + receiveTimeout)
         // The library is about to parse the parameters into its memory of 32 KiB, and gives no useful error if that is
         // not enough.
         let separators = target.reduce(0) { $0 + ($1 == UInt8(ascii: "&") ? 1 : 0) }
         if separators >= Self.parametersMax {
             turnAway(connection, .badRequest("The URL has more than \(Self.parametersMax) parameters."))
         }
+    }
+
+    /// How long a client has to send a whole request.
+    var receiveTimeout: Duration {
+        isDraining ? environment.configuration.drainReceiveTimeout : environment.configuration.receiveTimeout
     }
 
     /// Looks once a second whether the client is still there: the library does not notice a hang-up that comes together
@@ -49,18 +50,26 @@ extension ConnectionLoop {
         connection.phase = .receiving
         do throws(Refusal) {
             let head = try admit(connection, method: line.parsedMethod, inspected)
+            connection.head = head
+            if inspected.announcedBytes == nil, !inspected.isChunked, [.post, .put, .patch].contains(head.method) {
+                throw .lengthRequired
+            }
             var intake = RequestIntake(
                 announcedBytes: inspected.announcedBytes,
                 bodyBytesMax: environment.bodyBytesMax
             )
             if let announced = inspected.announcedBytes, let refusal = reason(toRefuse: announced, on: connection) {
+                if refusal == .overloaded, !connection.hasAwaitedMemory, !isDraining, !isStopping {
+                    awaitMemory(forBody: announced, on: connection)
+                    return true
+                }
                 // A client that waits for leave to send its body reads the answer now, others once they have sent it,
                 // unless that is too much to read.
                 let most = environment.bodyBytesMax + RequestIntake.discardedBytesMax
                 guard head.headers.value(.expect) == nil, announced <= most else { throw refusal }
                 intake.discard(because: refusal)
             }
-            (connection.head, connection.intake) = (head, intake)
+            connection.intake = intake
             return true
         } catch {
             return refuse(connection, error)
@@ -73,7 +82,6 @@ extension ConnectionLoop {
         _ inspected: InspectedHead
     ) throws(Refusal) -> Connection.Head {
         guard let targetBytes = connection.target else { throw .urlTooLong }
-        connection.target = nil
         if let refusal = inspected.refusal { throw refusal }
         guard let method else { throw .badRequest("The method is no HTTP token.") }
         let target: RequestTarget
@@ -82,34 +90,19 @@ extension ConnectionLoop {
         } catch {
             throw .badRequest(error.reason)
         }
-        if inspected.announcedBytes == nil, !inspected.isChunked, [.post, .put, .patch].contains(method) {
-            throw .lengthRequired
-        }
         return Connection.Head(method: method, target: target, headers: HeaderBlock(packed: inspected.packed))
     }
 
     /// Why a body of this length can't be taken; nil if it can.
     private func reason(toRefuse bytes: Int, on connection: Connection) -> Refusal? {
         guard bytes <= environment.bodyBytesMax else { return .bodyTooLarge(limit: environment.bodyBytesMax) }
-        return reserveMemory(bytes, for: connection) ? nil : .overloaded
-    }
-
-    /// Counts a body against the memory for all bodies. Small ones are not counted, because the number of connections
-    /// limits them.
-    private func reserveMemory(_ bytes: Int, for connection: Connection) -> Bool {
-        let missing = bytes - connection.bodyBytesInFlight
-        guard bytes > 16 * 1024, missing > 0 else { return true }
-        let counters = environment.serverCounters
-        let inFlight = counters.bodyBytesInFlight(on: environment.kind)
-        guard inFlight + missing <= environment.configuration.bodyBytesInFlightMax else { return false }
-        counters.addBodyBytes(missing, on: environment.kind)
-        connection.bodyBytesInFlight = bytes
-        return true
+        return reserveBody(bytes, for: connection) ? nil : .overloaded
     }
 
     /// Takes a piece of the body. Returns false to close the connection.
     func bodyArrived(_ connection: Connection, _ piece: some Collection<UInt8>) -> Bool {
         environment.counters.bodyBytesIn.add(piece.count)
+        connection.progress.add(piece.count)
         switch connection.intake?.received(piece) {
         case .goOn:
             // Entries take as long as the line needs; a peer that sends nothing is still noticed.
@@ -122,9 +115,10 @@ extension ConnectionLoop {
             receive(on: connection, until: now + .seconds(1))
         case .close, nil: return false
         }
-        if let received = connection.intake?.body.count, !reserveMemory(received, for: connection) {
+        if let received = connection.intake?.body.count, !reserveBody(received, for: connection) {
             connection.intake?.discard(because: .overloaded)
         }
+        if connection.reservation != nil, connection.intake?.refusal != nil { connection.reservation = nil }
         return true
     }
 
@@ -134,7 +128,7 @@ extension ConnectionLoop {
         case .receiving:
             guard !connection.hasLastWords else { return false }
             guard let intake = connection.intake, let head = connection.head else { return false }
-            (connection.intake, connection.head) = (nil, nil)
+            connection.intake = nil
             switch intake.ended() {
             case .handle(let body): return handle(connection, head, body)
             case .refuse(let refusal): return refuse(connection, refusal)
@@ -143,7 +137,7 @@ extension ConnectionLoop {
             // Without an answer, the client has hung up, and returning false closes the connection.
             guard let answer = connection.exchange?.takeAnswer() else { return false }
             return reply(connection, answer)
-        case .idle, .awaitingHead, .handling, .parked, .replying, .streaming, .streamWaiting:
+        case .idle, .awaitingHead, .awaitingMemory, .handling, .parked, .replying, .streaming, .streamWaiting:
             preconditionFailure("the library called back while \(connection.phase)")
         }
     }
@@ -153,7 +147,8 @@ extension ConnectionLoop {
             method: head.method,
             target: head.target,
             headers: head.headers,
-            body: body
+            body: body,
+            reservation: connection.reservation.take()
         )
         let exchange = Exchange(
             request: request,
@@ -167,7 +162,7 @@ extension ConnectionLoop {
         connection.exchange = exchange
         environment.handler(exchange)
         let refusal = environment.refusal
-        if isStopping { _ = exchange.conclude(fallback: { refusal(.answerTimeout) }) }
+        if isStopping { _ = exchange.conclude(fallback: { refusal(.answerTimeout, nil) }) }
         switch exchange.handlerReturned() {
         case .reply(let answer):
             return reply(connection, answer)
@@ -188,44 +183,50 @@ extension ConnectionLoop {
     }
 
     private func refuse(_ connection: Connection, _ refusal: Refusal) -> Bool {
-        environment.serverCounters.refused(refusal)
-        return reply(connection, .response(environment.refusal(refusal)))
+        reply(connection, .response(response(to: refusal, on: connection)))
     }
 
+    /// A refusal tells the client that its request had no effect, so it is only possible before the handler runs.
+    func response(to refusal: Refusal, on connection: Connection) -> Response {
+        precondition(connection.awaitsHead || connection.isReceiving, "a request was refused after its handler ran")
+        environment.serverCounters.refused(refusal)
+        return environment.refusal(refusal, connection.head?.summary)
+    }
+
+    /// Sends the handler's response as it is, even if memory is short: it may confirm a write.
     func reply(_ connection: Connection, _ answer: Exchange.Answer) -> Bool {
-        var response: Response
         switch answer {
-        case .response(let ready): response = ready
-        case .rendered(let render): response = render()
-        case .streamed(let head, let stream): return begin(stream, with: head, on: connection)
+        case .response(let response): send(response, on: connection)
+        case .rendered(let render): send(render(), on: connection)
+        case .streamed(let head, let stream): begin(stream, with: head, on: connection)
         }
-        if !reserveReply(response.body.count, for: connection) {
-            environment.serverCounters.refused(.overloaded)
-            response = environment.refusal(.overloaded)
-        }
+    }
+
+    func send(_ response: Response, on connection: Connection, isLengthKnown: Bool = true) -> Bool {
+        let (length, serverName) = (response.body.count, environment.configuration.serverName)
+        // RFC 9110 §8.6: without a body, Content-Length may only be that of the 200 response to GET. The library omits
+        // the header only if it closes the connection.
+        let omitsLength = !isLengthKnown || (length == 0 && response.status == .notModified)
+        let closes = omitsLength || response.closesConnection || isDraining || connection.isServedOnce
         connection.exchange = nil
         connection.phase = .replying
-        connection.endsAfterReply = response.closesConnection || isDraining || connection.isServedOnce
-        environment.counters.bodyBytesOut.add(response.body.count)
-        setDeadline(connection, now + replyTimeout(response.body.count))
-        return connection.library.queue(
-            response,
-            serverName: environment.configuration.serverName,
-            closes: connection.endsAfterReply
-        )
-    }
-
-    /// Counts an answer against the memory for all answers, because a client may take it slowly, or not at all. Small
-    /// ones and those for peers are not counted.
-    private func reserveReply(_ bytes: Int, for connection: Connection) -> Bool {
-        guard bytes > 64 * 1024, environment.kind != .peers else { return true }
-        let counters = environment.serverCounters
-        guard counters.replyBytesInFlight.value + bytes <= environment.configuration.replyBytesInFlightMax else {
-            return false
+        connection.endsAfterReply = closes
+        environment.counters.bodyBytesOut.add(length)
+        setDeadline(connection, now + replyTimeout(length))
+        if omitsLength { return connection.library.queueHead(response, serverName: serverName) }
+        guard length > MemoryBudget.exemptBytesMax, response.mayHaveBody else {
+            return connection.library.queue(response, serverName: serverName, closes: closes)
         }
-        counters.replyBytesInFlight.add(bytes)
-        connection.replyBytesInFlight = bytes
-        return true
+        connection.reservation = response.reservation ?? environment.memory.charge(length, to: .responses)
+        connection.unsent = response.body[...]
+        connection.progress = TransferProgress(at: .now)
+        return connection.library.queueStream(
+            response,
+            length: length,
+            serverName: serverName,
+            closes: closes,
+            of: connection
+        )
     }
 
     private func replyTimeout(_ bytes: Int) -> Duration {

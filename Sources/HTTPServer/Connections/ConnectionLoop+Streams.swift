@@ -6,12 +6,13 @@ extension ConnectionLoop {
         let isBodyless = connection.exchange?.request.method == .head || !head.mayHaveBody
         if isBodyless {
             stream.end()
-            return reply(connection, .response(Response(status: head.status, headers: head.headers)))
+            return send(Response(status: head.status, headers: head.headers), on: connection, isLengthKnown: false)
         }
         connection.exchange = nil
         connection.stream = stream
         connection.isWatched = false
         connection.phase = .streaming
+        connection.progress = TransferProgress(at: now)
         connection.endsAfterReply = head.closesConnection || isDraining
         if isDraining { stream.finish() }
         setDeadline(connection, now + sendingTimeout)
@@ -23,12 +24,19 @@ extension ConnectionLoop {
         )
     }
 
-    /// Called when the library asks for more of a stream's body.
+    /// Called when the library asks for more of a stream, or of a large body.
     func streamNeeds(_ connection: Connection, atMost count: Int) -> StreamState.Supply {
+        if let unsent = connection.unsent {
+            connection.unsent = unsent.dropFirst(count)
+            connection.progress.add(count)
+            return .bytes(unsent.prefix(count))
+        }
         guard let stream = connection.stream else { return .abort }
         let supply = stream.next(atMost: count)
         switch supply {
-        case .bytes(let bytes): environment.counters.bodyBytesOut.add(bytes.count)
+        case .bytes(let bytes):
+            environment.counters.bodyBytesOut.add(bytes.count)
+            connection.progress.add(bytes.count)
         case .wait: wait(connection, stream)
         case .end, .abort: break
         }
@@ -51,6 +59,7 @@ extension ConnectionLoop {
         if stream.isCut { connection.socket.shutdown() }
         guard case .streamWaiting = connection.phase, stream.stopWaiting() else { return }
         connection.phase = .streaming
+        connection.progress = TransferProgress(at: now)
         goOn(connection)
     }
 

@@ -7,13 +7,14 @@ final class ConnectionLoop {
     struct Environment: Sendable {
         let kind: HTTPServerMetrics.LoopKind
         let configuration: HTTPServerConfiguration
+        let memory: MemoryBudget
         let inbox: LoopInbox
         let counters: LoopCounters
         let serverCounters: ServerCounters
         let logger: Logger
         let handler: @Sendable (Exchange) -> Void
         let connectionClosed: @Sendable (String) -> Void
-        let refusal: @Sendable (Refusal) -> Response
+        let refusal: @Sendable (Refusal, RequestSummary?) -> Response
 
         var bodyBytesMax: Int { kind == .peers ? configuration.peerBodyBytesMax : configuration.bodyBytesMax }
     }

@@ -11,6 +11,10 @@ enum LoopMessage: Sendable {
     case deadlineMoved(Exchange)
     /// This stream has more to send, is finished, or must be cut.
     case streamChanged(ResponseStream)
+    /// This connection's request got the memory for its body, or timed out.
+    case memoryWaitEnded(ConnectionID, MemoryReservation?)
+    /// Memory is short.
+    case memoryPressure
     /// Close idle connections soon, for a request may be on its way, and every other one after its next reply.
     case drain
     /// Answer parked requests, close everything, and end the thread.

@@ -50,19 +50,29 @@ struct MHDConnection {
     /// connection must be closed.
     func queue(_ response: Response, serverName: String, closes: Bool) -> Bool {
         let reply = response.body.withUnsafeBufferPointer { body in
-            cmicrohttpd_reply(body.baseAddress, response.mayHaveBody ? body.count : 0)
+            cmicrohttpd_reply(body.baseAddress, response.status.code == 204 ? 0 : body.count)
         }
         guard let reply else { return false }
         addHeaders(of: response, to: reply, serverName: serverName, closes: closes)
         return cmicrohttpd_queue(raw, UInt32(response.status.code), reply)
     }
 
+    /// Queues a response without a body and without `Content-Length`, and then closes the connection.
+    func queueHead(_ head: Response, serverName: String) -> Bool {
+        guard let reply = cmicrohttpd_reply_without_length() else { return false }
+        addHeaders(of: head, to: reply, serverName: serverName, closes: true)
+        return cmicrohttpd_queue(raw, UInt32(head.status.code), reply)
+    }
+
     /// Queues a reply whose body the library requests from `connection`'s loop. Returns false if the library takes
     /// none.
-    func queueStream(_ head: Response, serverName: String, closes: Bool, of connection: Connection) -> Bool {
+    func queueStream(_ head: Response, length: Int? = nil, serverName: String, closes: Bool, of connection: Connection)
+        -> Bool
+    {
         // The library's second reference, which stream_released releases, perhaps after connection_closed.
         let context = Unmanaged.passRetained(connection)
-        guard let reply = cmicrohttpd_streamed_reply(context.toOpaque(), readStream, releaseStream) else {
+        guard let reply = cmicrohttpd_streamed_reply(Int64(length ?? -1), context.toOpaque(), readStream, releaseStream)
+        else {
             context.release()
             return false
         }

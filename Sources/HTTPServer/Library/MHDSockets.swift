@@ -45,7 +45,7 @@ struct Socket: Sendable, Equatable {
 
     /// Discards received bytes. Returns true while the client may still send.
     func discardReceived() -> Bool { cmicrohttpd_discard(descriptor) }
-    func limitSendBuffer(to bytes: Int32) { cmicrohttpd_limit_send_buffer(descriptor, bytes) }
+    var isWritable: Bool { cmicrohttpd_is_writable(descriptor) }
     func shutdown() { cmicrohttpd_shutdown(descriptor) }
     func shutdownSending() { cmicrohttpd_shutdown_sending(descriptor) }
     func close() { cmicrohttpd_close(descriptor) }

@@ -16,7 +16,7 @@ package enum Refusal: Error, Equatable {
     /// The handler gave no answer in time. Whether the request had an effect is not known.
     case answerTimeout
     case tooManyConnections
-    /// The incomplete bodies already fill the memory reserved for them.
+    /// The memory budget has no space for the request body.
     case overloaded
     /// The server is about to stop.
     case draining
@@ -38,4 +38,13 @@ package enum Refusal: Error, Equatable {
         case .draining: "draining"
         }
     }
+}
+
+/// What the server knows about a request that no handler has seen.
+package struct RequestSummary: Equatable, Sendable {
+    package var method: String
+    /// The target as sent, with its query.
+    package var target: String
+    package var accept = ""
+    package var origin: String?
 }

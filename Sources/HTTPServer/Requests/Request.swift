@@ -14,13 +14,17 @@ package final class Request: Sendable {
     package let query: [(name: String, value: String)]
     package let body: [UInt8]
     private let headerBlock: HeaderBlock
+    /// The memory for the body. It stays reserved while a handler holds the request, even if the client is gone.
+    package let reservation: MemoryReservation?
 
     init(
         method: HTTPRequest.Method,
         target: RequestTarget,
         headers: HeaderBlock,
-        body: [UInt8]
+        body: [UInt8],
+        reservation: MemoryReservation? = nil
     ) {
+        self.reservation = reservation
         self.method = method
         self.target = target.raw
         path = target.path
@@ -43,6 +47,7 @@ package final class Request: Sendable {
         self.target = target
         self.path = path
         targetAuthority = nil
+        reservation = nil
         self.query = query
         headerBlock = HeaderBlock(headers)
         self.body = body

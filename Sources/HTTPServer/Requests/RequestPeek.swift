@@ -3,7 +3,7 @@
 enum RequestPeek: Equatable {
     /// Some headers have not arrived yet.
     case incomplete
-    case head(target: String, accept: String)
+    case head(RequestSummary)
     case refused(Refusal)
 
     /// This many bytes hold any head within the limits.
@@ -39,19 +39,20 @@ enum RequestPeek: Equatable {
             }
             return .incomplete
         }
-        let target = try target(of: requestLine, limits)
-        var accept: [String] = []
+        var summary = try summary(of: requestLine, limits)
         var count = 0
         let headers = rest
         while let line = line(from: &rest) {
-            if line.isEmpty { return .head(target: target, accept: accept.joined(separator: ", ")) }
+            if line.isEmpty { return .head(summary) }
             count += 1
             let header = try HeaderLine(line)
             guard count <= limits.headersMax, headers.count - rest.count <= limits.headerBytesMax else {
                 throw .headersTooLarge
             }
             if header.isNamed("accept") {
-                accept.append(String(decoding: header.value, as: UTF8.self))
+                summary.accept += (summary.accept.isEmpty ? "" : ", ") + String(decoding: header.value, as: UTF8.self)
+            } else if header.isNamed("origin") {
+                summary.origin = String(decoding: header.value, as: UTF8.self)
             } else if header.isNamed("content-length") {
                 try checkLength(header.value, limits)
             }
@@ -69,10 +70,10 @@ enum RequestPeek: Equatable {
     }
 
     /// RFC 9112 §3: `method SP request-target SP HTTP-version`.
-    private static func target(
+    private static func summary(
         of line: ArraySlice<UInt8>,
         _ limits: HTTPServerConfiguration
-    ) throws(Refusal) -> String {
+    ) throws(Refusal) -> RequestSummary {
         let words = line.split(separator: UInt8(ascii: " "), omittingEmptySubsequences: false)
         guard words.count == 3, !words[0].isEmpty, words[0].allSatisfy(\.isToken), !words[1].isEmpty,
             let major = majorVersion(words[2])
@@ -81,7 +82,10 @@ enum RequestPeek: Equatable {
         }
         guard major == UInt8(ascii: "1") else { throw .unsupportedVersion }
         guard words[1].count <= limits.urlBytesMax else { throw .urlTooLong }
-        return String(decoding: words[1], as: UTF8.self)
+        return RequestSummary(
+            method: String(decoding: words[0], as: UTF8.self),
+            target: String(decoding: words[1], as: UTF8.self)
+        )
     }
 
     /// The first digit of `HTTP/1.1`.

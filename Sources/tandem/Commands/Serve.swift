@@ -132,6 +132,7 @@ struct Serve: AsyncParsableCommand {
     private var gatewayConfiguration: GatewayConfiguration {
         var server = HTTPServerConfiguration(host: node.listen.host, port: node.listen.port)
         server.connectionsMax = limits.connectionsMax
+        server.memory = MemoryBudget(limit: limits.memoryBudget(cgroupLimit: ControlGroup.memoryLimit()))
         return GatewayConfiguration(
             server: server,
             advertisedURL: node.url,

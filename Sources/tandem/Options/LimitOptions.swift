@@ -1,4 +1,5 @@
 import ArgumentParser
+import Gateway
 
 /// How much a node accepts and keeps.
 struct LimitOptions: ParsableArguments {
@@ -18,6 +19,20 @@ struct LimitOptions: ParsableArguments {
 
     @Option(help: ArgumentHelp("The most messages in one request; more get 413.", valueName: "count"))
     var maxBatch = 1000
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            Memory budget for request bodies, responses, streams and long polls. When it is exhausted, stalled \
+            clients are disconnected, and large requests wait or get 503. The default is at most a quarter of the \
+            cgroup's limit, and at least what --max-message needs.
+            """,
+            valueName: "size",
+            default: "512MiB"
+        ),
+        transform: ByteCount.init(parsing:)
+    )
+    var maxMemory: ByteCount?
 
     @Option(
         help: ArgumentHelp("The most connections at a time; one more gets 503 and is closed.", valueName: "count")
@@ -60,7 +75,22 @@ struct LimitOptions: ParsableArguments {
     /// The limit that counts. Earlier releases took any, so a greater one is no mistake.
     var contentBytesMax: Int { min(maxMessage.bytes, Self.messageBytesMax) }
 
+    private var memoryMin: ByteCount {
+        .mebibytes(GatewayConfiguration.memoryBytesMin(contentBytesMax: contentBytesMax) >> 20 + 1)
+    }
+
+    /// The rest of a cgroup's memory is for the log, the index, connections and the kernel's buffers.
+    func memoryBudget(cgroupLimit: Int?) -> Int {
+        maxMemory?.bytes ?? max(min(512 << 20, (cgroupLimit ?? .max) / 4), memoryMin.bytes)
+    }
+
     func validate() throws {
+        if let maxMemory, maxMemory.bytes < memoryMin.bytes {
+            throw ValidationError(
+                "--max-memory is too small for the largest request. Set it to at least \(memoryMin.text), or lower "
+                    + "--max-message."
+            )
+        }
         if maxMessage.bytes < 1 { throw ValidationError("--max-message takes 1 byte or more.") }
         if !(1...10_000).contains(maxBatch) {
             throw ValidationError("--max-batch takes a number from 1 to 10000.")

@@ -1,3 +1,4 @@
+import CAllocator
 import Glibc
 
 /// Settings that a server needs for its whole process.
@@ -7,6 +8,9 @@ enum ProcessSettings {
         // When a client hangs up, the write returns an error, which is handled. The signal would end the process.
         signal(SIGPIPE, SIG_IGN)
         raiseOpenFilesLimit()
+        // glibc would raise these thresholds under load, and each thread would keep up to 64 MiB of freed memory.
+        mallopt(M_MMAP_THRESHOLD, 512 << 10)
+        mallopt(M_TRIM_THRESHOLD, 4 << 20)
     }
 
     /// Each connection takes one open file. The usual soft limit of 1024 exists only for programs that use select(2).

@@ -70,7 +70,7 @@ final class ServerUnderTest: Sendable {
         )
     }
 
-    private static func render(_ refusal: Refusal) -> Response {
+    private static func render(_ refusal: Refusal, _: RequestSummary?) -> Response {
         let status: HTTPResponse.Status =
             switch refusal {
             case .badRequest: .badRequest
@@ -86,6 +86,10 @@ final class ServerUnderTest: Sendable {
             }
         return .text(refusal.name, status: status)
     }
+}
+
+extension HTTPServerMetrics {
+    var memoryInUse: Int { memoryUsed.values.reduce(0, +) }
 }
 
 extension Response {

@@ -1,0 +1,32 @@
+import Cluster
+import HTTPServer
+import Messaging
+
+extension ClientHandler {
+    /// Responds with messages that were read from disk, within the memory budget.
+    ///
+    /// Their size is only known after the read. If memory is short, they are dropped and read again once it is
+    /// reserved, so a waiting request holds nothing and small reads never wait.
+    ///
+    /// - Parameter granted: what `readAgain` was called with.
+    func respond(
+        to exchange: any Answering,
+        with messages: [Message],
+        granted: MemoryReservation?,
+        render: () -> Response,
+        readAgain: @escaping @Sendable (MemoryReservation) -> Void
+    ) {
+        let (size, memory) = (messages.approximateBytes, configuration.server.memory)
+        guard size > MemoryBudget.exemptBytesMax else { return exchange.respond(render()) }
+        guard let reservation = granted ?? memory.reserve(size, for: .responses) else {
+            return memory.reserve(size, for: .responses, within: configuration.server.memoryWait) { reservation in
+                guard let reservation else { return exchange.refuse(Problem(Refusal.overloaded)) }
+                readAgain(reservation)
+            }
+        }
+        var response = render()
+        reservation.correct(to: response.body.count)
+        response.reservation = reservation
+        exchange.respond(response)
+    }
+}

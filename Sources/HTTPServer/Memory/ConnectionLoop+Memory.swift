@@ -1,0 +1,65 @@
+// Applies the memory budget to connections: requests wait for memory, and stalled clients lose theirs.
+extension ConnectionLoop {
+    /// Returns false if the memory for a request body of this size is not available now.
+    func reserveBody(_ bytes: Int, for connection: Connection) -> Bool {
+        guard bytes > MemoryBudget.exemptBytesMax else { return true }
+        let cost = bytes * environment.configuration.bodyCopies
+        if let reservation = connection.reservation { return reservation.grow(to: cost) }
+        connection.reservation = environment.memory.reserve(cost, for: .requests)
+        connection.progress = TransferProgress(at: .now)
+        return connection.reservation != nil
+    }
+
+    /// Suspends a request before its body is read, so that TCP slows the client down. After the resumption, the library
+    /// presents the request's head again.
+    func awaitMemory(forBody bytes: Int, on connection: Connection) {
+        let configuration = environment.configuration
+        connection.phase = .awaitingMemory
+        connection.hasAwaitedMemory = true
+        suspend(connection)
+        environment.memory.reserve(bytes * configuration.bodyCopies, for: .requests, within: configuration.memoryWait) {
+            [inbox = environment.inbox, id = connection.id] in inbox.post(.memoryWaitEnded(id, $0))
+        }
+    }
+
+    func endMemoryWait(of connection: Connection, with reservation: MemoryReservation?) {
+        guard case .awaitingMemory = connection.phase else { return }
+        connection.reservation = reservation
+        connection.progress = TransferProgress(at: .now)
+        connection.phase = .awaitingHead
+        goOn(connection)
+        receive(on: connection, until: now + receiveTimeout)
+    }
+
+    /// Frees the memory of clients that neither send their request nor read their response.
+    func disconnectStalledClients() {
+        let limit = now - environment.configuration.stallTimeout
+        for connection in slots.all where connection.progress.lastAdvance <= limit {
+            guard connection.reservation != nil || connection.stream?.holdsMemory == true else { continue }
+            // If the socket is ready, this loop is late and the client is not at fault.
+            switch connection.phase {
+            case .receiving where !connection.socket.hasUnreadBytes: connection.intake?.discard(because: .overloaded)
+            case .replying where !connection.socket.isWritable: close(connection)
+            case .streaming where !connection.socket.isWritable: connection.stream?.cut()
+            default: continue
+            }
+            (connection.reservation, connection.unsent) = (nil, nil)
+            environment.serverCounters.stalledClients.add(1)
+        }
+    }
+}
+
+/// When a client last moved a body forward. A trickle of single bytes does not count.
+struct TransferProgress {
+    private static let stepBytes = 16 << 10
+
+    private(set) var lastAdvance: ContinuousClock.Instant
+    private var bytesSince = 0
+
+    init(at now: ContinuousClock.Instant) { lastAdvance = now }
+
+    mutating func add(_ bytes: Int) {
+        bytesSince += bytes
+        if bytesSince >= Self.stepBytes { self = TransferProgress(at: .now) }
+    }
+}
