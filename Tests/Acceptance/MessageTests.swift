@@ -68,7 +68,8 @@ final class MessageTests: AcceptanceTestCase {
         let contents = [
             "", " ", "\"quotes\" and \\ backslashes", "lines\nand\ttabs\r\n", "\u{0}\u{1}\u{1F}\u{7F}",
             "äöü ß 漢字 العربية",
-            "👩‍👩‍👧‍👦 e\u{301} \u{FEFF}", String(repeating: "long ", count: 20_000), "{\"json\":[1,2,null]}", "</script><!--",
+            "👩‍👩‍👧‍👦 e\u{301} \u{FEFF}", String(repeating: "long ", count: 20_000), "{\"json\":[1,2,null]}",
+            "</script><!--",
         ]
         for content in contents {
             let sent = try await send(content)
