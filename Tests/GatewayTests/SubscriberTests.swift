@@ -1,6 +1,9 @@
 import GatewayTestSupport
+import HTTPClient
 import HTTPServer
 import HTTPTypes
+import Raft
+import Replica
 import XCTest
 
 @testable import Cluster
@@ -79,12 +82,21 @@ final class SubscriberTests: GatewayTestCase {
         XCTAssertEqual(stream.text.split(separator: "\n").map { $0.prefix(7) }, (1...3).map { "{\"id\":\($0)" })
     }
 
-    func testAWriteThatExpandsBeyondTheBudgetIsNotProposed() async throws {
+    func testAWriteThatExpandsWaitsForMemoryBeforeItIsProposed() throws {
+        configuration.server.memoryWait = .seconds(60)
         let held = memory.charge(memory.limit, to: .requests)
         let (target, lines) = ("/messages?sender=a&recipient=b", String(repeating: "1\n", count: 1000))
-        let refused = try await ask(.post, target, [.contentType: "application/x-ndjson"], lines)
-        try withExtendedLifetime(held) { try assertProblem(refused, 503, "overloaded", outcome: "not-accepted") }
+        let write = try exchange(.post, target, [.contentType: "application/x-ndjson"], bytes: Array(lines.utf8))
         XCTAssertEqual(replica.read(\.proposals).count, 0)
+        held.correct(to: 0)
+        eventually { write.response?.status == .created }
+    }
+
+    func testAWitnessForwardsNoParameterThatReleasedNodesRefuse() throws {
+        replica.update { ($0.status.kind, $0.primaries) = (.witness, [.b]) }
+        sender.answer(.failed(.timedOut, mayHaveBeenReceived: true))
+        _ = try exchange(.get, "/messages?lastEventId=1&follow=true&positions=true")
+        XCTAssertEqual(sender.sent.map(\.url), ["http://127.0.0.1:12346/messages?follow=true"])
     }
 
     func testOnlyLargeReadsWaitForMemory() throws {

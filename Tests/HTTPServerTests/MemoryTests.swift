@@ -60,6 +60,14 @@ final class MemoryTests: XCTestCase {
         XCTAssertEqual(try first.reply().status, 200)
     }
 
+    func testAWaitingReadHoldsNoBody() throws {
+        let parked = Parked()
+        let server = try server { parked.append($0) }
+        let client = try send("GET" + head.dropFirst(4) + body, to: server)
+        parked.wait(for: 1)
+        withExtendedLifetime(client) { server.wait(for: 0, of: "reserved bytes", \.memoryInUse) }
+    }
+
     func testStoppingRefusesAWaitingUpload() throws {
         let server = try server()
         let held = memory.charge(90_000, to: .requests)

@@ -30,6 +30,15 @@ final class FollowTimeTests: TandemClientTestCase {
         }
     }
 
+    func testAFailedExpiryCheckLosesNoBufferedMessage() async throws {
+        let events = try [UInt64(2), 3].map { "data: \(try json($0, at: past))\n\n" }.joined()
+        let node = try node { _, request in
+            request.head.contains("text/event-stream") ? .events(events) : .problem(410, "no-longer-kept")
+        }
+        let ids = try await ids(through: 3, of: client(node.url).follow())
+        XCTAssertEqual(ids, [2, 3])
+    }
+
     func testFollowingFromAFutureTime() async throws {
         let node = try node(streaming: [json(5, at: future - 1), json(6, at: future)], listing: "")
         let stream = try await client(node.url).follow(since: .at(Timestamp(millisecondsSinceEpoch: future)))

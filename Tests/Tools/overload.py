@@ -30,10 +30,12 @@ def call(port: int, path: str, body: bytes | None = None) -> tuple[int, bytes]:
 
 
 def get(port: int, path: str) -> Any:
-    status, body = call(port, path)
-    if status != 200:
-        sys.exit(f"GET {path}: {status} {body!r}")
-    return json.loads(body)
+    """Retries while the node works through the reads of the stalled clients."""
+    for _ in range(12):
+        status, body = call(port, path)
+        if status == 200:
+            return json.loads(body)
+    sys.exit(f"GET {path}: {status} {body!r}")
 
 
 def is_ready(port: int) -> bool:

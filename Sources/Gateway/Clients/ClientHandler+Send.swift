@@ -7,7 +7,10 @@ import Replica
 
 /// Takes messages: `POST /messages`.
 extension ClientHandler {
-    func send(_ call: Call) throws(Problem) {
+    func send(_ call: Call) throws(Problem) { try send(call, granted: nil) }
+
+    /// - Parameter granted: the memory that an earlier attempt has waited for.
+    private func send(_ call: Call, granted: MemoryReservation?) throws(Problem) {
         let exchange = call.exchange
         let request = exchange.request
         let format = try BodyFormat(request, call.query)
@@ -20,7 +23,11 @@ extension ClientHandler {
         let overdue = body.overdue(at: replica.time)
         if let overdue, key == nil { throw overdue }
         let copies = try copies(call.query)
-        let reservation = body.isBatch || inflated != nil ? try reserveExpansion(of: request, to: body) : nil
+        var reservation = granted
+        if granted == nil, body.isBatch || inflated != nil, let cost = expansionCost(of: request, to: body) {
+            reservation = request.reservation ?? configuration.server.memory.reserve(cost, for: .requests)
+            guard reservation?.grow(to: cost) == true else { return send(call, afterReserving: cost) }
+        }
         let reply = SendReply(
             body: body,
             preference: Preferences(request.header(.prefer)).return,
@@ -37,16 +44,26 @@ extension ClientHandler {
     }
 
     /// The server reserved memory by the size of the request. Compressed or many short messages need more.
-    private func reserveExpansion(of request: Request, to body: MessageBody) throws(Problem) -> MemoryReservation? {
+    private func expansionCost(of request: Request, to body: MessageBody) -> Int? {
         let size = body.drafts.reduce(0) {
             $0 + 64 + $1.sender.utf8.count + $1.recipient.utf8.count + $1.content.utf8.count
         }
         guard size > max(2 * request.body.count, MemoryBudget.exemptBytesMax) else { return nil }
-        let cost = size * GatewayConfiguration.bodyCopies
-        guard let reservation = request.reservation ?? configuration.server.memory.reserve(cost, for: .requests),
-            reservation.grow(to: cost)
-        else { throw Problem(Refusal.overloaded) }
-        return reservation
+        return size * GatewayConfiguration.bodyCopies
+    }
+
+    /// Holds only the request while it waits, and then parses it again.
+    private func send(_ call: Call, afterReserving bytes: Int) {
+        let (request, server) = (call.exchange.request, configuration.server)
+        request.reservation?.correct(to: request.body.count)
+        server.memory.reserve(bytes, for: .requests, within: server.memoryWait) { [self] reservation in
+            do throws(Problem) {
+                guard let reservation else { throw Problem(Refusal.overloaded) }
+                try send(call, granted: reservation)
+            } catch {
+                call.exchange.refuse(error)
+            }
+        }
     }
 
     /// A backup encodes the request now, to keep that work off the replica's thread. The primary rarely needs it.
@@ -62,10 +79,29 @@ extension ClientHandler {
         isRepetition: Bool,
         copies: Int,
         reply: SendReply,
-        for pending: PendingRequest
+        for pending: PendingRequest,
+        admission: MemoryReservation? = nil
     ) {
+        let bytes = payloads.reduce(0) { $0 + $1.count }
+        let isLimited = bytes > MemoryBudget.exemptBytesMax && replica.status.role == .leader
+        let admission = isLimited ? admission ?? proposalWindow.reserve(bytes, for: .requests) : nil
+        guard !isLimited || admission != nil else {
+            return proposalWindow.reserve(bytes, for: .requests, within: (pending.answerBy - .now) / 2) { [self] in
+                guard let admission = $0 else { return pending.refuse(Problem(NotAccepted.overloaded)) }
+                propose(
+                    payloads,
+                    key: key,
+                    isRepetition: isRepetition,
+                    copies: copies,
+                    reply: reply,
+                    for: pending,
+                    admission: admission
+                )
+            }
+        }
         replica.propose(payloads, key: key, isRepetition: isRepetition, copies: copies, hold: pending.hold) {
             [self] outcome in
+            admission?.correct(to: 0)
             switch outcome {
             case .committed(let ids, let stamps, let copies):
                 precondition(

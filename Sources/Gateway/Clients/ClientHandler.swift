@@ -12,6 +12,8 @@ final class ClientHandler: Sendable {
     let lifecycle: Lifecycle
     let origins: OriginPolicy
     let logger: Logger
+    /// Admits 8 MiB of large writes to the replica at a time. Copying more in one turn would delay its heartbeats.
+    let proposalWindow = MemoryBudget(limit: 16 << 20)
 
     init(
         configuration: GatewayConfiguration,

@@ -43,6 +43,7 @@ final class MessageFollower: Sendable {
         /// Everything up to here is applied.
         var applied: UInt64 = 0
         var phase = Phase.reading
+        var hasCaughtUp = false
         var subscription: MessageSubscription?
         /// The memory that the next page has waited for.
         var granted: MemoryReservation?
@@ -138,7 +139,11 @@ final class MessageFollower: Sendable {
     private func retry(from first: Message, size: Int) {
         state.withLock { $0.position = first.id - 1 }
         let pageSize = min(size, Self.pageBytesMax + first.content.utf8.count)
-        memory.reserve(pageSize, for: .streams, within: Self.memoryWait) { [weak self] in self?.resume(granted: $0) }
+        // Subscribers that keep up must not queue behind new ones, which may all be stalled.
+        let isUrgent = state.withLock(\.hasCaughtUp)
+        memory.reserve(pageSize, for: .streams, within: Self.memoryWait, isUrgent: isUrgent) { [weak self] in
+            self?.resume(granted: $0)
+        }
     }
 
     private func handle(_ news: MessageNews) {
@@ -208,7 +213,7 @@ final class MessageFollower: Sendable {
             guard case .reading = state.phase else { return nil }
             (state.delivered, state.granted) = (state.position, granted)
             if state.position < state.applied { return state.position + 1...state.applied }
-            state.phase = .live
+            (state.phase, state.hasCaughtUp) = (.live, true)
             return nil
         }
         guard let next else { return }

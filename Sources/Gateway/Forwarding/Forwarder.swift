@@ -50,9 +50,11 @@ struct Forwarder: Sendable {
         var headers = headers(of: request)
         if let place { headers[.lastEventID] = place }
         if isPiece { headers[.takesPieces] = "1" }
+        var target = request.originForm(answeredWithin: limit, besides: configuration.requestTimeout)
+        if isPiece { target = Self.removing(["lastEventId", "positions"], from: target) }
         var outgoing = HTTPClientRequest(
             method: request.method == .head ? .get : request.method,
-            url: primary.url + request.originForm(answeredWithin: limit, besides: configuration.requestTimeout),
+            url: primary.url + target,
             headers: headers,
             body: request.body,
             timeout: limit,
@@ -72,6 +74,13 @@ struct Forwarder: Sendable {
             if isRefused { return completion(.success(Problem(Refusal.overloaded).response(to: request))) }
             completion(result.map { Self.response(from: $0, of: primary, holding: reservation) })
         }
+    }
+
+    /// Removes query parameters that this node handles itself, and that a released primary would refuse.
+    private static func removing(_ names: [Substring], from target: String) -> String {
+        guard let mark = target.firstIndex(of: "?") else { return target }
+        let kept = target[mark...].dropFirst().split(separator: "&").filter { !names.contains($0.prefix { $0 != "=" }) }
+        return target[...mark] + kept.joined(separator: "&")
     }
 
     /// The header fields of a client's request that the primary needs.

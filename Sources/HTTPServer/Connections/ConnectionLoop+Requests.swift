@@ -58,7 +58,11 @@ extension ConnectionLoop {
                 announcedBytes: inspected.announcedBytes,
                 bodyBytesMax: environment.bodyBytesMax
             )
-            if let announced = inspected.announcedBytes, let refusal = reason(toRefuse: announced, on: connection) {
+            // A chunked body waits for a first reservation, which grows as the body arrives.
+            let expected =
+                inspected.isChunked
+                ? min(RequestIntake.reservedBytesMax, environment.bodyBytesMax) : inspected.announcedBytes
+            if let announced = expected, let refusal = reason(toRefuse: announced, on: connection) {
                 if refusal == .overloaded, !connection.hasAwaitedMemory, !isDraining, !isStopping {
                     awaitMemory(forBody: announced, on: connection)
                     return true
@@ -143,12 +147,16 @@ extension ConnectionLoop {
     }
 
     private func handle(_ connection: Connection, _ head: Connection.Head, _ body: [UInt8]) -> Bool {
+        let reservation = connection.reservation.take()
+        reservation?.correct(to: body.count * environment.configuration.bodyCopies)
+        // The body of a read has no meaning, and a stream would hold its memory for ever.
+        let dropsBody = reservation != nil && [.get, .head].contains(head.method)
         let request = Request(
             method: head.method,
             target: head.target,
             headers: head.headers,
-            body: body,
-            reservation: connection.reservation.take()
+            body: dropsBody ? [] : body,
+            reservation: dropsBody ? nil : reservation
         )
         let exchange = Exchange(
             request: request,

@@ -73,10 +73,13 @@ package final class MemoryBudget: Sendable {
     }
 
     /// Waits for memory. `completion` runs on another thread, with nil after the timeout.
+    ///
+    /// - Parameter isUrgent: whether to go ahead of those that already wait.
     package func reserve(
         _ bytes: Int,
         for use: Use,
         within timeout: Duration,
+        isUrgent: Bool = false,
         completion: @escaping @Sendable (MemoryReservation?) -> Void
     ) {
         let waiter = Waiter(use: use, bytes: bytes, deadline: .now + timeout, completion: completion)
@@ -84,7 +87,7 @@ package final class MemoryBudget: Sendable {
             guard state.waiters[use.rawValue].count < Self.waitersMax else {
                 return queue.asyncAfter(deadline: .now() + Self.pressureInterval) { completion(nil) }
             }
-            state.waiters[use.rawValue].append(waiter)
+            state.waiters[use.rawValue].insert(waiter, at: isUrgent ? 0 : state.waiters[use.rawValue].count)
         }
     }
 

@@ -54,18 +54,20 @@ actor Follower {
 
     /// Whether a message expired while it was buffered. The estimated time only prompts the question and a node
     /// decides it, so a wrong local clock can't drop a live message.
-    private func hasExpired(_ message: Message) async throws(TandemError) -> Bool {
+    private func hasExpired(_ message: Message) async throws -> Bool {
         guard let expires = message.expires else { return false }
         guard message.id > expiredThrough else { return true }
         guard clusterTime.hasReached(expires) else { return false }
-        let live = try await client.messages(
+        let live = try? await client.messages(
             recipient: recipient,
             sender: sender,
             after: message.id - 1,
             limit: 1,
             consistency: .stale
         )
-        expiredThrough = live.start
+        try Task.checkCancellation()
+        // Without a verdict (an outage, or a 410), the message is delivered. Failing would lose the buffer.
+        if let live { expiredThrough = live.start }
         guard message.id > expiredThrough else { return true }
         clusterTime.rewind(before: expires)
         return false
