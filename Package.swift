@@ -12,6 +12,7 @@ let rules: [SwiftSetting] = [
 let argumentParser = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
 let collections = Target.Dependency.product(name: "DequeModule", package: "swift-collections")
 let grdb = Target.Dependency.product(name: "GRDB", package: "GRDB.swift")
+let heap = Target.Dependency.product(name: "HeapModule", package: "swift-collections")
 let httpTypes = Target.Dependency.product(name: "HTTPTypes", package: "swift-http-types")
 let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let yams = Target.Dependency.product(name: "Yams", package: "Yams")
@@ -54,7 +55,7 @@ let package = Package(
         .target(name: "SimulatedDisk", dependencies: ["Raft", "Storage"], swiftSettings: rules),
         .target(
             name: "Simulation",
-            dependencies: ["Messaging", "Raft", "Replica", "SimulatedDisk", "Storage", collections],
+            dependencies: ["Messaging", "Raft", "Replica", "SimulatedDisk", "Storage", collections, heap],
             swiftSettings: rules
         ),
         .executableTarget(

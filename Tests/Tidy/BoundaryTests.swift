@@ -11,7 +11,8 @@ final class BoundaryTests: XCTestCase {
             "Raft": ["CChecksum", "DequeModule", "HeapModule"], "Messaging": [], "Coding": ["Messaging"],
             "Replica": ["DequeModule", "Messaging", "Raft", "Storage"],
             "Simulation": [
-                "DequeModule", "Messaging", "Raft", "Replica", "SimulatedDisk", "Storage", "Synchronization",
+                "DequeModule", "HeapModule", "Messaging", "Raft", "Replica", "SimulatedDisk", "Storage",
+                "Synchronization",
             ],
         ]
         for file in try SourceTree.swiftSources() {

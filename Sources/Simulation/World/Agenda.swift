@@ -1,19 +1,17 @@
+import HeapModule
 import Raft
 
 /// The events to come, in the order of their times. Events at the same time keep the order in which they were added.
 struct Agenda {
-    private struct Item {
+    private struct Item: Comparable {
         var time: UInt64
         var sequence: UInt64
         var slot: Int
 
-        func isBefore(_ other: Item) -> Bool {
-            time != other.time ? time < other.time : sequence < other.sequence
-        }
+        static func < (left: Item, right: Item) -> Bool { (left.time, left.sequence) < (right.time, right.sequence) }
     }
 
-    /// A binary heap: each item comes before its two children.
-    private var heap: [Item] = []
+    private var heap = Heap<Item>()
     /// The events, kept apart so that the heap moves only small items.
     private var slots: [Happening?] = []
     private var freeSlots: [Int] = []
@@ -22,52 +20,16 @@ struct Agenda {
     var isEmpty: Bool { heap.isEmpty }
 
     mutating func add(_ happening: Happening, at time: Instant) {
-        let slot: Int
-        if let free = freeSlots.popLast() {
-            slot = free
-            slots[slot] = happening
-        } else {
-            slot = slots.count
-            slots.append(happening)
-        }
+        let slot = freeSlots.popLast() ?? slots.count
+        if slot == slots.count { slots.append(happening) } else { slots[slot] = happening }
         sequence += 1
-        heap.append(Item(time: time.nanoseconds, sequence: sequence, slot: slot))
-        rise(from: heap.count - 1)
+        heap.insert(Item(time: time.nanoseconds, sequence: sequence, slot: slot))
     }
 
     mutating func next() -> (time: Instant, happening: Happening)? {
-        guard let first = heap.first else { return nil }
-        let last = heap.removeLast()
-        if !heap.isEmpty {
-            heap[0] = last
-            sink()
-        }
-        guard let happening = slots[first.slot] else { preconditionFailure("slot \(first.slot) is empty") }
-        slots[first.slot] = nil
+        guard let first = heap.popMin() else { return nil }
+        guard let happening = slots[first.slot].take() else { preconditionFailure("slot \(first.slot) is empty") }
         freeSlots.append(first.slot)
         return (Instant(nanoseconds: first.time), happening)
-    }
-
-    private mutating func rise(from place: Int) {
-        var place = place
-        let item = heap[place]
-        while place > 0, item.isBefore(heap[(place - 1) / 2]) {
-            heap[place] = heap[(place - 1) / 2]
-            place = (place - 1) / 2
-        }
-        heap[place] = item
-    }
-
-    private mutating func sink() {
-        var place = 0
-        let item = heap[0]
-        while 2 * place + 1 < heap.count {
-            var child = 2 * place + 1
-            if child + 1 < heap.count, heap[child + 1].isBefore(heap[child]) { child += 1 }
-            guard heap[child].isBefore(item) else { break }
-            heap[place] = heap[child]
-            place = child
-        }
-        heap[place] = item
     }
 }
