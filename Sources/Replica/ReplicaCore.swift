@@ -1,69 +1,32 @@
-import DequeModule
 import Messaging
 package import Raft
 package import Storage
 
-/// One replica: a `RaftNode` with its log, its state machine, its peers and its clients. It decides the same in the
-/// server and in the simulator; a `ReplicaShell` does everything that takes time.
+/// One replica: routes inputs to its components, and carries out what its `RaftNode` asks for. The server and the
+/// simulator run this same code, each with its own `ReplicaShell`.
 ///
-/// A turn is `beginTurn`, `take` for each input, and `endTurn`. The node is stepped with each input. Then what it asks
-/// for (`Ready`) is done, committed entries are applied, and waiting clients are answered. Nothing in a turn waits, so
-/// what was checked stays true until its end.
-package final class ReplicaCore {
-    package let settings: ReplicaSettings
-    package let cluster: ClusterID
-    package let identity: MemberIdentity
-    package let directory: DataDirectory
-    package let log: SegmentedLog
-    /// The starts of this node, the present one included.
-    let starts: StartHistory
-    let shell: any ReplicaShell
-    package unowned var observer: (any ReplicaObserver)?
+/// A turn is `beginTurn`, `take` for each input, and `endTurn`, which processes the node's `Ready`, applies committed
+/// entries and completes requests. It blocks only to read entries to apply, and to persist two rare error states.
+package final class ReplicaCore: ReplicaComponent {
+    package let context: ReplicaContext
+    package let clock: ClockMonitor
+    package let peers: RPCSender
+    package let disk: DiskSpaceMonitor
+    package let keys: KeyTracker
+    let retention: RetentionController
+    package let applier: LogApplier
+    package let requests: RequestCoordinator
+    private let members: MembershipMonitor
+    package let receiver: RPCReceiver
 
-    /// The monotonic clock at the beginning of this turn, and the wall clock in microseconds since 1970.
-    package private(set) var now: Instant
-    var wall: Int64
-
-    package internal(set) var node: RaftNode
+    package private(set) var health: LogHealth
     /// When the node is next to be stepped with `.deadline`.
-    var nodeDeadline: Instant
-    package internal(set) var applied: AppliedLog
-    var promises = WritePromises()
-
-    package internal(set) var clients = WaitingClients()
-    package internal(set) var keys = KeyedWrites<ClientWrite>()
-    /// The last entry applied before this process began, until the keys up to there are known.
-    var keysWanted: LogIndex?
-    var nextKeysLook: Instant = .zero
-
-    /// The way to each peer.
-    package internal(set) var channels: [NodeID: PeerChannel] = [:]
-    var lastMessage: UInt64 = 0
-    var peerAnswers = PendingPeerRequests()
-    package internal(set) var reachability = Reachability()
-    package internal(set) var members = MemberWatch()
-    package internal(set) var clock: ReplicaClock
-    var retention: RetentionPace
-
-    /// How much room this node's disk had when the log writer last looked.
-    package internal(set) var room: Room
-    /// When a write was last refused because its bytes found no room. Smaller ones may still find some.
-    package internal(set) var refusedForRoomAt: Instant?
-    /// When this node may hand over again because its disk is full.
-    var nextRoomHandOver: Instant = .zero
-    package internal(set) var health: LogHealth
-    package internal(set) var measures = ReplicaMeasures()
-    /// When this node last heard a leader.
-    package internal(set) var leaderHeardAt: Instant?
-    /// What this node must have applied to be ready, while another one leads.
-    package internal(set) var primaryProgress = PrimaryProgress()
+    private var nodeDeadline: Instant
+    private var promises = WritePromises()
     private var lastLeader: NodeID?
+    private var leaderChanges: UInt64 = 0
     /// The difference between this node's history and another's that was logged last.
-    var lastDifference: HistoryDifference?
-    /// Whether peers can no longer reach this node, so that entries it lacks will not come.
-    var isLeaving = false
-    /// Why the node can't go on.
-    package internal(set) var failure: String?
+    private var lastDifference: HistoryDifference?
 
     /// - Parameters:
     ///   - directory: belongs to a node of this cluster; its log can be read.
@@ -82,23 +45,11 @@ package final class ReplicaCore {
         now: Instant,
         wall: Int64
     ) throws {
-        self.settings = settings
-        self.cluster = cluster
-        self.identity = identity
-        self.directory = directory
-        self.shell = shell
-        self.health = health
-        (self.now, self.wall) = (now, wall)
-        log = directory.log
-        starts = directory.recovered.starts
-        room = directory.room
-        clock = ReplicaClock(offsetMax: settings.clockOffsetMax)
         let base = try Snapshot(directory: directory)
         var broker = try base.map { try Broker(base: $0.state) } ?? Broker()
         if let checkpoint = Self.checkpoint(in: directory), checkpoint.appliedIndex >= broker.appliedIndex {
             broker = checkpoint
         }
-        applied = AppliedLog(broker, checkpoints: CheckpointPace(entriesMax: settings.paces.checkpointEntriesMax))
         let restored = try RestoredState(
             directory: directory,
             cluster: cluster,
@@ -106,137 +57,235 @@ package final class ReplicaCore {
             applied: LogIndex(broker.appliedIndex),
             viewed: viewed
         )
-        node = RaftNode(
+        let node = RaftNode(
             identity: identity,
             settings: settings.raft,
             seed: settings.seed,
             restored: restored,
             now: now
         )
-        nodeDeadline = now
-        keysWanted = restored.applied
-        retention = RetentionPace(beginning: log.summary.base.index)
-        let latest = try log.lastStamp(after: restored.applied, through: log.summary.last.index)?.1
+        let latest = try directory.log.lastStamp(after: restored.applied, through: directory.log.summary.last.index)?.1
+        (self.health, nodeDeadline) = (health, now)
+        context = ReplicaContext(node: node, settings: settings, directory: directory, shell: shell)
+        context.setTime(now: now, wall: wall)
+        clock = ClockMonitor(context)
+        peers = RPCSender(context, clock: clock)
+        disk = DiskSpaceMonitor(peers: peers)
+        keys = KeyTracker(context, applied: restored.applied)
+        retention = RetentionController(context, clock: clock)
+        applier = LogApplier(broker, clock: clock, keys: keys, retention: retention)
+        requests = RequestCoordinator(applier: applier, peers: peers, disk: disk)
+        members = MembershipMonitor(requests)
+        receiver = RPCReceiver(clock: clock, peers: peers, disk: disk, members: members)
         clock.merge(max(broker.latestStamp, latest ?? .zero))
-        keepChannels(to: node.peers)
-        obeyRetention()
-        shell.advance(to: broker.appliedIndex, nil)
+        peers.updateChannels(to: context.node.peers)
+    }
+
+    /// The state machine as this node last saved it, if its log still matches.
+    private static func checkpoint(in directory: DataDirectory) -> Broker? {
+        guard let checkpoint = directory.recovered.checkpoint, let broker = try? Broker(checkpoint: checkpoint.state),
+            broker.appliedIndex == checkpoint.entry.index.rawValue
+        else { return nil }
+        return broker
     }
 
     /// Campaigns at once: the node has just formed its cluster.
-    package func campaign() { step(.campaign) }
+    package func campaign() { context.step(.campaign) }
 
-    // MARK: Turns
+    package var measures: ReplicaMeasures {
+        ReplicaMeasures(
+            leaderChanges: leaderChanges,
+            commits: requests.commitTimes,
+            replications: peers.replicationTimes,
+            heldRequests: requests.waiting.heldCount,
+            pendingWrites: requests.waiting.askedCount
+        )
+    }
 
-    /// - Parameters:
-    ///   - now: the monotonic clock.
-    ///   - wall: the wall clock at the same moment, in microseconds since 1970.
-    package func beginTurn(now: Instant, wall: Int64) { (self.now, self.wall) = (now, wall) }
+    /// Starts a turn at these readings of the monotonic clock and the wall clock (microseconds since 1970).
+    package func beginTurn(now: Instant, wall: Int64) { context.setTime(now: now, wall: wall) }
 
     package func take(_ input: ReplicaInput) {
         switch input {
-        case .write(let write): propose(write)
-        case .read(let read): ask(read)
-        case .whenApplied(let waiter): clients.appliedWaiters.append(waiter)
-        case .awaitPrimary(let waiter): clients.primaryWaiters.append(waiter)
-        case .transfer(let target, let completion): transfer(to: target, completion)
-        case .change(let change, let completion): changeMembership(change, completion)
-        case .promote(let promotion, let completion): promote(promotion, completion)
-        case .retain(let policy, let completion): retain(policy, completion)
-        case .peerRequest(let request): receive(request)
-        case .peerReport(let report): receive(report)
-        case .peerAnswer(let answer): receive(answer)
-        case .connectionRefused(let peer): noteRefused(peer)
-        case .ownAddress(let answer, let listed): receive(answer, at: listed)
-        case .claimed(let claim): members.claim = claim
+        case .write(let write): requests.propose(write)
+        case .read(let read): requests.ask(read)
+        case .whenApplied(let waiter): requests.add(waiter)
+        case .awaitPrimary(let waiter): requests.add(waiter)
+        case .transfer(let target, let completion): requests.transfer(to: target, completion)
+        case .change(let change, let completion): requests.changeMembership(change, completion)
+        case .promote(let promotion, let completion): requests.promote(promotion, completion)
+        case .retain(let policy, let completion): requests.retain(policy, completion)
+        case .peerRequest(let request): receiver.receive(request, isLogSynced: promises.isDurable)
+        case .peerReport(let report): peers.receive(report)
+        case .peerAnswer(let answer): peers.receive(answer)
+        case .connectionRefused(let peer): peers.noteRefused(peer)
+        case .ownAddress(let answer, let listed): if members.receive(answer, at: listed) { drainReady() }
+        case .claimed(let claim): requests.record(claim)
         case .persisted(let token): persisted(token)
-        case .room(let room): receive(room)
+        case .room(let room): disk.update(room)
         case .health(let health): receive(health)
         case .diskWork(let outcome): receive(outcome)
-        case .failed(let reason): failure = failure ?? reason
-        case .leave: isLeaving = true
+        case .failed(let reason): context.fail(reason)
+        case .leave: requests.leave()
         }
-        noteLeader()
+        checkLeader()
     }
 
     package func endTurn() {
-        if now >= nodeDeadline { step(.deadline) }
-        obeyNode()
-        applyBacklog()
-        readEarlierKeys()
-        clients.heldWrites += keys.lead(since: node.leadingSince)
-        heedClock()
-        followMembers()
-        lookAtRetention()
-        serveWaiting()
-        noteHistory()
-        clients.forgetPayloads(now: now)
-        (measures.heldRequests, measures.pendingWrites) = (clients.heldCount, clients.askedCount)
-        if let fault = node.fault { failure = failure ?? fault.description }
+        if now >= nodeDeadline { context.step(.deadline) }
+        advance()
+        if health.isWhole { keys.loadIfNeeded() }
+        requests.hold(keys.checkLeadership())
+        if clock.check() { drainReady() }
+        if members.check() { drainReady() }
+        if retention.check(applier.broker, isInstallingSnapshot: applier.isInstallingSnapshot) { drainReady() }
+        if requests.retryHeld() { advance() }
+        requests.endTurn()
+        checkHistory()
+        if let fault = node.fault { context.fail(fault.description) }
     }
 
     /// When the next turn is due if nothing arrives before.
     package var nextDeadline: Instant {
-        applied.hasBacklog ? now : min(nodeDeadline, clients.nextDeadline ?? nodeDeadline)
+        applier.hasBacklog ? now : min(nodeDeadline, requests.waiting.nextDeadline ?? nodeDeadline)
     }
 
-    /// Ends the replica: answers everybody who waits, and saves the applied state for the next start.
+    /// Shuts down: rejects all waiting requests, and saves a checkpoint for the next boot.
     package func end() {
-        abandonEverybody()
-        if failure == nil { keepCheckpoint() }
+        requests.rejectAll()
+        receiver.rejectAll()
+        if context.failure == nil { applier.saveCheckpoint() }
     }
 
-    func step(_ event: Event) {
-        let role = node.role
-        node.step(event, now: now)
-        observer?.stepped(with: event, from: role)
+    private func advance() {
+        drainReady()
+        if applier.applyBacklog(unblocked: { requests.hold($0) }) { requests.settleDecided() }
     }
 
-    /// Does what the node asks for, until it asks for nothing more.
-    func obeyNode() {
-        while let ready = node.takeReady() { obey(ready) }
-        noteLeader()
+    private func drainReady() {
+        while let ready = context.takeReady() { process(ready) }
+        checkLeader()
     }
 
-    private func noteLeader() {
-        let leader = node.leader
-        guard leader != lastLeader else { return }
-        if leader == nil { reachability.noteLeaderLost(lastLeader) }
-        lastLeader = leader
-        members.formats = [:]
-        measures.leaderChanges += 1
-        shell.log(
-            .notice,
-            "the primary changed",
-            ["primary": "\(leader.map(\.rawValue) ?? "none")", "term": "\(node.term)"]
-        )
+    /// Does what the node asks for, in the order of `Ready`'s fields.
+    private func process(_ ready: Ready) {
+        context.observer?.willObey(ready)
+        if let members = ready.peers { peers.updateChannels(to: members) }
+        send(ready.announcements, in: node.epoch)
+        if let persist = ready.persist {
+            if let snapshot = persist.install { applier.stage(snapshot, as: persist.token) }
+            // If an entry can't be read, nothing may be written in its place.
+            guard context.failure == nil else { return }
+            clock.mergeStamps(of: persist.entries)
+            promises.handOut(persist.token)
+            shell.write(persist)
+        }
+        if !ready.promises.isEmpty {
+            if promises.isDurable {
+                send(ready.promises, in: node.epoch)
+            } else {
+                promises.keep(ready.promises, epoch: node.epoch, isAwaited: { receiver.pending.isWaiting($0) })
+            }
+        }
+        if let committed = ready.committed { applier.commit(through: committed.upperBound) }
+        requests.add(ready.settled)
+        for token in ready.dropped { receiver.reject(token) }
+        nodeDeadline = ready.deadline
+    }
+
+    private func persisted(_ token: PersistToken) {
+        promises.persisted(token)
+        applier.adoptSnapshot(lastPersisted: token)
+        while let next = promises.takeNext() { send(next.outbound, in: next.epoch) }
+        context.step(.persisted(token))
+    }
+
+    /// - Parameter epoch: the node's epoch when it asked for this.
+    private func send(_ outbound: [Outbound], in epoch: Epoch) {
+        for item in outbound {
+            switch item {
+            case .request(let request, let peer): peers.send(request, to: peer, in: epoch)
+            case .reply(let reply, _, let token): receiver.send(reply, token, in: epoch)
+            case .requestFromLog(let append, let from, let through, let peer):
+                guard peers.channels[peer] != nil else { continue }
+                let read = DiskWork.EntriesToRead(
+                    append: append,
+                    range: from...through,
+                    bytesMax: settings.raft.appendBytesMax,
+                    withoutPayloads: node.membership[peer]?.kind == .witness,
+                    peer: peer,
+                    epoch: epoch
+                )
+                shell.begin(.readEntries(read))
+            case .requestFromBase(let term, let peer):
+                guard peers.channels[peer] != nil else { continue }
+                shell.begin(.readBase(term: term, to: peer, epoch: epoch))
+            }
+        }
     }
 
     private func receive(_ outcome: DiskWork.Outcome) {
         switch outcome {
-        case .send(let request, let peer, let epoch): send(request, to: peer, in: epoch, isFromDisk: true)
+        case .send(let request, let peer, let epoch): peers.send(request, to: peer, in: epoch, isFromDisk: true)
         case .notSent(let peer, let reason):
             shell.log(.debug, "a peer is sent nothing", ["peer": "\(peer)", "reason": "\(reason)"])
-            step(.undelivered(to: peer, lane: .append))
+            context.step(.undelivered(to: peer, lane: .append))
         case .hear(let input): take(input)
-        case .keys(let earlier): keys.add(earlier: earlier)
-        case .keysMissing(let last): wantKeysAgain(through: last)
-        case .excess(let last): forget(through: last)
+        case .keys(let earlier): keys.loaded(earlier)
+        case .keysMissing(let last): keys.retryLoad(through: last)
+        case .excess(let last): retention.forget(through: last, applier.broker)
         case .trimmed:
-            retention.noteTrimmed(storedBytes: log.storedBytes)
-            noteBeginning()
+            retention.logTrimmed()
+            applier.updateLogStart()
         case .nothing: break
-        case .failed(let reason): failure = failure ?? reason
+        case .failed(let reason): context.fail(reason)
         }
     }
 
-    private func receive(_ room: Room) {
-        if self.room.acceptsProposals, !room.acceptsProposals {
-            let reason = room.lacking ?? "The disk is full."
-            shell.log(.error, "client writes are refused for now", ["reason": "\(reason)"])
-        } else if !self.room.acceptsProposals, room.acceptsProposals {
-            shell.log(.notice, "client writes are taken again", [:])
+    private func receive(_ health: LogHealth) {
+        let wasWhole = self.health.isWhole
+        self.health = health
+        context.step(.damaged(through: health.lost.last?.upperBound))
+        applier.updateLogStart()
+        if health.isWhole {
+            applier.resumeAfterRepair()
+        } else if wasWhole, node.role == .leader {
+            // Peers that lag need entries from the primary's disk, and clients read from it.
+            shell.log(.notice, "a primary with damage hands over", [:])
+            requests.transfer(to: nil) { _ in }
         }
-        self.room = room
+    }
+
+    private func checkLeader() {
+        let leader = node.leader
+        guard leader != lastLeader else { return }
+        peers.leaderChanged(from: lastLeader)
+        lastLeader = leader
+        leaderChanges += 1
+        shell.log(.notice, "the primary changed", ["primary": leader?.rawValue ?? "none", "term": "\(node.term)"])
+    }
+
+    /// Logs when a difference begins and ends, and records it for the next start.
+    private func checkHistory() {
+        let difference = node.historyDifference
+        guard difference != lastDifference else { return }
+        lastDifference = difference
+        // If nobody can judge the difference, an operator decides, by starting the node again. So it is not recorded.
+        if difference == nil || difference?.verdict == .majority { persist(difference) }
+        guard let difference else { return shell.log(.notice, "this node's history is that of a majority", [:]) }
+        shell.log(
+            .error,
+            "this node's history and another's differ: see its /status",
+            ["peer": "\(difference.peer)", "entry": "\(difference.entry)"]
+        )
+    }
+
+    /// Waits for the disk: a node whose history differs, or just did, has nothing more urgent to do.
+    private func persist(_ difference: HistoryDifference?) {
+        do throws(StorageError) {
+            try context.directory.keepOddHistory(difference)
+        } catch {
+            shell.log(.error, "that the history differs can't be written down", ["error": "\(error)"])
+        }
     }
 }

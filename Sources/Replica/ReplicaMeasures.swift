@@ -12,5 +12,5 @@ package struct ReplicaMeasures: Hashable, Sendable {
     package var heldRequests = 0
     package var pendingWrites = 0
 
-    package init() {}
+    package static let zero = ReplicaMeasures()
 }

@@ -42,13 +42,13 @@ final class AppliedEntriesTests: XCTestCase {
         XCTAssertEqual(replica.core.node.status.commit, replica.directory.log.summary.last.index)
         var turns = 0
         while told.all.isEmpty, turns < 10 {
-            XCTAssertLessThan(replica.core.applied.broker.messageCount, 9)
+            XCTAssertLessThan(replica.core.applier.broker.messageCount, 9)
             replica.turn()
             turns += 1
         }
         XCTAssertGreaterThan(turns, 2)
         XCTAssertEqual(told.all.count, 1)
-        XCTAssertEqual(replica.core.applied.broker.messageCount, 9)
+        XCTAssertEqual(replica.core.applier.broker.messageCount, 9)
     }
 
     /// Entries of a leader in term 2 that follow the first one.
@@ -94,7 +94,7 @@ final class AppliedEntriesTests: XCTestCase {
         let request = AppendEntries(term: 2, previous: first.id, entries: Array(new.prefix(2)), commit: 3)
         replica.turn(ReplicaOnPaper.asked(.appendEntries(request), Told()))
         try replica.writeAll()
-        XCTAssertEqual(replica.core.applied.broker.appliedIndex, 3)
+        XCTAssertEqual(replica.core.applier.broker.appliedIndex, 3)
 
         var state = Broker()
         for index in 1...90 as ClosedRange<UInt64> { state.advance(to: index) }
@@ -110,9 +110,9 @@ final class AppliedEntriesTests: XCTestCase {
         replica.turn(ReplicaOnPaper.asked(.installSnapshot(install), Told()))
         XCTAssertEqual(replica.shell.written.count, 2)
         try replica.write(1)
-        XCTAssertEqual(replica.core.applied.broker.appliedIndex, 3)
+        XCTAssertEqual(replica.core.applier.broker.appliedIndex, 3)
         try replica.writeAll()
-        XCTAssertEqual(replica.core.applied.broker.appliedIndex, 90)
+        XCTAssertEqual(replica.core.applier.broker.appliedIndex, 90)
     }
 
     func testNoMessageThatIsKeptLeavesTheLog() throws {
@@ -127,7 +127,7 @@ final class AppliedEntriesTests: XCTestCase {
         XCTAssertNotNil(replica.directory.log.possibleBeginning(through: 400), "there must be something to remove")
         replica.turn(after: .seconds(2))
         XCTAssertNil(trimmed(replica))
-        replica.core.forget(through: 300)
+        replica.core.retention.forget(through: 300, replica.core.applier.broker)
         replica.turn()
         try replica.writeAll()
         replica.turn(after: .seconds(2))

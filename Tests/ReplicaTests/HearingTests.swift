@@ -1,8 +1,9 @@
 import Raft
-import Replica
 import SimulatedDisk
 import Storage
 import XCTest
+
+@testable import Replica
 
 /// Which process of a member is heard.
 final class HearingTests: XCTestCase {

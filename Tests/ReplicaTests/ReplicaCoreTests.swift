@@ -34,7 +34,7 @@ final class ReplicaCoreTests: XCTestCase {
         guard case .committed(let ids, let stamps, 1)? = told.all.first else { return XCTFail("\(told.all)") }
         XCTAssertEqual(ids.count, 1)
         XCTAssertEqual(stamps.count, 1)
-        XCTAssertEqual(replica.core.applied.broker.messageCount, 1)
+        XCTAssertEqual(replica.core.applier.broker.messageCount, 1)
     }
 
     /// Votes reach the disk in order with entries: those would keep this node from voting.
@@ -101,9 +101,9 @@ final class ReplicaCoreTests: XCTestCase {
         try replica.writeAll()
         replica.turn(write(replica, Told()))
         try replica.writeAll()
-        XCTAssertTrue(replica.core.applied.checkpoints.hasNews)
+        XCTAssertTrue(replica.core.applier.checkpoints.hasNews)
         replica.turn(after: .seconds(1))
-        XCTAssertFalse(replica.core.applied.checkpoints.hasNews)
+        XCTAssertFalse(replica.core.applier.checkpoints.hasNews)
     }
 
     func testAWriteThatExpiredMeanwhileIsOnlyAnsweredAgain() throws {
@@ -133,7 +133,7 @@ final class ReplicaCoreTests: XCTestCase {
         guard told.all.count == 3, case .notAccepted(.expired) = told.all[0],
             case .committed(let ids, _, _) = told.all[1], case .repeated(ids, _) = told.all[2]
         else { return XCTFail("\(told.all)") }
-        XCTAssertEqual(replica.core.applied.broker.messageCount, 1)
+        XCTAssertEqual(replica.core.applier.broker.messageCount, 1)
     }
 
     func testWhoeverAsksForOtherLimitsThanTheClusterHasIsWarned() throws {
@@ -144,7 +144,7 @@ final class ReplicaCoreTests: XCTestCase {
             replica.turn()
             try replica.writeAll()
         }
-        XCTAssertEqual(replica.core.applied.broker.retention, own)
+        XCTAssertEqual(replica.core.applier.broker.retention, own)
         XCTAssertEqual(replica.shell.warnings, [])
         for _ in 1...2 {
             let told = Told<RetentionOutcome>()
@@ -164,7 +164,7 @@ final class ReplicaCoreTests: XCTestCase {
             replica.turn(after: .seconds(2))
             try replica.writeAll()
         }
-        XCTAssertEqual(replica.core.applied.broker.retention, own)
+        XCTAssertEqual(replica.core.applier.broker.retention, own)
         XCTAssertEqual(replica.shell.warnings, [])
     }
 
@@ -182,7 +182,7 @@ final class ReplicaCoreTests: XCTestCase {
             replica.turn(after: .seconds(2))
             try replica.writeAll()
         }
-        XCTAssertNil(replica.core.applied.broker.retention)
+        XCTAssertNil(replica.core.applier.broker.retention)
         XCTAssertEqual(replica.shell.warnings.count, 1, "\(replica.shell.warnings)")
     }
 
@@ -197,14 +197,14 @@ final class ReplicaCoreTests: XCTestCase {
             replica.turn(write(replica, told))
             try replica.writeAll()
         }
-        replica.core.forget(through: 3)
+        replica.core.retention.forget(through: 3, replica.core.applier.broker)
         XCTAssertEqual(replica.core.retention.proposed, 3)
-        replica.core.settle(.rejected(ReplicaCore.ownTicket, .transferring))
+        replica.core.requests.settle(.rejected(ReplicaContext.ownTicket, .transferring))
         XCTAssertEqual(replica.core.retention.proposed, 0)
-        replica.core.forget(through: 3)
+        replica.core.retention.forget(through: 3, replica.core.applier.broker)
         replica.turn()
         try replica.writeAll()
-        XCTAssertEqual(replica.core.applied.broker.keptAfter, 3)
+        XCTAssertEqual(replica.core.applier.broker.keptAfter, 3)
     }
 
     func testAWriteIsRefusedAtOnceWhereNobodyCanLead() throws {
@@ -240,9 +240,9 @@ final class ReplicaCoreTests: XCTestCase {
         message.url = "http://elsewhere"
         let answer = PeerReport.Outcome.otherEpoch(.initial, from: message.receiver)
         replica.turn(.peerReport(PeerReport(of: message, answer)))
-        XCTAssertEqual(replica.core.channels["b"]?.route.current, "http://b")
+        XCTAssertEqual(replica.core.peers.channels["b"]?.route.current, "http://b")
         replica.turn(.peerReport(PeerReport(of: message, .refused(reason: "gone"))))
-        XCTAssertNil(replica.core.channels["b"]?.route.failure)
+        XCTAssertNil(replica.core.peers.channels["b"]?.route.failure)
     }
 
     func testAPeersRequestIsAnsweredOnceWhatItPromisesIsOnDisk() throws {

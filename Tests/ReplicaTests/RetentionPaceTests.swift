@@ -4,7 +4,7 @@ import XCTest
 @testable import Replica
 
 final class RetentionPaceTests: XCTestCase {
-    private var pace = RetentionPace(beginning: .zero)
+    private var pace = RetentionPace()
 
     private func isDue(_ milliseconds: UInt64, isLeading: Bool = false, bytesMax: UInt64?, stored: Int) -> Bool {
         pace.isDue(

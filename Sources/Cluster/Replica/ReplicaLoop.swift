@@ -62,39 +62,39 @@ struct ReplicaLoop {
             }
             inputs.removeAll(keepingCapacity: true)
             core.endTurn()
-            shell.reader.classifyRemovals(in: core.applied.broker)
+            shell.reader.classifyRemovals(in: core.applier.broker)
             turns.add(Clocks.monotonic().since(now))
             noteLeaderContact()
-            let isOver = mustStop || core.failure != nil
+            let isOver = mustStop || core.context.failure != nil
             isStatusOld = !(isOver || mustPublish)
             if !isStatusOld { publish() }
             answers.endTurn()
             if isOver {
                 core.end()
-                if core.failure == nil { shell.stop() }
-                return core.failure
+                if core.context.failure == nil { shell.stop() }
+                return core.context.failure
             }
-            if core.measures.pendingWrites >= Self.writesToYieldFor { WorkerThread.yield() }
+            if core.requests.waiting.askedCount >= Self.writesToYieldFor { WorkerThread.yield() }
             inbox.receive(into: &inputs, until: nextDeadline)
         }
     }
 
     private mutating func noteLeaderContact() {
-        guard let heard = core.leaderHeardAt, heard != leaderContact?.turn else { return }
+        guard let heard = core.receiver.leaderHeardAt, heard != leaderContact?.turn else { return }
         leaderContact = (heard, Clocks.sinceBoot())
     }
 
     /// A client that was answered may ask for the status at once, and must find what it was told.
     private var mustPublish: Bool {
-        guard let publication, publication.leader == core.node.leader, !answers.hasAny else { return true }
-        return core.now >= publication.at + Self.publicationInterval
+        guard let publication, publication.leader == core.context.node.leader, !answers.hasAny else { return true }
+        return core.context.now >= publication.at + Self.publicationInterval
     }
 
     /// An old status is replaced after a while, also where no further turn is due. Heartbeats come earlier, so this
     /// wakes no idle node.
     private var nextDeadline: Instant {
         guard isStatusOld, let publication else { return core.nextDeadline }
-        let patience = core.settings.raft.heartbeatInterval + Self.publicationInterval
+        let patience = core.context.settings.raft.heartbeatInterval + Self.publicationInterval
         return min(core.nextDeadline, publication.at + patience)
     }
 
@@ -103,7 +103,7 @@ struct ReplicaLoop {
         var status = core.report(leaderContact: contact)
         status.turns = turns
         published.publish(status, leaderContact: contact)
-        publication = (core.now, core.node.leader)
+        publication = (core.context.now, core.context.node.leader)
         if status.epoch != epoch { shell.restartStreams() }
         epoch = status.epoch
     }

@@ -5,9 +5,9 @@ extension ReplicaCore {
     /// What an operator should know about the clocks.
     var clockProblem: ReplicaStatus.Problem? {
         let remedy = " Set it right, and keep it so: run chrony or systemd-timesyncd on every machine."
-        switch clock.wallClock.standing {
+        switch clock.state.wallClock.standing {
         case .agreed, .justSet:
-            guard let ahead = aheadOfClocks else { return nil }
+            guard let ahead = clock.aheadOfClocks else { return nil }
             let detail =
                 "The clocks were set back by \(Self.text(Int64(ahead / .milliseconds(1)))). Until they have caught up, "
                 + "all new messages have the same time, and those with an expiry are given out for that much longer."

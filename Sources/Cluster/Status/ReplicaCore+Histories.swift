@@ -4,7 +4,7 @@ import Replica
 // Differing histories, as an operator is told.
 extension ReplicaCore {
     func historyDiffers(_ difference: HistoryDifference) -> String {
-        let (here, peer, entry) = (identity.id, difference.peer, difference.entry)
+        let (here, peer, entry) = (context.identity.id, difference.peer, difference.entry)
         let seen =
             "Both \(here) and \(peer) have entry \(entry.index) of term \(entry.term), with chain value "
             + "\(difference.here) on \(here) and \(difference.there) on \(peer): up to there their messages differ. "

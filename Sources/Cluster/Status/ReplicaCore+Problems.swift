@@ -11,12 +11,12 @@ extension ReplicaCore {
             found.append(.init(name: .notAMember, detail: detail + Self.wayBack))
             return found
         }
-        if isRemoved {
+        if context.isRemoved {
             found.append(.init(name: .notAMember, detail: "This node was removed from the cluster." + Self.wayBack))
             return found
         }
-        if let claim {
-            found.append(claim.problem(for: identity.id, at: settings.url))
+        if let claim = requests.claim {
+            found.append(claim.problem(for: context.identity.id, at: context.settings.url))
             return found
         }
         if let divergence = status.divergence {
@@ -31,9 +31,11 @@ extension ReplicaCore {
             found.append(.init(name: .historyDiffers, detail: hasStopped(peer.id), member: peer.id))
         }
         if status.leader == nil { found.append(.init(name: .noPrimary, detail: noPrimary)) }
-        if let reason = room.lacking {
+        if let reason = disk.room.lacking {
             found.append(.init(name: .overloaded, detail: reason + " Writes resume by themselves."))
-        } else if !room.acceptsProposals || status.role == .leader && (!hasRoomForClients || hasRefusedForRoom) {
+        } else if !disk.room.acceptsProposals
+            || status.role == .leader && (!disk.hasRoomForClients || hasRefusedForRoom)
+        {
             found.append(
                 .init(
                     name: .diskFull,
@@ -42,8 +44,8 @@ extension ReplicaCore {
                         + "on, and writes resume by themselves."
                 )
             )
-        } else if room.isNearlyUsed(by: log.storedBytes) {
-            let left = (room.freeBytes ?? 0) >> 20
+        } else if disk.room.isNearlyUsed(by: context.directory.log.storedBytes) {
+            let left = (disk.room.freeBytes ?? 0) >> 20
             found.append(
                 .init(
                     name: .diskFilling,
@@ -67,15 +69,17 @@ extension ReplicaCore {
     }
 
     /// Whether a write was refused for lack of room in the last ten seconds.
-    private var hasRefusedForRoom: Bool { refusedForRoomAt.map { now.since($0) < .seconds(10) } ?? false }
+    private var hasRefusedForRoom: Bool { disk.lastRefusal.map { context.now.since($0) < .seconds(10) } ?? false }
 
     /// Which member keeps the cluster from using what this release can do, or can't read what the cluster writes.
     private var mixedVersions: String? {
-        let format = node.membership.format
-        let older = members.formats.filter { $0.value < settings.raft.reads && node.membership[$0.key] != nil }.keys
-        guard node.role == .leader, !older.isEmpty else { return nil }
+        let format = context.node.membership.format
+        let older = peers.formats.filter {
+            $0.value < context.settings.raft.reads && context.node.membership[$0.key] != nil
+        }.keys
+        guard context.node.role == .leader, !older.isEmpty else { return nil }
         let names = older.map(\.rawValue).sorted().joined(separator: ", ")
-        guard format < settings.raft.reads else {
+        guard format < context.settings.raft.reads else {
             return "Nodes with an earlier version of tandem can't read what this cluster writes, and hold none of it: "
                 + "\(names). Start them with this version."
         }
@@ -89,24 +93,24 @@ extension ReplicaCore {
         " Stop it. To take it back in, empty its data directory and start it with --join and the URL of a member."
 
     private var noPrimary: String {
-        let voters = node.membership.voters
+        let voters = context.node.membership.voters
         let silent = voters.compactMap { voter in whyUnreachable(voter.id).map { "\(voter.id) at \($0)" } }
         let reasons = silent.isEmpty ? "" : " No answer from " + silent.joined(separator: "; ") + "."
         let needed =
-            "No primary is known: writes wait. It takes \(node.membership.quorum) of \(voters.count) voters "
+            "No primary is known: writes wait. It takes \(context.node.membership.quorum) of \(voters.count) voters "
             + "to elect one.\(reasons) If their addresses have changed, restart this node with --voter ID=URL for "
             + "each. If too few of them will ever come back, tandem promote lets one go on alone."
         guard voters.contains(where: { $0.kind == .witness }) else { return needed }
         let waits =
             needed + " If the one that was lost worked without its backup, it alone has the newest messages: the "
             + "cluster waits for it."
-        guard isWitness else { return waits }
+        guard context.isWitness else { return waits }
         return waits + " If a node was promoted meanwhile, this witness is no member any more: stop it, empty its data "
             + "directory, and start it with --join and --witness."
     }
 
     private func promotedApart(_ divergence: Divergence, _ status: Raft.Status) -> String {
-        let (other, here) = (divergence.peer, identity.id)
+        let (other, here) = (divergence.peer, context.identity.id)
         let choice =
             " Choose whose messages to keep. To keep \(other)'s, stop \(here), set its data directory aside, "
             + "restart \(other), remove \(here) there, and let it join empty. To keep those of \(here), do that the "
@@ -132,13 +136,13 @@ extension ReplicaCore {
 
     /// Whether a voter was removed from the pair beside a witness, and none has taken its place yet.
     var lacksBackup: Bool {
-        let voters = node.membership.voters
+        let voters = context.node.membership.voters
         return voters.count == 2 && voters.contains { $0.kind == .witness }
     }
 
     private var withoutBackup: String {
         let only = "Beside its witness the cluster has one voter: messages are acknowledged with copies=1. "
-        let learner = node.membership.members.first { $0.kind == .learner }
+        let learner = context.node.membership.members.first { $0.kind == .learner }
         guard let learner else { return only + "Start another node with --join." }
         return only + "\(learner.id) becomes the second once it has caught up; if it was made a learner by hand, "
             + "tandem member promote \(learner.id) makes it a voter again."
@@ -146,7 +150,7 @@ extension ReplicaCore {
 
     private func unreachable(_ peer: NodeID) -> String {
         let reason = whyUnreachable(peer).map { " at \($0)" } ?? ""
-        return switch node.membership[peer]?.kind {
+        return switch context.node.membership[peer]?.kind {
         case .witness: "The witness \(peer) does not answer\(reason). Until it does, losing a voter stops the cluster."
         case .voter, .learner, nil: "\(peer) does not answer\(reason). Until it does, one copy fewer is kept."
         }
@@ -154,6 +158,6 @@ extension ReplicaCore {
 
     /// Why a member does not answer, for people: where it was looked for, and what happened.
     private func whyUnreachable(_ member: NodeID) -> String? {
-        channels[member]?.route.failure.map { "\($0.url): \($0.reason)" }
+        peers.channels[member]?.route.failure.map { "\($0.url): \($0.reason)" }
     }
 }

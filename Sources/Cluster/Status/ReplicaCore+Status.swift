@@ -7,41 +7,41 @@ import Storage
 extension ReplicaCore {
     /// - Parameter leaderContact: when this node last heard a leader, by `Clocks.sinceBoot`.
     func report(leaderContact: Instant?) -> ReplicaStatus {
-        let status = node.status
+        let status = context.node.status
         var published = ReplicaStatus(
-            nodeID: identity.id,
-            url: settings.url,
+            nodeID: context.identity.id,
+            url: context.settings.url,
             // A node that joins, or was removed, counts as a learner.
-            kind: node.membership[identity.id]?.kind ?? .learner,
+            kind: context.node.membership[context.identity.id]?.kind ?? .learner,
             role: ReplicaStatus.Role(status.role)
         )
-        published.incarnation = identity.incarnation
-        published.clusterID = cluster
+        published.incarnation = context.identity.incarnation
+        published.clusterID = context.cluster
         published.epoch = status.epoch.number
         published.fork = status.epoch.fork.rawValue
-        published.format = node.membership.format
+        published.format = context.node.membership.format
         published.term = status.term.rawValue
         published.leader = status.leader.flatMap { leader in
-            node.membership[leader].map { Primary(id: leader, url: address(of: $0)) }
+            context.node.membership[leader].map { Primary(id: leader, url: peers.address(of: $0)) }
         }
         published.lastIndex = status.last.index.rawValue
         published.lastTerm = status.last.term.rawValue
         published.commitIndex = status.commit.rawValue
-        published.appliedIndex = applied.broker.appliedIndex
-        published.firstID = applied.broker.firstID
-        published.lastID = applied.broker.lastID
-        published.forgottenThrough = applied.broker.forgottenThrough
-        published.retention = applied.broker.retention ?? RetentionPolicy()
+        published.appliedIndex = applier.broker.appliedIndex
+        published.firstID = applier.broker.firstID
+        published.lastID = applier.broker.lastID
+        published.forgottenThrough = applier.broker.forgottenThrough
+        published.retention = applier.broker.retention ?? RetentionPolicy()
         // A witness counts messages, but has none.
-        published.messageCount = isWitness ? 0 : applied.broker.messageCount
-        published.keyCount = keys.count
+        published.messageCount = context.isWitness ? 0 : applier.broker.messageCount
+        published.keyCount = keys.writes.count
         published.isReady = isReady(status)
-        published.members = node.membership.members.map { member(status, $0, leaderContact) }
+        published.members = context.node.membership.members.map { member(status, $0, leaderContact) }
         published.areMembersSettled = status.membershipIndex <= status.commit
-        published.hlc = clock.latest
-        published.storageBytes = UInt64(log.storedBytes)
-        published.freeBytes = room.freeBytes.map(UInt64.init)
-        published.diskFull = !hasRoomForClients
+        published.hlc = clock.state.latest
+        published.storageBytes = UInt64(context.directory.log.storedBytes)
+        published.freeBytes = disk.room.freeBytes.map(UInt64.init)
+        published.diskFull = !disk.hasRoomForClients
         published.degraded = status.isDegraded || (status.role == .leader && lacksBackup)
         published.health = health
         published.measures = measures
@@ -51,12 +51,12 @@ extension ReplicaCore {
     }
 
     private func isReady(_ status: Raft.Status) -> Bool {
-        guard health.isWhole, status.historyDifference == nil, claim == nil else { return false }
+        guard health.isWhole, status.historyDifference == nil, requests.claim == nil else { return false }
         return switch status.role {
         case .leader: status.isLeaderReady
         case .follower:
             status.leader.map { leader in
-                applied.broker.appliedIndex >= max(status.commit, primaryProgress.goal(under: leader)).rawValue
+                applier.broker.appliedIndex >= max(status.commit, receiver.primaryProgress.goal(under: leader)).rawValue
             } ?? false
         case .preCandidate, .candidate: false
         }
@@ -69,8 +69,10 @@ extension ReplicaCore {
     ) -> ReplicaStatus.Member {
         var shown = ReplicaStatus.Member(id: member.id, url: member.url, kind: member.kind)
         shown.incarnation = member.incarnation
-        shown.clockOffsetMilliseconds = clock.offsets.offset(of: member.id, now: now).map { Double($0) / 1000 }
-        if member.id == identity.id {
+        shown.clockOffsetMilliseconds = clock.state.offsets.offset(of: member.id, now: context.now).map {
+            Double($0) / 1000
+        }
+        if member.id == context.identity.id {
             shown.clockOffsetMilliseconds = 0
             shown.matchIndex = status.durable.rawValue
             shown.lagEntries = status.last.index.rawValue - status.durable.rawValue
@@ -79,12 +81,12 @@ extension ReplicaCore {
         } else if let progress = status.peers.first(where: { $0.id == member.id }) {
             shown.matchIndex = progress.match.rawValue
             shown.lagEntries = status.last.index.rawValue - min(progress.match, status.last.index).rawValue
-            shown.lastContactMilliseconds = progress.lastContact.map { Self.milliseconds(now.since($0)) }
+            shown.lastContactMilliseconds = progress.lastContact.map { Self.milliseconds(context.now.since($0)) }
             shown.reachable = progress.isAtHand
         } else if status.leader == member.id {
             shown.lastContactMilliseconds = leaderContact.map { Self.milliseconds(Clocks.sinceBoot().since($0)) }
-            shown.reachable = !reachability.isGone(member.id, now: now)
-        } else if reachability.isGone(member.id, now: now) {
+            shown.reachable = !peers.reachability.isGone(member.id, now: context.now)
+        } else if peers.reachability.isGone(member.id, now: context.now) {
             shown.reachable = false
         }
         return shown

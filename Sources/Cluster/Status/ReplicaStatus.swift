@@ -112,7 +112,7 @@ package struct ReplicaStatus: Sendable {
     package var syncs = DurationCounts()
     /// How long each turn of the replica's thread took.
     package var turns = DurationCounts()
-    package var measures = ReplicaMeasures()
+    package var measures = ReplicaMeasures.zero
     package var diskFull = false
     package var degraded = false
     package var health = LogHealth()

@@ -71,7 +71,7 @@ package struct WaitingClients {
         if expiries.count > 2 * asked.count + 1024 { expiries.removeAll { asked[$0.ticket] == nil } }
     }
 
-    var askedCount: Int { asked.count }
+    package var askedCount: Int { asked.count }
 
     var heldCount: Int { heldWrites.count + heldReads.count }
 

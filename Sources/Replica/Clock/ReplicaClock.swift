@@ -7,8 +7,6 @@ package struct ReplicaClock {
     package internal(set) var wallClock: WallClock
     /// How far the other members' wall clocks are ahead of this node's.
     package internal(set) var offsets = ClockOffsets()
-    var nextLook: Instant = .zero
-    var nextHandOver: Instant = .zero
     private let offsetMax: Duration
     /// The time by which messages grow too old, in milliseconds since 1970; nil before the first look.
     private(set) var age: UInt64?

@@ -4,8 +4,8 @@ import Raft
 /// Promises to peers, held back until the writes they depend on are on disk.
 struct WritePromises {
     private var waiting: Deque<(token: PersistToken, outbound: [Outbound], epoch: Epoch)> = []
-    private(set) var lastHandedOut = PersistToken(0)
-    private(set) var lastPersisted = PersistToken(0)
+    private var lastHandedOut = PersistToken(0)
+    private var lastPersisted = PersistToken(0)
 
     /// A disk that works never lets nearly as many come together.
     private static let keptMax = 256

@@ -1,8 +1,8 @@
-package import Raft
-package import Storage
+import Raft
+import Storage
 
 /// What to do with a message from a member, judged by the known starts of its node.
-package enum Hearing: Hashable, Sendable {
+enum Hearing: Hashable, Sendable {
     case now
     /// Hear it once this node has recorded the member's latest start.
     case onceNoted(Membership.Member)
@@ -15,19 +15,12 @@ package enum Hearing: Hashable, Sendable {
 }
 
 /// What a node knows when it decides whether to hear a member.
-package struct HearingContext {
-    package var own: NodeID
-    package var membership: Membership
-    package var leader: NodeID?
+struct HearingContext {
+    var own: NodeID
+    var membership: Membership
+    var leader: NodeID?
     /// Whether the member was heard within an election timeout, and nobody has reported it gone since.
-    package var isAlive: Bool
-
-    package init(own: NodeID, membership: Membership, leader: NodeID?, isAlive: Bool) {
-        self.own = own
-        self.membership = membership
-        self.leader = leader
-        self.isAlive = isAlive
-    }
+    var isAlive: Bool
 }
 
 extension DataDirectory {
@@ -40,7 +33,7 @@ extension DataDirectory {
     /// - Parameters:
     ///   - starts: the starts of the sender; their count is zero if it does not say.
     ///   - request: what the sender asks; nil for an answer, which always comes from the process that is there now.
-    package func hearing(
+    func hearing(
         of sender: MemberIdentity,
         _ starts: StartHistory,
         asking request: RPCRequest?,

@@ -1,4 +1,3 @@
-import Messaging
 import Raft
 
 /// When a replica checks whether messages are to go.
@@ -16,14 +15,6 @@ struct RetentionPace {
     var isTrimming = false
     /// Whether something was forgotten since the last trim, so that the log may free room.
     var mayTrim = true
-    /// The last entry that this node said is to go.
-    var proposed: UInt64 = 0
-    /// The cluster's limits, of which this node has said that its own options are others.
-    var unexpected: RetentionPolicy?
-    /// The entry that the log begins after, as far as the node was told.
-    var beginning: LogIndex
-
-    init(beginning: LogIndex) { self.beginning = beginning }
 
     /// The log is checked again after it has grown by this part of its limit, which is enough to free a segment or two.
     private static let bytesPart: UInt64 = 8

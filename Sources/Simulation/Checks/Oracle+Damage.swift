@@ -59,7 +59,10 @@ extension Oracle {
     /// Only a node on an older copy is told to end.
     func foundForgetful(_ replica: SimulatedReplica) {
         guard !replica.machine.isOutdated else { return }
-        violation(.originalThrownOut, "\(replica.machine.id) is taken for a copy: \(replica.core.failure ?? "")")
+        violation(
+            .originalThrownOut,
+            "\(replica.machine.id) is taken for a copy: \(replica.core.context.failure ?? "")"
+        )
     }
 
     /// B14: a node that lost possibly uncommitted entries could not send them to anybody.

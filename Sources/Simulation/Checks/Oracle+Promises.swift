@@ -26,7 +26,7 @@ extension Oracle {
             for entry in append.entries where chains[entry.id] != entry.chain {
                 violation(.logMatching, "\(replica.machine.id) sends \(entry.id), which is not what was written")
             }
-            if replica.core.channels[peer]?.member.kind == .witness { checkSentToWitness(append, by: replica) }
+            if replica.core.peers.channels[peer]?.member.kind == .witness { checkSentToWitness(append, by: replica) }
         case .installSnapshot(let request): checkLeader(of: request.term, number)
         case .timeoutNow(let request):
             checkLeader(of: request.term, number)

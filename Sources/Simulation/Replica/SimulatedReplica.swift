@@ -63,13 +63,13 @@ final class SimulatedReplica {
         } catch {
             throw StorageError(.unsupported, "The directory can't be read: \(error).")
         }
-        core.observer = self
+        core.context.observer = self
     }
 
-    var node: RaftNode { _read { yield core.node } }
-    var broker: Broker { _read { yield core.applied.broker } }
-    var directory: DataDirectory { core.directory }
-    var now: Instant { core.now }
+    var node: RaftNode { _read { yield core.context.node } }
+    var broker: Broker { _read { yield core.applier.broker } }
+    var directory: DataDirectory { core.context.directory }
+    var now: Instant { core.context.now }
 
     /// The oracle that judges this process.
     var oracle: Oracle { world.oracle(of: machine) }
@@ -120,7 +120,7 @@ final class SimulatedReplica {
         if machine.disk.isDead { return world.trapped(machine) }
         trimWhenDue()
         oracle.turnEnded(of: self)
-        if let failure = core.failure { return world.exit(machine, because: failure) }
+        if let failure = core.context.failure { return world.exit(machine, because: failure) }
         // A turn applies only a part of what may be applied.
         if core.nextDeadline <= now { scheduleTurn() } else { scheduleWake() }
     }

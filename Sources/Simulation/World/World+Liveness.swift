@@ -272,7 +272,7 @@ extension World {
             else { return false }
             return replica.node.peers.contains { peer in
                 let asked = self.machine(of: peer.identity)
-                let addresses = replica.core.channels[peer.id]?.route.addresses ?? [peer.url]
+                let addresses = replica.core.peers.channels[peer.id]?.route.addresses ?? [peer.url]
                 return peer.kind != .learner && members.recognises(peer.identity) && asked.replica != nil
                     && addresses.contains(asked.address)
             }

@@ -1,10 +1,10 @@
+import Messaging
 import Raft
 
-// What operators ask for: a hand-over, a change of members, or that the last node goes on alone.
-extension ReplicaCore {
+// Operator requests: leadership transfer, membership changes, retention and forced promotion.
+extension RequestCoordinator {
     func transfer(to target: NodeID?, _ completion: @escaping @Sendable (TransferOutcome) -> Void) {
-        let ticket = clients.ask(.transfer(completion), now: now)
-        step(.transferLeadership(ticket, to: target))
+        context.step(.transferLeadership(register(.transfer(completion)), to: target))
     }
 
     func transferOutcome(_ rejection: Rejection) -> TransferOutcome {
@@ -16,27 +16,25 @@ extension ReplicaCore {
         }
     }
 
-    func changeMembership(
-        _ change: MembershipChange,
-        _ completion: @escaping @Sendable (MembershipOutcome) -> Void
-    ) {
-        let ticket = clients.ask(.change(completion), now: now)
-        step(.changeMembership(ticket, change))
+    func changeMembership(_ change: MembershipChange, _ completion: @escaping @Sendable (MembershipOutcome) -> Void) {
+        context.step(.changeMembership(register(.change(completion)), change))
     }
 
     func membershipOutcome(_ rejection: Rejection) -> MembershipOutcome {
-        switch rejection {
-        case .change(let refusal): .refused(refusal)
-        case .notLeader, .noQuorum, .tooFewCopies, .overloaded, .transferring, .noSuccessor, .transferTimedOut,
-            .promotion:
-            .notAccepted(NotAccepted(rejection) ?? notPrimary)
+        if case .change(let refusal) = rejection { return .refused(refusal) }
+        return .notAccepted(NotAccepted(rejection) ?? notPrimary)
+    }
+
+    func retain(_ policy: RetentionPolicy, _ completion: @escaping @Sendable (RetentionOutcome) -> Void) {
+        guard node.role != .leader || node.membership.format >= .second else {
+            return completion(.notAccepted(.notKnownToAll("Retention")))
         }
+        retention.propose(.retain(policy), for: register(.retain(completion)))
     }
 
     func promote(_ promotion: Promotion, _ completion: @escaping @Sendable (PromotionOutcome) -> Void) {
         let mayLackAfter = node.mayLackAfter
-        let ticket = clients.ask(.promote(completion, mayLackAfter: mayLackAfter), now: now)
-        step(.promote(ticket, promotion))
+        context.step(.promote(register(.promote(completion, mayLackAfter: mayLackAfter)), promotion))
     }
 
     func promoted(mayLackAfter: LogIndex?) -> PromotionOutcome {
@@ -53,7 +51,7 @@ extension ReplicaCore {
         return .notAccepted(NotAccepted(rejection) ?? notPrimary)
     }
 
-    var notPrimary: NotAccepted { otherPrimary.map(NotAccepted.notPrimary) ?? .noPrimary }
+    var notPrimary: NotAccepted { peers.otherPrimary.map(NotAccepted.notPrimary) ?? .noPrimary }
 }
 
 extension NotAccepted {

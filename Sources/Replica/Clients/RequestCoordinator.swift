@@ -1,0 +1,281 @@
+import DequeModule
+import Messaging
+import Raft
+import Storage
+
+/// Owns client and operator requests from arrival to completion: proposes, holds or rejects them.
+package final class RequestCoordinator: ReplicaComponent {
+    let context: ReplicaContext
+    let applier: LogApplier
+    let peers: RPCSender
+    let retention: RetentionController
+    private let clock: ClockMonitor
+    private let keys: KeyTracker
+    private let disk: DiskSpaceMonitor
+    package private(set) var waiting = WaitingClients()
+    private(set) var commitTimes = DurationCounts()
+    /// Whether peers can no longer reach this node, so that missing entries will not arrive.
+    private(set) var isLeaving = false
+    /// Results that wait until their entries are applied.
+    private var settling: Deque<Settlement> = []
+    private var lastClaim: Claim?
+
+    init(applier: LogApplier, peers: RPCSender, disk: DiskSpaceMonitor) {
+        (self.applier, self.peers, self.disk) = (applier, peers, disk)
+        (context, clock, keys, retention) = (applier.context, applier.clock, applier.keys, applier.retention)
+    }
+
+    func register(_ request: WaitingClients.Asked) -> Ticket { waiting.ask(request, now: now) }
+    func hold(_ writes: [ClientWrite]) { if !writes.isEmpty { waiting.heldWrites += writes } }
+    func add(_ waiter: AppliedWaiter) { waiting.appliedWaiters.append(waiter) }
+    func add(_ waiter: PrimaryWaiter) { waiting.primaryWaiters.append(waiter) }
+    func add(_ settlements: [Settlement]) { settling.append(contentsOf: settlements) }
+    func record(_ claim: Claim) { lastClaim = claim }
+    func leave() { isLeaving = true }
+
+    /// The cluster that takes this node for its member. Only a node that is alone and has no messages can be one that
+    /// lost its directory.
+    package var claim: Claim? {
+        guard let claim = lastClaim, applier.broker.messageCount == 0, node.membership.members.count == 1,
+            claim.counts(now: now)
+        else { return nil }
+        return claim
+    }
+
+    func propose(_ write: ClientWrite) {
+        guard node.role == .leader, !node.isTransferring else { return wait(for: write) }
+        if let key = write.key, !admit(write, under: key) { return }
+        guard claim == nil else { return refuse(write, .removed) }
+        guard node.membership.format >= .second || !write.hasExpiry else {
+            return refuse(write, .notKnownToAll("A message that expires"))
+        }
+        guard disk.hasRoom(for: write) else { return waitForRoom(write) }
+        var stamped = write.payloads
+        var stamps: [HybridTimestamp] = []
+        stamps.reserveCapacity(stamped.count)
+        for position in stamped.indices {
+            let stamp = clock.stamp()
+            Command.stamp(&stamped[position], with: stamp)
+            stamps.append(stamp)
+        }
+        var write = write
+        write.proposedAt = now
+        let ticket = register(.write(write, stamps: stamps))
+        context.step(.propose(Proposal(ticket: ticket, payloads: stamped, copies: write.copies)))
+    }
+
+    /// Whether to propose a write. If not, this has already taken care of it.
+    private func admit(_ write: ClientWrite, under key: IdempotencyKey) -> Bool {
+        guard node.membership.format >= .second else {
+            write.completion(.notAccepted(.notKnownToAll("Idempotency-Key")))
+            return false
+        }
+        switch keys.admit(write, under: key, applied: applier.broker.appliedIndex) {
+        case .new:
+            guard write.isRepetition else { return true }
+            refuse(write, .expired)
+        case .underWay: break
+        case .unknown: wait(for: write)
+        case .stored(let ids):
+            let ticket = register(.repeated(write))
+            let indexes = LogIndex(ids.lowerBound)...LogIndex(ids.upperBound)
+            context.step(.confirm(ticket, indexes, copies: write.copies))
+        }
+        return false
+    }
+
+    /// Handles a write that finds no room: holds it while room is being made, and refuses it otherwise.
+    private func waitForRoom(_ write: ClientWrite) {
+        let makesRoom = applier.broker.retention?.maxBytes != nil && retention.schedule.isRemoving(now: now)
+        guard makesRoom, disk.room.lacking == nil, now < write.holdUntil, waiting.heldCount < settings.heldMax else {
+            let bytes = write.payloads.reduce(0) { $0 + $1.count + Entry.overhead }
+            if let successor = disk.recordRefusal(bytes: bytes) { transfer(to: successor) { _ in } }
+            return refuse(write, disk.room.lacking == nil ? .diskFull : .overloaded)
+        }
+        // Its key is free again until the write is proposed.
+        hold(keys.release(write))
+        var write = write
+        write.awaitsRoom = true
+        waiting.heldWrites.append(write)
+    }
+
+    /// Refuses a write that was about to be proposed.
+    private func refuse(_ write: ClientWrite, _ reason: NotAccepted) {
+        hold(keys.release(write))
+        write.completion(.notAccepted(reason))
+    }
+
+    /// Handles a write that this node can't take: names the other primary, or holds the write while none is known.
+    private func wait(for write: ClientWrite) {
+        if let reason = peers.otherPrimary.map(NotAccepted.notPrimary) ?? reasonNotToHold(until: write.holdUntil) {
+            write.completion(.notAccepted(reason))
+        } else {
+            waiting.heldWrites.append(write)
+        }
+    }
+
+    /// Handles a read that this node can't serve now.
+    func wait(for read: ClientRead) {
+        if context.isWitness, let primary = peers.otherPrimary {
+            read.completion(.notAccepted(.notPrimary(primary)))
+        } else if let reason = reasonNotToHold(until: read.holdUntil) {
+            read.completion(.notAccepted(reason))
+        } else {
+            waiting.heldReads.append(read)
+        }
+    }
+
+    private func reasonNotToHold(until deadline: Instant) -> NotAccepted? {
+        if context.isRemoved { return .removed }
+        if node.role != .leader, !peers.mayHaveQuorum { return .noQuorum }
+        if now >= deadline { return .noPrimary }
+        return waiting.heldCount >= settings.heldMax ? .overloaded : nil
+    }
+
+    func settleDecided() {
+        for _ in 0..<settling.count {
+            let settlement = settling.removeFirst()
+            // If nobody waits for the outcome any more, the settlement need not wait either.
+            if !waiting.isWaiting(settlement.ticket) || isDecided(settlement) {
+                settle(settlement)
+            } else {
+                settling.append(settlement)
+            }
+        }
+    }
+
+    private func isDecided(_ settlement: Settlement) -> Bool {
+        switch settlement {
+        case .committed(_, let indexes, _): indexes.upperBound.rawValue <= applier.broker.appliedIndex
+        case .readable(_, let index): isDecided(readableFrom: index)
+        case .rejected, .overwritten, .transferred: true
+        }
+    }
+
+    func settle(_ settlement: Settlement) {
+        retention.proposalSettled(settlement)
+        switch settlement {
+        case .committed(let ticket, let indexes, let copies):
+            switch waiting.take(ticket) {
+            case .write(let write, let stamps):
+                commitTimes.add(now.since(write.proposedAt))
+                let ids = indexes.lowerBound.rawValue...indexes.upperBound.rawValue
+                write.completion(.committed(ids: ids, stamps: stamps, copies: copies))
+            case .repeated(let write):
+                let ids = indexes.lowerBound.rawValue...indexes.upperBound.rawValue
+                write.completion(.repeated(ids: ids, copies: copies))
+            case .change(let completion): completion(.changed(index: indexes.upperBound.rawValue))
+            case .promote(let completion, let mayLackAfter):
+                completion(promoted(mayLackAfter: mayLackAfter))
+            case .retain(let completion): completion(.set)
+            case .read, .transfer, nil: break
+            }
+        case .readable(let ticket, let index):
+            guard case .read(let read) = waiting.take(ticket) else { return }
+            serve(read, through: index)
+        case .overwritten(let ticket):
+            switch waiting.take(ticket) {
+            case .write(let write, _), .repeated(let write): write.completion(.notAccepted(.overwritten))
+            case .change(let completion): completion(.notAccepted(.overwritten))
+            case .promote(let completion, _): completion(.notAccepted(.overwritten))
+            case .retain(let completion): completion(.notAccepted(.overwritten))
+            case .read, .transfer, nil: break
+            }
+        case .transferred(let ticket, let successor):
+            guard case .transfer(let completion) = waiting.take(ticket) else { return }
+            completion(.transferred(to: successor))
+        case .rejected(let ticket, let rejection):
+            guard let asked = waiting.take(ticket) else { return }
+            refuse(asked, rejection)
+        }
+    }
+
+    private func refuse(_ asked: WaitingClients.Asked, _ rejection: Rejection) {
+        switch asked {
+        case .write(let write, _):
+            hold(keys.release(write))
+            guard let reason = NotAccepted(rejection) else { return wait(for: write) }
+            write.completion(.notAccepted(reason))
+        // This happens only if this node no longer leads.
+        case .repeated(let write): wait(for: write)
+        case .read(let read):
+            guard let reason = NotAccepted(rejection) else { return wait(for: read) }
+            read.completion(.notAccepted(reason))
+        case .transfer(let completion): completion(transferOutcome(rejection))
+        case .change(let completion): completion(membershipOutcome(rejection))
+        case .promote(let completion, _): completion(promotionOutcome(rejection))
+        case .retain(let completion): completion(.notAccepted(NotAccepted(rejection) ?? notPrimary))
+        }
+    }
+
+    /// Retries the held requests that can be served now or have timed out. Returns whether there were any.
+    func retryHeld() -> Bool {
+        guard waiting.heldCount > 0 else { return false }
+        let servesAll = canServeHeld
+        let (writes, reads) = waiting.takeHeld { servesAll || now >= $0 }
+        let hasRoom = disk.hasRoomForClients
+        for write in writes {
+            let mustWait = node.role == .leader && write.awaitsRoom && !hasRoom && now < write.holdUntil
+            if mustWait { waiting.heldWrites.append(write) } else { propose(write) }
+        }
+        for read in reads { ask(read) }
+        return !writes.isEmpty || !reads.isEmpty
+    }
+
+    private var canServeHeld: Bool {
+        guard node.role == .leader else {
+            return peers.otherPrimary != nil || !peers.mayHaveQuorum || context.isRemoved
+        }
+        guard !node.isTransferring else { return false }
+        // A write with a key must also wait until this node knows all keys.
+        let knowsKeys = keys.writes.isReady(leadingSince: node.leadingSince, applied: applier.broker.appliedIndex)
+        let hasRoom = disk.hasRoomForClients
+        return !waiting.heldReads.isEmpty
+            || waiting.heldWrites.contains { (knowsKeys || $0.key == nil) && (hasRoom || !$0.awaitsRoom) }
+    }
+
+    func endTurn() {
+        serveAppliedWaiters()
+        servePrimaryWaiters()
+        waiting.forgetPayloads(now: now)
+    }
+
+    private func serveAppliedWaiters() {
+        guard !waiting.appliedWaiters.isEmpty else { return }
+        // A node that is leaving hears of no further commits.
+        let last = isLeaving ? applier.applicable.rawValue : .max
+        waiting.appliedWaiters.removeAll { waiter in
+            let isApplied = applier.broker.appliedIndex >= waiter.index
+            let isOver = isApplied || now >= waiter.until || waiter.index > last
+            if isOver { waiter.completion(isApplied) }
+            return isOver
+        }
+    }
+
+    private func servePrimaryWaiters() {
+        guard !waiting.primaryWaiters.isEmpty else { return }
+        let primary = node.role == .leader ? Primary(id: context.identity.id, url: settings.url) : peers.otherPrimary
+        waiting.primaryWaiters.removeAll { waiter in
+            let found = primary.flatMap { $0.id == waiter.former ? nil : $0 }
+            if found != nil || now >= waiter.until { waiter.completion(found) }
+            return found != nil || now >= waiter.until
+        }
+    }
+
+    /// Rejects all waiting requests at shutdown. The outcome of writes that were already proposed stays unknown.
+    func rejectAll() {
+        for write in waiting.heldWrites { write.completion(.notAccepted(.stopping)) }
+        for read in waiting.heldReads { read.completion(.notAccepted(.stopping)) }
+        for asked in waiting.asked.values {
+            switch asked {
+            case .write, .repeated, .promote, .retain: break
+            case .read(let read): read.completion(.notAccepted(.stopping))
+            case .transfer(let completion): completion(.notAccepted(.stopping))
+            case .change(let completion): completion(.notAccepted(.stopping))
+            }
+        }
+        for waiter in waiting.appliedWaiters { waiter.completion(false) }
+        for waiter in waiting.primaryWaiters { waiter.completion(nil) }
+        waiting = WaitingClients()
+    }
+}

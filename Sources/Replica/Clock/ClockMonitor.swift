@@ -1,0 +1,81 @@
+import Messaging
+import Raft
+
+/// Owns a replica's clocks. A node with a wrong wall clock takes timestamps from its peers and transfers leadership.
+package final class ClockMonitor: ReplicaComponent {
+    let context: ReplicaContext
+    package private(set) var state: ReplicaClock
+    private var nextCheck = Instant.zero
+    private var nextTransfer = Instant.zero
+
+    init(_ context: ReplicaContext) {
+        (self.context, state) = (context, ReplicaClock(offsetMax: context.settings.clockOffsetMax))
+    }
+
+    func stamp() -> HybridTimestamp { state.stamp(at: now, wall: context.wall) }
+    func merge(_ stamp: HybridTimestamp) { state.merge(stamp) }
+    func merge(fromPeer stamp: HybridTimestamp) { state.hear(stamp, at: now, wall: context.wall) }
+    func record(_ note: PeerClock.Note, from peer: NodeID) { state.offsets.note(note, from: peer, now: now) }
+    func record(_ exchange: ClockExchange, with peer: NodeID) { state.offsets.note(exchange, with: peer, now: now) }
+
+    /// A node that becomes primary must stamp above everything in its log.
+    func mergeStamps(of entries: [Entry]) {
+        if let last = entries.last(where: { $0.kind == .command }), let stamp = Command.stamp(of: last.payload) {
+            state.merge(stamp)
+        }
+    }
+
+    /// What a request says about clocks. A primary tells the others how far their clocks are apart.
+    func takeNote(for peer: NodeID) -> PeerClock.Note {
+        let others = node.leader == context.identity.id ? node.membership.members.map(\.id) : []
+        return state.offsets.takeNote(for: peer, others: others, now: now)
+    }
+
+    /// Compares the clocks if that is due. Returns whether it started a leadership transfer.
+    func check() -> Bool {
+        guard now >= nextCheck else { return false }
+        nextCheck = now + settings.paces.clockLook
+        compareClocks()
+        let isOff = state.wallClock.isOff
+        if node.hesitates != isOff { context.step(.hesitate(isOff)) }
+        guard isOff, node.role == .leader, !node.isTransferring, now >= nextTransfer,
+            let successor = voterWithCorrectClock
+        else { return false }
+        nextTransfer = now + settings.paces.clockHandOver
+        shell.log(.notice, "handing over, because this node's clock is wrong", ["to": "\(successor)"])
+        context.step(.transferLeadership(ReplicaContext.ownTicket, to: successor))
+        return true
+    }
+
+    /// How far new messages are dated ahead, because the clocks were set back.
+    package var aheadOfClocks: Duration? { state.ahead(at: now, wall: context.wall) }
+
+    private func compareClocks() {
+        let others = node.membership.members.filter { $0.id != context.identity.id }
+        let offsets = others.compactMap { state.offsets.offset(of: $0.id, now: now) }
+        if state.wallClock.look(at: context.wall, now: now, offsets: offsets, others: others.count) {
+            state.offsets = ClockOffsets()
+            shell.log(.notice, "the wall clock was changed", [:])
+        }
+        if !state.isConfirmed { state.confirm(isConfirmed(by: offsets), at: now) }
+        state.growOlder(at: now, wall: context.wall)
+        if let time = state.wallClock.timeForReaders(at: now) { shell.setTime(time, at: now) }
+    }
+
+    /// Whether other clocks say what time it is. The only voter may have just its kernel to ask. A new cluster has no
+    /// messages yet that a wrong clock could cost it.
+    private func isConfirmed(by offsets: [Int64]) -> Bool {
+        guard state.wallClock.isKnown else { return false }
+        if settings.isNewCluster || !offsets.isEmpty { return true }
+        return node.membership.voters.count == 1 && shell.isClockSynchronized
+    }
+
+    /// A voter whose clock is right.
+    private var voterWithCorrectClock: NodeID? {
+        let atHand = node.status.peers.filter(\.isAtHand).map(\.id)
+        return node.membership.voters.first { voter in
+            guard voter.kind == .voter, atHand.contains(voter.id) else { return false }
+            return state.offsets.offset(of: voter.id, now: now).map(state.wallClock.isInTime) ?? false
+        }?.id
+    }
+}

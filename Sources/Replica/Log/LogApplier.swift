@@ -1,0 +1,184 @@
+package import Messaging
+import Raft
+import Storage
+
+/// Owns the state machine: applies committed entries, restores snapshots, and saves checkpoints for the next boot.
+package final class LogApplier: ReplicaComponent {
+    let context: ReplicaContext
+    let clock: ClockMonitor
+    let keys: KeyTracker
+    let retention: RetentionController
+    package private(set) var broker: Broker
+    /// Everything up to here may be applied.
+    private(set) var applicable: LogIndex
+    private(set) var checkpoints: CheckpointPace
+    /// A snapshot from the primary. It replaces the state once the write with this token is durable.
+    private var installing: (token: PersistToken, last: LogIndex, broker: Broker)?
+    /// Whether the next entry is corrupt.
+    private var awaitsRepair = false
+    private var lastAppliedAt = Instant.zero
+    /// The entry that the log begins after, as last reported to the Raft node.
+    private var logStart: LogIndex
+
+    init(_ broker: Broker, clock: ClockMonitor, keys: KeyTracker, retention: RetentionController) {
+        (context, self.broker, self.clock, self.keys, self.retention) = (clock.context, broker, clock, keys, retention)
+        (applicable, logStart) = (LogIndex(broker.appliedIndex), context.directory.log.summary.base.index)
+        checkpoints = CheckpointPace(entriesMax: context.settings.paces.checkpointEntriesMax)
+        enforceRetention()
+        shell.advance(to: broker.appliedIndex, nil)
+    }
+
+    var isInstallingSnapshot: Bool { installing != nil }
+    var hasBacklog: Bool { installing == nil && !awaitsRepair && broker.appliedIndex < applicable.rawValue }
+
+    func commit(through index: LogIndex) { applicable = index }
+
+    func resumeAfterRepair() {
+        awaitsRepair = false
+        // The message index may have waited for the same entries.
+        shell.advance(to: broker.appliedIndex, nil)
+    }
+
+    /// Applies one turn's share, and reports writes that waited for an applied key. Returns false on a fatal error.
+    func applyBacklog(unblocked: ([ClientWrite]) -> Void) -> Bool {
+        guard hasBacklog else {
+            if checkpoints.hasNews, now.since(lastAppliedAt) >= settings.paces.checkpointQuiet {
+                saveCheckpoint()
+            }
+            return true
+        }
+        lastAppliedAt = now
+        let first = LogIndex(broker.appliedIndex + 1)
+        let last = min(applicable, first.advanced(by: settings.paces.appliedPerTurnMax - 1))
+        var news: [Message]? = shell.wantsMessages ? [] : nil
+        do {
+            // If an entry can't be applied, those before it still count.
+            defer { shell.advance(to: broker.appliedIndex, news) }
+            let entries =
+                try node.entries(in: first...last)
+                ?? log.entries(from: first, through: last, bytesMax: settings.paces.appliedBytesPerTurnMax)
+            for entry in entries {
+                if let message = try apply(entry, isWanted: news != nil, unblocked) { news?.append(message) }
+                context.observer?.applied(entry)
+            }
+            if checkpoints.isDue { saveCheckpoint() }
+        } catch let error as StorageError where error.isDamage {
+            awaitsRepair = true
+            shell.noteDamage()
+        } catch let error as StorageError where error.code == .outOfRange && log.summary.base.index >= first {
+            // The log was trimmed meanwhile, because the damaged entries were no longer wanted.
+            updateLogStart()
+        } catch {
+            context.fail("entry \(broker.appliedIndex + 1) can't be applied: \(error)")
+            return false
+        }
+        return true
+    }
+
+    /// - Parameter isWanted: whether anybody wants the message; if not, its content is not decoded.
+    private func apply(_ entry: Entry, isWanted: Bool, _ unblocked: ([ClientWrite]) -> Void) throws -> Message? {
+        checkpoints.add(entry)
+        switch entry.kind {
+        // A witness has no messages, so it skips what they would change.
+        case .command where entry.payloadElsewhere: broker.takeMessage(at: entry.index.rawValue)
+        case .command:
+            unblocked(try keys.apply(entry))
+            guard isWanted else {
+                broker.takeMessage(at: entry.index.rawValue, stamp: try Command.messageStamp(of: entry.payload))
+                return nil
+            }
+            return broker.apply(try Command(payload: entry.payload), at: entry.index.rawValue)
+        case .directive:
+            broker.apply(try Directive(payload: entry.payload), at: entry.index.rawValue)
+            enforceRetention()
+            retention.directiveApplied()
+        case .membership:
+            broker.advance(to: entry.index.rawValue)
+            logMembership(after: entry)
+        case .noop: broker.advance(to: entry.index.rawValue)
+        }
+        return nil
+    }
+
+    /// The primary logs each change that it makes, so that an operator can find out later who came and went.
+    private func logMembership(after entry: Entry) {
+        guard node.role == .leader, entry.term == node.term else { return }
+        let members = node.membership(at: entry.index).members.map { "\($0.kind) \($0.id)=\($0.url)" }
+        shell.log(.notice, "the members changed", ["members": members.joined(separator: " ")])
+    }
+
+    /// After a snapshot, another part of the log may be kept.
+    private func enforceRetention() {
+        keys.forget(through: broker.forgottenThrough)
+        log.expectToKeep(broker.retention?.maxBytes)
+        shell.forget(through: broker.forgottenThrough, upTo: LogIndex(broker.keptAfter))
+        retention.warnIfOptionsDiffer(broker)
+    }
+
+    func saveCheckpoint() {
+        guard installing == nil, let (id, chain) = checkpoints.last,
+            id.index.rawValue == broker.appliedIndex
+        else { return }
+        context.directory.keep(Checkpoint(entry: id, chain: chain, state: broker.encodedAsCheckpoint))
+        checkpoints.begin()
+    }
+
+    /// Notes that the snapshot will replace everything applied so far, once it has replaced the log on disk.
+    func stage(_ snapshot: Snapshot, as token: PersistToken) {
+        do {
+            let broker = try Broker(base: snapshot.state)
+            installing = (token: token, last: snapshot.last.index, broker: broker)
+            // Readers must know what is missing before the log no longer has it.
+            shell.forget(through: broker.forgottenThrough, upTo: LogIndex(self.broker.keptAfter))
+            applicable = max(applicable, snapshot.last.index)
+        } catch {
+            context.fail("the primary's snapshot can't be read: \(error)")
+        }
+    }
+
+    /// Waits until the snapshot is on disk: before, readers would find the old log, with entries that were never
+    /// committed.
+    func adoptSnapshot(lastPersisted: PersistToken) {
+        guard let snapshot = installing, snapshot.token <= lastPersisted else { return }
+        installing = nil
+        logStart = snapshot.last
+        restore(from: snapshot.broker)
+        shell.log(
+            .notice,
+            "this node lacked entries that its primary has removed, and continues from the primary's state",
+            ["through": "\(snapshot.last)"]
+        )
+    }
+
+    /// Continues from this state, which covers every entry before it.
+    private func restore(from broker: Broker) {
+        self.broker = broker
+        applicable = max(applicable, LogIndex(broker.appliedIndex))
+        // What could not be read is behind this state now.
+        awaitsRepair = false
+        checkpoints.restart()
+        clock.merge(broker.latestStamp)
+        enforceRetention()
+        shell.advance(to: broker.appliedIndex, nil)
+        context.observer?.wentOn()
+    }
+
+    /// Notes where the log begins now: this node has trimmed it, or the entries it lost were before the beginning of
+    /// another member's log.
+    func updateLogStart() {
+        guard installing == nil, let base = context.directory.base, base.entry.index > logStart else { return }
+        logStart = base.entry.index
+        context.step(.trimmed(through: base.entry, chain: base.chain))
+        if broker.appliedIndex < base.entry.index.rawValue {
+            do {
+                return restore(from: try Broker(base: base.state))
+            } catch {
+                return context.fail("the state that the log goes on from can't be read: \(error)")
+            }
+        }
+        broker.noteBeginning(after: base.entry.index.rawValue)
+        checkpoints.noteBeginning()
+        if checkpoints.isDue { saveCheckpoint() }
+        shell.log(.info, "segments of the log were removed", ["through": "\(base.entry.index)"])
+    }
+}

@@ -1,0 +1,94 @@
+import Raft
+
+/// Updates the membership when members change their address or are upgraded.
+final class MembershipMonitor: ReplicaComponent {
+    let context: ReplicaContext
+    private let peers: RPCSender
+    private let requests: RequestCoordinator
+    private var nextCheck = Instant.zero
+    private var nextOwnAddressCheck = Instant.zero
+    private static let ownAddressPause = Duration.seconds(2)
+
+    init(_ requests: RequestCoordinator) {
+        (context, peers, self.requests) = (requests.context, requests.peers, requests)
+    }
+
+    /// Returns whether it proposed a membership change.
+    func check() -> Bool {
+        guard node.role == .leader, !requests.isLeaving, now >= nextCheck, node.isLeaderReady else { return false }
+        nextCheck = now + settings.paces.memberLook
+        guard node.status.membershipIndex <= node.commit else { return false }
+        let change = MembershipChange.following(node.membership) { peers.channels[$0.id]?.route.newAddress }
+        if case .move(let member, let url) = change { return move(member, to: url) }
+        let own = (context.identity.id, settings.raft.reads)
+        let raise = MembershipChange.raisingFormat(of: node.membership, own: own, reads: { peers.formats[$0] })
+        if let raise {
+            shell.log(.notice, "every member reads the next format, which is now in use", [:])
+            requests.changeMembership(raise) { _ in }
+            return true
+        }
+        probeOwnAddress()
+        return false
+    }
+
+    private func move(_ member: NodeID, to url: String) -> Bool {
+        shell.log(.notice, "a member has another address now", ["member": "\(member)", "url": "\(url)"])
+        // If the change is refused, it is tried again at the next check.
+        requests.changeMembership(.move(member, url: url)) { _ in }
+        return true
+    }
+
+    /// The address at which the cluster lists this node, if its flags name another one.
+    private var ownListedAddress: String? {
+        guard let listed = node.membership[context.identity.id]?.url, listed != settings.url else { return nil }
+        return listed
+    }
+
+    /// Asks whether another process answers at this node's listed address. The node may also be reached at both.
+    private func probeOwnAddress() {
+        guard let listed = ownListedAddress, now >= nextOwnAddressCheck, mayMoveToOwnAddress else { return }
+        nextOwnAddressCheck = now + Self.ownAddressPause
+        shell.ask(whoIsAt: listed)
+    }
+
+    /// Whether members on other machines can use this node's new address. A loopback address is useless to them, and
+    /// means that a flag was left out.
+    private var mayMoveToOwnAddress: Bool {
+        !settings.url.isLoopbackURL || node.membership.members.allSatisfy { $0.url.isLoopbackURL }
+            || node.membership.members.count == 1
+    }
+
+    /// Returns whether it proposed a membership change.
+    func receive(_ answer: OwnAddressAnswer, at listed: String) -> Bool {
+        switch answer {
+        case .thisNode: break
+        case .anotherProcess:
+            context.fail(OwnAddressAnswer.runsElsewhere(context.identity.id.rawValue, at: listed))
+        case .nobody:
+            if node.role == .leader, listed == ownListedAddress { return move(context.identity.id, to: settings.url) }
+        }
+        return false
+    }
+
+    /// Tells the voters where other members are, if this node was removed.
+    ///
+    /// A primary hears of such addresses in its members' answers, but it asks no removed node. That may be the only one
+    /// which a member still knows that was away, and has moved.
+    func forwardAddresses() {
+        guard now >= nextCheck, peers.namedAddresses != nil, context.hasLeft else { return }
+        nextCheck = now + settings.paces.memberLook
+        for voter in node.membership.voters {
+            peers.send(.requestVote(.asMember(lastEntry: .zero)), to: voter.id, in: node.epoch)
+        }
+    }
+}
+
+extension String {
+    /// Whether this URL can be reached from this machine only.
+    var isLoopbackURL: Bool {
+        let authority = drop { $0 != "/" }.drop { $0 == "/" }
+        let host = authority.prefix { $0 != ":" && $0 != "/" }
+        let isAddress = host.allSatisfy { $0 == "." || "0"..."9" ~= $0 }
+        return host == "localhost" || isAddress && host.hasPrefix("127.") || authority.hasPrefix("[::1]")
+    }
+}

@@ -1,0 +1,148 @@
+import Messaging
+package import Raft
+import Storage
+
+/// Admits RPCs from peers, passes them to the Raft node, and sends its replies.
+package final class RPCReceiver: ReplicaComponent {
+    let context: ReplicaContext
+    private let clock: ClockMonitor
+    private let peers: RPCSender
+    private let disk: DiskSpaceMonitor
+    private let members: MembershipMonitor
+    private(set) var pending = PendingPeerRequests()
+    /// When this node last heard from a leader.
+    package private(set) var leaderHeardAt: Instant?
+    package private(set) var primaryProgress = PrimaryProgress()
+
+    init(clock: ClockMonitor, peers: RPCSender, disk: DiskSpaceMonitor, members: MembershipMonitor) {
+        (context, self.clock, self.peers, self.disk, self.members) = (peers.context, clock, peers, disk, members)
+    }
+
+    func receive(_ request: PeerRequest, isLogSynced: Bool) {
+        let sender = request.from
+        let isMember = node.membership.recognises(sender)
+        if let url = request.url {
+            if isMember { peers.learnAddress(url, of: sender.id) }
+            peers.learnAddresses(request.addresses)
+            // Two removed nodes that list each other would go on for ever.
+            if request.addresses == nil || !isMember { members.forwardAddresses() }
+        }
+        if isMember, context.isOutdated(request.knownStart, asNotedBy: sender.id) {
+            return request.respond(.unavailable("this node's data directory is an older copy"))
+        }
+        switch peers.hearing(of: sender, request.starts, asking: request.request) {
+        case .now: accept(request, isLogSynced: isLogSynced)
+        case .onceNoted(let member): shell.begin(.noteStart(member, request.starts, thenHear: .peerRequest(request)))
+        case .notIntroduced:
+            request.respond(.unavailable("the primary has not heard of this start of \(sender.id) yet"))
+        case .besideAnother:
+            let reason = "another process of \(sender.id) is heard here all the time"
+            refuse(request, .besideAnother(reason: reason))
+        case .never(let start):
+            let reason = "\(sender.id) runs on an older copy of its data: its start \(start.count) was on another"
+            refuse(request, .outdated(reason: reason))
+        }
+    }
+
+    private func accept(_ request: PeerRequest, isLogSynced: Bool) {
+        context.observer?.hears(request.from, request.starts, isAnswer: false)
+        peers.noteHeard(request.from.id, hlc: request.hlc)
+        if let note = request.clock, node.membership.recognises(request.from) {
+            clock.record(note, from: request.from.id)
+        }
+        // Before the node hears it, so that it does not seem to have caught up with a primary that is news to it. A
+        // node that joins does not know the members yet.
+        if let commit = request.request.leaderCommit {
+            primaryProgress.hear(commit, from: request.from.id, now: now)
+        }
+        if let reason = reasonToRefuse(request.request, isLogSynced) { return request.respond(.unavailable(reason)) }
+        let token = pending.wait(for: request, knowsStart: request.knownStart == context.starts.latest)
+        context.step(.request(request.request, from: request.from, epoch: request.epoch, token: token))
+        if node.leader == request.from.id { leaderHeardAt = now }
+    }
+
+    /// Why to refuse a request before the node sees it; nil if the node may see it. Once it has, its promises would
+    /// wait for a write that can't be done. The sender tries again.
+    private func reasonToRefuse(_ request: RPCRequest, _ isLogSynced: Bool) -> String? {
+        switch request {
+        case .appendEntries(let append):
+            // Votes and entries are written in order, so entries without room would keep this node from voting.
+            let messages = append.entries.filter { $0.kind == .command }
+            let bytes = messages.reduce(0) { $0 + $1.payload.count + Entry.overhead }
+            // A write under way takes room that is not counted yet.
+            let isRoomKnown = disk.room.acceptsProposals || isLogSynced
+            return bytes == 0 || isRoomKnown && disk.room.fits(bytes) ? nil : "the disk of this node is full"
+        case .installSnapshot(let install):
+            // Checked before the snapshot replaces this node's log, not after.
+            do {
+                _ = try Broker(base: install.snapshot.state)
+                return nil
+            } catch {
+                return "the snapshot can't be read here: \(error)"
+            }
+        case .requestVote, .heartbeat, .readIndex, .timeoutNow: return nil
+        }
+    }
+
+    func rejectAll() {
+        for waiting in pending.takeAll() { waiting.request.respond(.unavailable("this node is stopping")) }
+    }
+
+    func send(_ reply: RPCReply, _ token: ReplyToken, in epoch: Epoch) {
+        guard let waiting = pending.take(token) else { return }
+        var answer = answer(to: waiting.request.from, .reply(reply), epoch, knowsStart: waiting.knowsStart)
+        if waiting.request.clock != nil { answer.addresses = peers.namedAddresses }
+        waiting.request.respond(.answer(answer))
+    }
+
+    /// Tells the sender that another process is the node it claims to be, so that it ends.
+    private func refuse(_ request: PeerRequest, _ content: AnswerToPeer.Content) {
+        request.respond(.answer(answer(to: request.from, content, node.epoch, knowsStart: false)))
+    }
+
+    /// Answers a request that the node ignored: its sender is unknown, or in another epoch.
+    func reject(_ token: ReplyToken) {
+        guard let waiting = pending.take(token) else { return }
+        let request = waiting.request
+        guard node.isEpochDurable else {
+            return request.respond(.unavailable("this node's promotion is on its way to the disk"))
+        }
+        let isRemoved = node.hasRemoved(request.from, sending: request.request, in: request.epoch)
+        guard isRemoved || node.historyDifference == nil else {
+            return request.respond(.unavailable("this node's history and another's differ: see its /status"))
+        }
+        guard isRemoved || request.epoch != node.epoch else {
+            return request.respond(.foreign("the sender is not a member of this cluster as it is known here"))
+        }
+        let content: AnswerToPeer.Content = isRemoved ? .removed : .otherEpoch
+        request.respond(.answer(answer(to: request.from, content, node.epoch, knowsStart: waiting.knowsStart)))
+    }
+
+    private func answer(
+        to peer: MemberIdentity,
+        _ content: AnswerToPeer.Content,
+        _ epoch: Epoch,
+        knowsStart: Bool
+    ) -> AnswerToPeer {
+        AnswerToPeer(
+            content: content,
+            epoch: epoch,
+            hlc: clock.state.latest,
+            known: context.directory.knownStart(of: peer),
+            knowsStart: knowsStart,
+            diskFull: !disk.room.acceptsProposals,
+            roomBytes: disk.room.proposalBytes
+        )
+    }
+}
+
+extension RPCRequest {
+    /// What the sender says it has committed, if it leads.
+    fileprivate var leaderCommit: LogIndex? {
+        switch self {
+        case .appendEntries(let append): append.commit
+        case .heartbeat(let heartbeat): heartbeat.leaderCommit
+        case .requestVote, .readIndex, .timeoutNow, .installSnapshot: nil
+        }
+    }
+}

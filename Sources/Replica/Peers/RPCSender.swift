@@ -1,0 +1,220 @@
+import Messaging
+package import Raft
+import Storage
+
+/// Sends RPCs and handles their results. Owns what they reveal about peers: addresses, reachability and formats.
+package final class RPCSender: ReplicaComponent {
+    let context: ReplicaContext
+    private let clock: ClockMonitor
+    package private(set) var channels: [NodeID: PeerChannel] = [:]
+    package private(set) var reachability = Reachability()
+    /// The newest format that each peer can read, as reported under the current leader.
+    package private(set) var formats: [NodeID: Format] = [:]
+    private(set) var replicationTimes = DurationCounts()
+    private var lastMessage: UInt64 = 0
+    /// Since when peers have reported that another process runs as this node.
+    private var duplicateSince: Instant?
+
+    init(_ context: ReplicaContext, clock: ClockMonitor) { (self.context, self.clock) = (context, clock) }
+
+    /// Keeps channels to these peers only. RPCs in flight to former peers still complete.
+    func updateChannels(to peers: [Membership.Member]) {
+        var kept: [NodeID: PeerChannel] = [:]
+        for peer in peers {
+            let known = channels[peer.id].flatMap { $0.leads(to: peer) ? $0 : nil }
+            kept[peer.id] = known ?? PeerChannel(to: peer, flagged: settings.flagged[peer.id])
+        }
+        channels = kept
+    }
+
+    /// Sends a request, or lets it wait for its turn. Former members get nothing that comes late.
+    ///
+    /// - Parameter epoch: the node's epoch when it asked for this.
+    func send(_ request: RPCRequest, to peer: NodeID, in epoch: Epoch, isFromDisk: Bool = false) {
+        guard let receiver = channels[peer]?.member.identity else { return }
+        context.observer?.sends(request, to: peer, in: epoch, isFromDisk: isFromDisk)
+        lastMessage += 1
+        let message = PeerMessage(
+            number: lastMessage,
+            receiver: receiver,
+            request: request,
+            epoch: epoch,
+            hlc: clock.state.latest
+        )
+        // The answer takes as long as the voter's disk. Nothing waits for it.
+        if request.asksForVote { return transmit(message) }
+        let lane = request.lane
+        // An append ends only by its own timeouts. A lost heartbeat must not hold up the next one.
+        let patience = lane == .control ? settings.raft.heartbeatInterval : nil
+        let mayGo = channels[peer]?[lane]
+            .mayGo(message, now: now, underWayMax: underWayMax(lane), patience: patience)
+        if mayGo == true { transmit(message) }
+    }
+
+    private func underWayMax(_ lane: RPCRequest.Lane) -> Int {
+        lane == .append ? settings.raft.appendsInFlightMax : 1
+    }
+
+    private func transmit(_ message: PeerMessage) {
+        var message = message
+        let peer = message.receiver.id
+        message.url = channels[peer]?.route.next(now: now) ?? ""
+        if message.request.lane == .control { message.clock = clock.takeNote(for: peer) }
+        if context.hasLeft { message.addresses = namedAddresses }
+        message.known = context.directory.knownStart(of: message.receiver)
+        message.knowsStart = channels[peer]?.knowsStart ?? false
+        message.takesBytes = formats[peer].map { $0 >= .second } ?? false
+        shell.send(message)
+    }
+
+    // MARK: Results
+
+    func receive(_ report: PeerReport) {
+        // Nil if the request was given up, or went to an earlier member with this name or address: then it says nothing
+        // about the way to the peer.
+        let time = channels[report.peer]?[report.lane].age(of: report.number, now: now)
+        let next = channels[report.peer]?[report.lane]
+            .finish(report.number, now: now, underWayMax: underWayMax(report.lane))
+        if let next { transmit(next) }
+        if let time, report.isAnswered {
+            channels[report.peer]?.route.answered(at: report.url)
+            channels[report.peer]?.knowsStart = report.knowsStart
+            if report.lane == .append { replicationTimes.add(time) }
+        }
+        let (peer, lane) = (report.peer, report.lane)
+        switch report.outcome {
+        case .answered(let answer): return receive(answer)
+        case .otherEpoch(let epoch, let sender): context.step(.otherEpoch(epoch, from: sender))
+        case .removed(let member): context.step(.removed(by: member))
+        case .outdated(let start, let sender):
+            if node.membership.recognises(sender) { _ = context.isOutdated(start, asNotedBy: sender.id) }
+        case .besideAnother(let sender):
+            if node.membership.recognises(sender) { recordDuplicateProcess(sender.id) }
+        case .undelivered(let reason):
+            if time != nil { _ = noteFailure(report, reason) }
+            reachability.noteUnanswered(peer, now: now)
+        case .notReady(let reason):
+            if time != nil { _ = noteFailure(report, reason) }
+            reachability.noteNotReady(peer)
+        case .refused(let reason):
+            let wasThere = time != nil && noteFailure(report, reason)
+            context.step(.undelivered(to: peer, lane: lane))
+            return wasThere ? noteRefused(peer) : reachability.noteUnanswered(peer, now: now)
+        }
+        context.step(.undelivered(to: peer, lane: lane))
+    }
+
+    /// - Returns: whether the peer was last found at this address.
+    private func noteFailure(_ report: PeerReport, _ reason: String) -> Bool {
+        shell.log(.debug, "a request to a member was not delivered", ["peer": "\(report.peer)", "reason": "\(reason)"])
+        return channels[report.peer]?.route.failed(at: report.url, reason, now: now) ?? false
+    }
+
+    func noteRefused(_ peer: NodeID) {
+        guard channels[peer] != nil else { return }
+        reachability.noteRefused(peer, now: now)
+        context.step(.refused(peer))
+    }
+
+    func receive(_ answer: AnswerFromPeer) {
+        switch hearing(of: answer.from, answer.starts, asking: nil) {
+        case .now: accept(answer)
+        case .onceNoted(let member):
+            // It may be an older copy. Nobody tells a removed node which start is the latest.
+            guard !context.hasLeft else { return }
+            shell.begin(.noteStart(member, answer.starts, thenHear: .peerAnswer(answer)))
+        case .notIntroduced, .besideAnother: break
+        case .never(let start):
+            shell.log(
+                .error,
+                "a member runs on an older copy of its data: its answer does not count",
+                ["member": "\(answer.from.id)", "start": "\(answer.starts.count)", "not": "\(start.count)"]
+            )
+        }
+    }
+
+    private func accept(_ answer: AnswerFromPeer) {
+        let peer = answer.from.id
+        context.observer?.hears(answer.from, answer.starts, isAnswer: true)
+        duplicateSince = nil
+        formats[peer] = answer.reads
+        learnAddresses(answer.addresses)
+        if let exchange = answer.exchange { clock.record(exchange, with: peer) }
+        noteHeard(peer, hlc: answer.hlc)
+        reachability.noteDisk(of: peer, isFull: answer.diskFull, roomBytes: answer.roomBytes)
+        context.step(.reply(answer.reply, from: answer.from, epoch: answer.epoch))
+    }
+
+    /// - Parameter request: nil for an answer.
+    func hearing(of sender: MemberIdentity, _ starts: StartHistory, asking request: RPCRequest?) -> Hearing {
+        let silenceMax = settings.raft.electionTimeout + node.pause
+        return context.directory.hearing(
+            of: sender,
+            starts,
+            asking: request,
+            HearingContext(
+                own: context.identity.id,
+                membership: node.membership,
+                leader: node.leader,
+                isAlive: reachability.isAlive(sender.id, within: silenceMax, now: now)
+            )
+        )
+    }
+
+    /// Fails the replica if peers keep reporting another process of this node. After a restart, they soon stop.
+    private func recordDuplicateProcess(_ peer: NodeID) {
+        guard let since = duplicateSince else { return duplicateSince = now }
+        guard now >= since + settings.paces.besideAnotherMax, context.failure == nil else { return }
+        context.fail(
+            "node \(context.identity.id) already runs elsewhere, on the same data or the original of this copy: \(peer) hears "
+                + "it all the time. Stop this one or that one, never run both. To make another node of a copy is not "
+                + "possible: start it with an empty directory, an --id of its own and --join URL."
+        )
+        context.observer?.foundOutdated()
+    }
+
+    // MARK: Peer state
+
+    func noteHeard(_ peer: NodeID, hlc: HybridTimestamp) {
+        reachability.noteHeard(peer, now: now)
+        clock.merge(fromPeer: hlc)
+    }
+
+    func leaderChanged(from previous: NodeID?) {
+        if node.leader == nil { reachability.noteLeaderLost(previous) }
+        formats = [:]
+    }
+
+    func learnAddress(_ url: String, of peer: NodeID) { channels[peer]?.route.hear(url) }
+
+    func learnAddresses(_ addresses: [String: String]?) {
+        for (id, url) in addresses ?? [:] { channels[NodeID(id)]?.route.hear(url) }
+    }
+
+    /// The addresses that members named, if they differ from the listed ones; nil if all agree.
+    var namedAddresses: [String: String]? {
+        var named: [String: String]?
+        for (id, channel) in channels {
+            if let url = channel.route.namedElsewhere { named = (named ?? [:]).merging([id.rawValue: url]) { $1 } }
+        }
+        return named
+    }
+
+    /// Where a member is reached, as far as this node knows.
+    package func address(of member: Membership.Member) -> String {
+        channels[member.id]?.route.current ?? member.url
+    }
+
+    /// The primary, if it is another node.
+    var otherPrimary: Primary? {
+        guard let leader = node.leader, leader != context.identity.id, let member = node.membership[leader]
+        else { return nil }
+        return Primary(id: leader, url: address(of: member))
+    }
+
+    /// Whether, as far as this node knows, a majority of the voters may be reached.
+    var mayHaveQuorum: Bool {
+        let voters = node.membership.voters
+        return voters.count { !reachability.isGone($0.id, now: now) } >= node.membership.quorum
+    }
+}

@@ -1,0 +1,85 @@
+package import Raft
+package import Storage
+
+/// What all components of a replica share: its configuration, the current time and the Raft node.
+package final class ReplicaContext {
+    /// The ticket of requests that the replica makes itself. No client waits for them.
+    static let ownTicket = Ticket(0)
+
+    package let settings: ReplicaSettings
+    package let cluster: ClusterID
+    package let identity: MemberIdentity
+    package let directory: DataDirectory
+    /// This node's boots, including the current one.
+    let starts: StartHistory
+    let shell: any ReplicaShell
+    package unowned var observer: (any ReplicaObserver)?
+
+    /// The monotonic clock at the beginning of this turn, and the wall clock in microseconds since 1970.
+    package private(set) var now = Instant.zero
+    private(set) var wall: Int64 = 0
+    package private(set) var node: RaftNode
+    /// The first fatal error. The process exits after the turn that sets it.
+    package private(set) var failure: String?
+
+    init(node: consuming RaftNode, settings: ReplicaSettings, directory: DataDirectory, shell: any ReplicaShell) {
+        (self.settings, self.directory, self.shell) = (settings, directory, shell)
+        (cluster, identity, starts) = (node.cluster, node.identity, directory.recovered.starts)
+        self.node = node
+    }
+
+    func setTime(now: Instant, wall: Int64) { (self.now, self.wall) = (now, wall) }
+
+    func step(_ event: Event) {
+        let role = node.role
+        node.step(event, now: now)
+        observer?.stepped(with: event, from: role)
+    }
+
+    func takeReady() -> Ready? { node.takeReady() }
+
+    func fail(_ reason: String) { failure = failure ?? reason }
+
+    package var isWitness: Bool { node.membership[identity.id]?.kind == .witness }
+
+    /// Whether this node was removed, according to a member or to its log. A node that joins first reads about earlier
+    /// members of its name, which does not count.
+    package var isRemoved: Bool { node.removedBy != nil || node.hasRemoved(identity) }
+
+    /// Whether this node was removed and no longer leads.
+    var hasLeft: Bool { node.role != .leader && isRemoved }
+
+    /// Fails the replica if a peer has recorded a boot of this node that this data directory does not contain.
+    func isOutdated(_ start: KnownStart?, asNotedBy peer: NodeID) -> Bool {
+        guard let start, starts.lacks(start) else { return false }
+        guard failure == nil else { return true }
+        failure =
+            "this data directory is older than one this node ran on before, or a copy of one that it runs on "
+            + "elsewhere: \(peer) has heard of start \(start.count) on another directory, and this is start "
+            + "\(starts.count) here. What the node promised there is not known here, so it must not take part with "
+            + "this one. Put the newest directory back. If that is lost, start it with an empty directory and --join "
+            + "URL --rejoin."
+        observer?.foundOutdated()
+        do throws(StorageError) {
+            // Recorded for all later starts. It is the last thing this node does, so it may wait for the disk.
+            try directory.noteOutdated()
+        } catch {
+            shell.log(.error, "that the data is an older copy can't be written down", ["error": "\(error)"])
+        }
+        return true
+    }
+}
+
+/// A component of a replica. It owns its state, and refers only to components that were created before it.
+protocol ReplicaComponent: AnyObject {
+    var context: ReplicaContext { get }
+}
+
+extension ReplicaComponent {
+    // `_read` avoids copying these large values.
+    var node: RaftNode { @inline(__always) _read { yield context.node } }
+    var settings: ReplicaSettings { @inline(__always) _read { yield context.settings } }
+    var log: SegmentedLog { context.directory.log }
+    var now: Instant { context.now }
+    var shell: any ReplicaShell { context.shell }
+}

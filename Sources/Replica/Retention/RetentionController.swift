@@ -1,0 +1,101 @@
+import Messaging
+import Raft
+import Storage
+
+/// Enforces retention: the primary proposes deleting messages beyond the limits, and every node then trims its log.
+final class RetentionController: ReplicaComponent {
+    let context: ReplicaContext
+    private let clock: ClockMonitor
+    private(set) var schedule = RetentionPace()
+    /// The last entry whose deletion this node has proposed.
+    private(set) var proposed: UInt64 = 0
+    /// The cluster policy that was last logged as differing from this node's options.
+    private var unexpected: RetentionPolicy?
+
+    init(_ context: ReplicaContext, clock: ClockMonitor) { (self.context, self.clock) = (context, clock) }
+
+    func directiveApplied() { schedule.noteForgotten(now: now) }
+    func logTrimmed() { schedule.noteTrimmed(storedBytes: log.storedBytes) }
+
+    func propose(_ directive: Directive, for ticket: Ticket) {
+        context.step(.propose(Proposal(ticket: ticket, payloads: [directive.payload], kind: .directive)))
+    }
+
+    /// Starts a retention check or a trim if one is due. Returns whether it proposed a policy.
+    func check(_ broker: Broker, isInstallingSnapshot: Bool) -> Bool {
+        let mayPropose = node.isLeaderReady && node.membership.format >= .second
+        let isDue = schedule.isDue(
+            now: now,
+            pause: settings.paces.retentionLook,
+            isLeading: mayPropose,
+            bytesMax: broker.retention?.maxBytes,
+            storedBytes: { log.storedBytes }
+        )
+        if isDue || schedule.mayTrim, !isInstallingSnapshot { trimLog(broker) }
+        if isDue { warnIfOptionsDiffer(broker) }
+        guard isDue, mayPropose else { return false }
+        if broker.retention == nil, maySetPolicy(broker), let policy = settings.retention {
+            // Until the policy is applied, it may be proposed more than once.
+            propose(.retain(policy), for: ReplicaContext.ownTicket)
+            return true
+        }
+        schedule.isLooking = true
+        let time = clock.state.wallClock.isAgreed && clock.state.isConfirmed ? clock.state.age : nil
+        let look = RetentionLook(
+            log: log,
+            broker: broker,
+            policy: broker.retention ?? RetentionPolicy(),
+            now: time.map { Timestamp(millisecondsSinceEpoch: $0) },
+            expiredStay: settings.paces.expiredStay
+        )
+        shell.begin(.findExcess(look))
+        return false
+    }
+
+    /// Whether this node's options may set the cluster's policy. A leftover option must not delete existing messages.
+    private func maySetPolicy(_ broker: Broker) -> Bool {
+        settings.isNewCluster || broker.lastID == nil && hasAppliedEverything(broker)
+    }
+
+    private func hasAppliedEverything(_ broker: Broker) -> Bool { broker.appliedIndex >= node.commit.rawValue }
+
+    func forget(through last: UInt64?, _ broker: Broker) {
+        schedule.isLooking = false
+        guard node.role == .leader, let last, last > max(broker.keptAfter, proposed) else { return }
+        proposed = last
+        propose(.forget(through: last), for: ReplicaContext.ownTicket)
+    }
+
+    /// What this node proposed by itself may have been refused. Then it is proposed again after the next check.
+    func proposalSettled(_ settlement: Settlement) {
+        switch settlement {
+        case .rejected(ReplicaContext.ownTicket, _), .overwritten(ReplicaContext.ownTicket): proposed = 0
+        default: break
+        }
+    }
+
+    /// An operator who restarts a node with new limits may wrongly assume that they apply.
+    func warnIfOptionsDiffer(_ broker: Broker) {
+        guard let asked = settings.retention, hasAppliedEverything(broker),
+            broker.retention != nil || !maySetPolicy(broker)
+        else { return }
+        let policy = broker.retention ?? RetentionPolicy()
+        guard policy != asked, policy != unexpected else { return }
+        unexpected = policy
+        shell.log(
+            .warning,
+            "the limits for messages in this node's options do nothing: the cluster has others, and only tandem "
+                + "retention set changes those",
+            [:]
+        )
+    }
+
+    /// Lets the log begin later if that frees a segment.
+    private func trimLog(_ broker: Broker) {
+        guard !schedule.isTrimming, node.mayTrim else { return }
+        schedule.mayTrim = false
+        guard let index = log.possibleBeginning(through: LogIndex(broker.keptAfter)) else { return }
+        schedule.isTrimming = true
+        shell.begin(.trim(to: index, of: context.cluster, node.membership(at: index), broker))
+    }
+}
