@@ -63,7 +63,7 @@ let package = Package(
             dependencies: ["Raft", "Simulation", argumentParser],
             swiftSettings: rules
         ),
-        .target(name: "StorageView", dependencies: ["Messaging", "Raft", "Storage", grdb], swiftSettings: rules),
+        .target(name: "MessageIndex", dependencies: ["Messaging", "Raft", "Storage", grdb], swiftSettings: rules),
         .target(name: "CMicroHTTPD", linkerSettings: [.linkedLibrary("microhttpd")]),
         .target(
             name: "HTTPServer",
@@ -73,9 +73,9 @@ let package = Package(
         .target(name: "CCurl", linkerSettings: [.linkedLibrary("curl")]),
         .target(name: "HTTPClient", dependencies: ["CCurl", "Threads", collections, httpTypes], swiftSettings: rules),
         .target(
-            name: "Cluster",
+            name: "Node",
             dependencies: [
-                "CClock", "HTTPClient", "Messaging", "Raft", "Replica", "Storage", "StorageView", "Threads",
+                "CClock", "HTTPClient", "MessageIndex", "Messaging", "Raft", "Replica", "Storage", "Threads",
                 collections, httpTypes, logging,
             ],
             swiftSettings: rules
@@ -85,7 +85,7 @@ let package = Package(
         .target(
             name: "Gateway",
             dependencies: [
-                "COpenAPI", "CZlib", "Cluster", "Coding", "HTTPClient", "HTTPServer", "Messaging", "Raft", "Replica",
+                "COpenAPI", "CZlib", "Coding", "HTTPClient", "HTTPServer", "Messaging", "Node", "Raft", "Replica",
                 "Storage", httpTypes, logging,
             ],
             swiftSettings: rules
@@ -100,10 +100,8 @@ let package = Package(
         .executableTarget(
             name: "tandem",
             dependencies: [
-                "CAllocator", "Cluster", "Coding", "Gateway", "HTTPClient", "HTTPServer", "Messaging", "Raft",
-                "Storage",
-                "StorageView",
-                "TandemClient", "Threads", argumentParser, httpTypes, logging,
+                "CAllocator", "Coding", "Gateway", "HTTPClient", "HTTPServer", "MessageIndex", "Messaging", "Node",
+                "Raft", "Storage", "TandemClient", "Threads", argumentParser, httpTypes, logging,
             ],
             swiftSettings: rules
         ),
@@ -118,16 +116,16 @@ let package = Package(
         ),
         .testTarget(
             name: "StorageTests",
-            dependencies: ["Raft", "Storage", "SimulatedDisk"],
+            dependencies: ["Raft", "SimulatedDisk", "Storage"],
             swiftSettings: rules
         ),
         .testTarget(
-            name: "StorageViewTests",
-            dependencies: ["Raft", "SimulatedDisk", "Storage", "StorageView", grdb],
+            name: "MessageIndexTests",
+            dependencies: ["MessageIndex", "Raft", "SimulatedDisk", "Storage", grdb],
             swiftSettings: rules
         ),
         .testTarget(name: "HTTPServerTests", dependencies: ["HTTPServer", httpTypes, logging], swiftSettings: rules),
-        .target(name: "SocketTestSupport", path: "Tests/SocketTestSupport", swiftSettings: rules),
+        .target(name: "SocketTestSupport", path: "Tests/Support/SocketTestSupport", swiftSettings: rules),
         .testTarget(
             name: "HTTPClientTests",
             dependencies: ["HTTPClient", "SocketTestSupport", httpTypes],
@@ -143,7 +141,7 @@ let package = Package(
         .executableTarget(
             name: "brief-client",
             dependencies: ["TandemClient"],
-            path: "Tests/BriefClient",
+            path: "Tests/Support/BriefClient",
             swiftSettings: rules
         ),
         .testTarget(
@@ -152,25 +150,25 @@ let package = Package(
             swiftSettings: rules
         ),
         .testTarget(
-            name: "ClusterTests",
+            name: "NodeTests",
             dependencies: [
-                "Cluster", "HTTPClient", "HTTPServer", "Messaging", "Raft", "Replica", "SimulatedDisk", "Storage",
-                "StorageView", httpTypes, logging,
+                "HTTPClient", "HTTPServer", "MessageIndex", "Messaging", "Node", "Raft", "Replica", "SimulatedDisk",
+                "Storage", httpTypes, logging,
             ],
             swiftSettings: rules
         ),
         .target(
             name: "GatewayTestSupport",
             dependencies: [
-                "Cluster", "Gateway", "HTTPClient", "HTTPServer", "Messaging", "Raft", "Replica", httpTypes, logging,
+                "Gateway", "HTTPClient", "HTTPServer", "Messaging", "Node", "Raft", "Replica", httpTypes, logging,
             ],
-            path: "Tests/GatewayTestSupport",
+            path: "Tests/Support/GatewayTestSupport",
             swiftSettings: rules
         ),
         .testTarget(
             name: "GatewayTests",
             dependencies: [
-                "Cluster", "Coding", "Gateway", "GatewayTestSupport", "HTTPClient", "HTTPServer", "Messaging",
+                "Coding", "Gateway", "GatewayTestSupport", "HTTPClient", "HTTPServer", "Messaging", "Node",
                 "OpenAPITestSupport", "Raft", "Replica", "SocketTestSupport", "Storage", httpTypes, logging,
             ],
             swiftSettings: rules
@@ -178,7 +176,7 @@ let package = Package(
         .testTarget(
             name: "TandemTests",
             dependencies: [
-                "Cluster", "Gateway", "HTTPServer", "Messaging", "Raft", "Storage", "TandemClient", "tandem",
+                "Gateway", "HTTPServer", "Messaging", "Node", "Raft", "Storage", "TandemClient", "tandem",
                 argumentParser, logging,
             ],
             swiftSettings: rules
@@ -188,7 +186,7 @@ let package = Package(
         .target(
             name: "OpenAPITestSupport",
             dependencies: [httpTypes, yams],
-            path: "Tests/OpenAPITestSupport",
+            path: "Tests/Support/OpenAPITestSupport",
             swiftSettings: rules
         ),
 
@@ -196,28 +194,27 @@ let package = Package(
         .testTarget(
             name: "ContractTests",
             dependencies: [
-                "Cluster", "Gateway", "GatewayTestSupport", "HTTPClient", "HTTPServer", "OpenAPITestSupport", "Raft",
+                "Gateway", "GatewayTestSupport", "HTTPClient", "HTTPServer", "Node", "OpenAPITestSupport", "Raft",
                 "Replica", httpTypes, logging,
             ],
-            path: "Tests/Contract",
             swiftSettings: rules
         ),
-        .target(name: "ProcessTestSupport", path: "Tests/ProcessTestSupport", swiftSettings: rules),
+        .target(name: "ProcessTestSupport", path: "Tests/Support/ProcessTestSupport", swiftSettings: rules),
         .testTarget(
             name: "AcceptanceTests",
             dependencies: [
                 "HTTPClient", "OpenAPITestSupport", "ProcessTestSupport", "TandemClient", "TandemTesting", httpTypes,
             ],
-            path: "Tests/Acceptance",
+            path: "Tests/System/Acceptance",
             swiftSettings: rules
         ),
         .testTarget(
             name: "ChaosTests",
             dependencies: [
-                "messages-example",
-                "HTTPClient", "ProcessTestSupport", "Raft", "Storage", "TandemClient", "TandemTesting", httpTypes,
+                "HTTPClient", "ProcessTestSupport", "Raft", "Storage", "TandemClient", "TandemTesting",
+                "messages-example", httpTypes,
             ],
-            path: "Tests/Chaos",
+            path: "Tests/System/Chaos",
             swiftSettings: rules
         ),
         .testTarget(
@@ -230,10 +227,9 @@ let package = Package(
         .testTarget(
             name: "SimulationTests",
             dependencies: ["Messaging", "Raft", "SimulatedDisk", "Simulation"],
-            path: "Tests/Simulation",
             exclude: ["Scenarios"],
             swiftSettings: rules
         ),
-        .testTarget(name: "TidyTests", dependencies: ["ProcessTestSupport"], path: "Tests/Tidy", swiftSettings: rules),
+        .testTarget(name: "TidyTests", dependencies: ["ProcessTestSupport"], swiftSettings: rules),
     ]
 )

@@ -1,7 +1,7 @@
-package import Cluster
 import HTTPClient
 import HTTPServer
 package import Logging
+package import Node
 import Raft
 
 /// The HTTP face of one node: everything clients and peers can ask of it.
@@ -14,7 +14,7 @@ package final class Gateway: Sendable {
     private let router: Router
 
     /// - Parameter replica: the caller starts it, and stops it after `stop()`.
-    package convenience init(configuration: GatewayConfiguration, replica: Replica, logger: Logger) {
+    package convenience init(configuration: GatewayConfiguration, replica: NodeRuntime, logger: Logger) {
         self.init(configuration: configuration, service: replica, logger: logger)
     }
 
@@ -33,7 +33,7 @@ package final class Gateway: Sendable {
             pendingMax: waitsMax
         )
         let peers = PeerHandler(replica: service, limit: configuration.peerTimeout)
-        let watch = ServerWatch()
+        let watch = HTTPServerReference()
         router = Self.router(
             configuration: configuration,
             replica: service,
@@ -62,7 +62,7 @@ package final class Gateway: Sendable {
                 let problem = Problem(refusal)
                 var response = problem.response(instance: nil, outcome: problem.type.writeOutcome)
                 if refusal == .tooManyConnections, request?.opensEventStream == true {
-                    response = StreamForm.retryLater
+                    response = StreamFormat.retryLater
                 }
                 origins.admit(&response, from: request?.origin)
                 return response
@@ -100,7 +100,7 @@ package final class Gateway: Sendable {
         waitingSender: any RequestSending,
         peers: PeerHandler,
         lifecycle: Lifecycle,
-        watch: ServerWatch = ServerWatch(),
+        watch: HTTPServerReference = HTTPServerReference(),
         logger: Logger
     ) -> Router {
         let relay = Relay(
@@ -112,7 +112,7 @@ package final class Gateway: Sendable {
                 sender: sender,
                 waitingSender: waitingSender
             ),
-            passages: Passages(replica: replica)
+            forwardingTracker: ForwardingTracker(replica: replica)
         )
         let origins = OriginPolicy(allowed: configuration.corsOrigins)
         let health = HealthHandler(replica: replica, lifecycle: lifecycle)

@@ -14,7 +14,7 @@ extension HTTPField.Name {
     static let lastEventID = name("Last-Event-ID")
     static let link = name("Link")
     /// On a witness's request: it takes a stream piece by piece. Released nodes don't.
-    static let takesPieces = name("Tandem-Pieces")
+    static let acceptsChunks = name("Tandem-Pieces")
     static let prefer = name("Prefer")
     static let preferenceApplied = name("Preference-Applied")
     static let primary = name("Primary")

@@ -1,9 +1,9 @@
-package import Cluster
 package import Messaging
+package import Node
 package import Raft
 package import Replica
 
-/// What the gateway needs from a node's replica. `Replica` documents each of these.
+/// What the gateway needs from a node's replica. `NodeRuntime` documents each of these.
 package protocol ReplicaService: Sendable {
     var status: ReplicaStatus { get }
     func measuredStatus() -> ReplicaStatus
@@ -37,23 +37,23 @@ package protocol ReplicaService: Sendable {
     func message(id: UInt64, completion: @escaping @Sendable (Result<Message?, ReadFailure>) -> Void)
     func subscribe(
         to filter: MessageFilter,
-        _ receive: @escaping @Sendable (MessageNews) -> Void
+        _ receive: @escaping @Sendable (FeedEvent) -> Void
     ) -> MessageSubscription
     func place(
         before moment: Timestamp,
         through index: UInt64,
         completion: @escaping @Sendable (Result<UInt64, ReadFailure>) -> Void
     )
-    func page(_ query: MessageQuery, completion: @escaping @Sendable (Result<MessagePage, ReadFailure>) -> Void)
-    func handlePeerRequest(
+    func page(_ query: MessageQuery, completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void)
+    func handleRPC(
         path: String,
         body: [UInt8],
         digest: String?,
-        respond: @escaping @Sendable (PeerResponse) -> Void
+        respond: @escaping @Sendable (PeerHTTPResponse) -> Void
     )
 }
 
-extension Replica: ReplicaService {
+extension NodeRuntime: ReplicaService {
     package var time: Timestamp { reader.now }
 
     package func message(id: UInt64, completion: @escaping @Sendable (Result<Message?, ReadFailure>) -> Void) {
@@ -70,7 +70,7 @@ extension Replica: ReplicaService {
 
     package func page(
         _ query: MessageQuery,
-        completion: @escaping @Sendable (Result<MessagePage, ReadFailure>) -> Void
+        completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void
     ) {
         reader.page(query, completion: completion)
     }

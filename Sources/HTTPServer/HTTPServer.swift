@@ -102,15 +102,15 @@ package final class HTTPServer: Sendable {
 
     /// How many connections to other nodes may wait for long, beside those that this process accepts.
     package static var waitingConnectionsMax: Int {
-        DescriptorShares(of: DescriptorLimit.raise(), peersMax: 0)?.waits ?? 1
+        DescriptorBudget(of: DescriptorLimit.raise(), peersMax: 0)?.waits ?? 1
     }
 
     /// Limits the connections, so that descriptors are left for the log, the peers and the index: refusing clients is
     /// better than failing to open a segment.
     private func configurationWithinDescriptors() throws(HTTPServerError) -> HTTPServerConfiguration {
         let limit = DescriptorLimit.raise()
-        guard let shares = DescriptorShares(of: limit, peersMax: configuration.connectionsReservedForPeers) else {
-            throw .tooFewDescriptors(limit, needed: DescriptorShares.limitMin)
+        guard let shares = DescriptorBudget(of: limit, peersMax: configuration.connectionsReservedForPeers) else {
+            throw .tooFewDescriptors(limit, needed: DescriptorBudget.limitMin)
         }
         var configuration = configuration
         configuration.connectionsReservedForPeers = shares.peers

@@ -8,7 +8,7 @@ package struct Broker: Hashable, Sendable {
         var policy: RetentionPolicy
     }
 
-    private(set) var kept: KeptMessages
+    private(set) var kept: RetainedMessages
     /// The policies, oldest first, from the one that counts at the log's first entry on.
     private(set) var retentions: [Retention]
     /// The greatest id that a message ever had; nil if there was none.
@@ -17,10 +17,10 @@ package struct Broker: Hashable, Sendable {
     package private(set) var latestStamp: HybridTimestamp
 
     package init() {
-        self.init(kept: KeptMessages(), lastID: nil, stamp: .zero)
+        self.init(kept: RetainedMessages(), lastID: nil, stamp: .zero)
     }
 
-    init(kept: KeptMessages, lastID: UInt64?, stamp: HybridTimestamp, retentions: [Retention] = []) {
+    init(kept: RetainedMessages, lastID: UInt64?, stamp: HybridTimestamp, retentions: [Retention] = []) {
         self.kept = kept
         self.retentions = retentions
         self.lastID = lastID
@@ -94,7 +94,7 @@ package struct Broker: Hashable, Sendable {
     package func state(at index: UInt64, lastID: UInt64?, stamp: HybridTimestamp) -> Broker {
         precondition(index <= appliedIndex, "entry \(index) was not applied; the last was \(appliedIndex)")
         return Broker(
-            kept: KeptMessages(after: index, lastForgotten: lastID ?? 0),
+            kept: RetainedMessages(after: index, lastForgotten: lastID ?? 0),
             lastID: lastID,
             stamp: stamp,
             retentions: retentions.last { $0.since <= index }.map { [$0] } ?? []
@@ -102,7 +102,7 @@ package struct Broker: Hashable, Sendable {
     }
 
     /// Notes that the log begins after this entry, so that no earlier state will be asked for.
-    package mutating func noteBeginning(after index: UInt64) {
+    package mutating func recordLogStart(after index: UInt64) {
         if let first = retentions.lastIndex(where: { $0.since <= index }) { retentions.removeFirst(first) }
     }
 }

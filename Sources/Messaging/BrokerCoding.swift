@@ -52,7 +52,7 @@ extension Broker {
         }
         guard reader.isAtEnd else { throw CommandCodingError(description: "the state is longer than it says") }
         self.init(
-            kept: KeptMessages(after: applied, lastForgotten: last),
+            kept: RetainedMessages(after: applied, lastForgotten: last),
             lastID: last == 0 ? nil : last,
             stamp: HybridTimestamp(rawValue: stamp),
             retentions: retentions
@@ -112,7 +112,7 @@ extension Broker {
             throw CommandCodingError(description: "the checkpoint is not what was written")
         }
         self.init(
-            kept: KeptMessages(after: after, lastForgotten: lastForgotten, end: applied, others: others),
+            kept: RetainedMessages(after: after, lastForgotten: lastForgotten, end: applied, others: others),
             lastID: last == 0 ? nil : last,
             stamp: HybridTimestamp(rawValue: stamp),
             retentions: retentions

@@ -5,10 +5,10 @@
 /// reading one property would otherwise copy all of them.
 package struct RaftNode: ~Copyable, Sendable {
     package let identity: MemberIdentity
-    package let settings: Settings
+    package let settings: RaftSettings
     package let cluster: ClusterID
     /// Set once, when this node has seen something impossible. From then on it takes and sends nothing.
-    package internal(set) var fault: Fault?
+    package internal(set) var fault: RaftFault?
     /// Counts appends that were dropped because no leader can have sent them: they were damaged on the way.
     package internal(set) var corruptAppends = 0
 
@@ -38,13 +38,13 @@ package struct RaftNode: ~Copyable, Sendable {
     /// Set once, when a majority of voters turned out to have another history. From then on this node takes part in
     /// nothing.
     var stopped: HistoryDifference?
-    var doubt: Doubt?
+    var doubt: SuspectedMismatch?
     /// The last entry that this node's disk can't give back.
-    var damagedThrough: LogIndex?
+    var corruptThrough: LogIndex?
     /// Nil unless leading.
     var leadership: Leadership?
     /// The hand-over of this node's leadership. Kept until a successor is heard.
-    var transfer: Transfer?
+    var transfer: LeadershipTransfer?
     /// Whether this node campaigns only if nobody else has.
     package internal(set) var hesitates = false
     var proposals = PendingProposals()
@@ -57,7 +57,7 @@ package struct RaftNode: ~Copyable, Sendable {
     // What the next `takeReady` returns in addition to what it finds in the log.
     var announcements: [Outbound] = []
     var promises: [Outbound] = []
-    var settled: [Settlement] = []
+    var settled: [RequestResult] = []
     var dropped: [ReplyToken] = []
     var peersChanged = false
     /// The deadline that the shell was last told, until it steps it.
@@ -67,7 +67,7 @@ package struct RaftNode: ~Copyable, Sendable {
     ///   recognised (D2).
     package init(
         identity: MemberIdentity,
-        settings: Settings,
+        settings: RaftSettings,
         seed: UInt64,
         restored: RestoredState,
         now: Instant
@@ -90,7 +90,7 @@ package struct RaftNode: ~Copyable, Sendable {
         election = RaftElection(timeout: settings.electionTimeout + .nanoseconds(Int64(spread)), now: now)
         self.random = random
         forwardedReads = ForwardedReads(firstRound: Self.firstReadRound(seed: seed))
-        doubt = restored.oddHistory.map { Doubt(difference: $0, term: .zero) }
+        doubt = restored.oddHistory.map { SuspectedMismatch(difference: $0, term: .zero) }
         haltIfPayloadsAreMissing()
         if log.lastEntry.term > hardState.term {
             halt(
@@ -101,15 +101,15 @@ package struct RaftNode: ~Copyable, Sendable {
     }
 
     /// Feeds one thing that happened. Call any number of times, then `takeReady`.
-    package mutating func step(_ event: Event, now: Instant) {
+    package mutating func step(_ event: RaftEvent, now: Instant) {
         guard fault == nil else { return }
         self.now = max(self.now, now)
         switch event {
         case .request(let request, let sender, let epoch, let token):
             receive(request, from: sender, epoch, token: token)
         case .reply(let reply, let sender, let epoch): receive(reply, from: sender, epoch)
-        case .otherEpoch(let epoch, let sender): hear(epoch, from: sender)
-        case .removed(let sender): hearOfRemoval(from: sender)
+        case .otherEpoch(let epoch, let sender): handleEpoch(epoch, from: sender)
+        case .removed(let sender): handleRemoval(from: sender)
         case .undelivered(let peer, let lane): lost(to: peer, lane: lane)
         case .refused(let peer): refused(by: peer)
         case .propose(let proposal): propose(proposal)
@@ -120,7 +120,7 @@ package struct RaftNode: ~Copyable, Sendable {
         case .promote(let ticket, let promotion): promote(ticket, promotion)
         case .persisted(let token): persisted(token)
         case .trimmed(let last, let chain): trimmed(through: last, chain: chain)
-        case .damaged(let last): damagedThrough = last
+        case .damaged(let last): corruptThrough = last
         case .campaign: campaignIfAllowed()
         case .hesitate(let hesitates): hesitate(hesitates)
         case .deadline: deadlineReached()
@@ -137,13 +137,13 @@ package struct RaftNode: ~Copyable, Sendable {
         askForReadIndex()
         updateBackup()
         takeBackVoters()
-        leaveOffice()
+        endLeadership()
         sendAppends()
         tellSuccessor()
         sendCommitNews()
         var ready = Ready(deadline: nextDeadline)
         ready.peers = takePeers()
-        sayFarewells()
+        sendRemovalNotices()
         ready.persist = takePersist()
         ready.committed = takeCommitted()
         settleProposals()
@@ -164,12 +164,12 @@ package struct RaftNode: ~Copyable, Sendable {
         _ epoch: Epoch,
         token: ReplyToken
     ) {
-        let isHeard = mayHear(sender, request, epoch) && !hasRemoved(sender, sending: request, in: epoch)
+        let isHeard = mayAccept(sender, request, epoch) && !hasRemoved(sender, sending: request, in: epoch)
         guard isHeard || isOutgoingLeader(sender, request), request.term <= Self.termMax else {
             return dropped.append(token)
         }
-        guard stopped == nil else { return answerStopped(request, from: sender.id, epoch, token: token) }
-        guard mayHear(request, from: sender.id, in: epoch) else { return dropped.append(token) }
+        guard stopped == nil else { return replyWhileStopped(request, from: sender.id, epoch, token: token) }
+        guard mayAccept(request, from: sender.id, in: epoch) else { return dropped.append(token) }
         switch request {
         case .requestVote(let request): receive(request, from: sender.id, token: token)
         case .appendEntries(let request): receive(request, from: sender.id, token: token)
@@ -195,12 +195,12 @@ package struct RaftNode: ~Copyable, Sendable {
     /// No cluster reaches such a term, so a higher one is damage; and one after the highest would overflow.
     private static let termMax = Term(1 << 62)
 
-    private func mayHear(_ sender: MemberIdentity, _ request: RPCRequest, _ theirs: Epoch) -> Bool {
+    private func mayAccept(_ sender: MemberIdentity, _ request: RPCRequest, _ theirs: Epoch) -> Bool {
         // A promoted node may have been replaced under its name while this node was away.
         let mayFollow = election.leader == nil && theirs.isChild(of: epoch) && commit <= theirs.fork
         let isLeader = request.isFromLeader && (theirs == epoch || mayFollow)
         return sender.id != identity.id
-            && memberships.mayHear(sender, asLeader: isLeader, at: identity, commit: commit)
+            && memberships.mayAccept(sender, asLeader: isLeader, at: identity, commit: commit)
     }
 
     private func isPeer(_ sender: MemberIdentity) -> Bool {

@@ -16,7 +16,7 @@ package struct Ready: Equatable, Sendable {
     /// node's own disk.
     package var committed: ClosedRange<LogIndex>?
     /// 5. Answer after 4.
-    package var settled: [Settlement] = []
+    package var settled: [RequestResult] = []
     /// Requests that get no answer: their sender is not a member as this node knows the membership.
     package var dropped: [ReplyToken] = []
     /// 6. Step `.deadline` at this time, unless a later `Ready` says otherwise. A `Ready` follows every such step.
@@ -67,8 +67,8 @@ package struct Persist: Equatable, Sendable {
     }
 }
 
-/// How a client's or an operator's request ended.
-package enum Settlement: Hashable, Sendable {
+/// The final result of a client or operator request.
+package enum RequestResult: Hashable, Sendable {
     /// The proposal or membership change is committed and applied here at these indexes, and `copies` voters have it on
     /// disk.
     case committed(Ticket, indexes: ClosedRange<LogIndex>, copies: Int)
@@ -98,7 +98,7 @@ package enum Rejection: Error, Hashable, Sendable {
     /// This node leads, but fewer than a majority of the voters can be reached.
     case noQuorum
     /// Fewer voters can be reached than the proposal asks copies for.
-    case tooFewCopies(atHand: Int)
+    case tooFewCopies(available: Int)
     /// Too much is proposed and not yet committed.
     case overloaded
     /// This node leads and is handing over. The next leader will take the proposal.

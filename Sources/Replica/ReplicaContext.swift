@@ -11,7 +11,7 @@ package final class ReplicaContext {
     package let identity: MemberIdentity
     package let directory: DataDirectory
     /// This node's boots, including the current one.
-    let starts: StartHistory
+    let boots: BootHistory
     let shell: any ReplicaShell
     package unowned var observer: (any ReplicaObserver)?
 
@@ -24,13 +24,13 @@ package final class ReplicaContext {
 
     init(node: consuming RaftNode, settings: ReplicaSettings, directory: DataDirectory, shell: any ReplicaShell) {
         (self.settings, self.directory, self.shell) = (settings, directory, shell)
-        (cluster, identity, starts) = (node.cluster, node.identity, directory.recovered.starts)
+        (cluster, identity, boots) = (node.cluster, node.identity, directory.recovered.boots)
         self.node = node
     }
 
     func setTime(now: Instant, wall: Int64) { (self.now, self.wall) = (now, wall) }
 
-    func step(_ event: Event) {
+    func step(_ event: RaftEvent) {
         let role = node.role
         node.step(event, now: now)
         observer?.stepped(with: event, from: role)
@@ -50,19 +50,19 @@ package final class ReplicaContext {
     var hasLeft: Bool { node.role != .leader && isRemoved }
 
     /// Fails the replica if a peer has recorded a boot of this node that this data directory does not contain.
-    func isOutdated(_ start: KnownStart?, asNotedBy peer: NodeID) -> Bool {
-        guard let start, starts.lacks(start) else { return false }
+    func isOutdated(_ start: KnownBoot?, asNotedBy peer: NodeID) -> Bool {
+        guard let start, boots.lacks(start) else { return false }
         guard failure == nil else { return true }
         failure =
             "this data directory is older than one this node ran on before, or a copy of one that it runs on "
             + "elsewhere: \(peer) has heard of start \(start.count) on another directory, and this is start "
-            + "\(starts.count) here. What the node promised there is not known here, so it must not take part with "
+            + "\(boots.count) here. What the node promised there is not known here, so it must not take part with "
             + "this one. Put the newest directory back. If that is lost, start it with an empty directory and --join "
             + "URL --rejoin."
         observer?.foundOutdated()
         do throws(StorageError) {
             // Recorded for all later starts. It is the last thing this node does, so it may wait for the disk.
-            try directory.noteOutdated()
+            try directory.persistOutdated()
         } catch {
             shell.log(.error, "that the data is an older copy can't be written down", ["error": "\(error)"])
         }

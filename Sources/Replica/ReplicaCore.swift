@@ -5,7 +5,7 @@ package import Storage
 /// One replica: routes inputs to its components, and carries out what its `RaftNode` asks for. The server and the
 /// simulator run this same code, each with its own `ReplicaShell`.
 ///
-/// A turn is `beginTurn`, `take` for each input, and `endTurn`, which processes the node's `Ready`, applies committed
+/// A turn is `beginTurn`, `handle` for each input, and `endTurn`, which processes the node's `Ready`, applies committed
 /// entries and completes requests. It blocks only to read entries to apply, and to persist two rare error states.
 package final class ReplicaCore: ReplicaComponent {
     package let context: ReplicaContext
@@ -22,7 +22,7 @@ package final class ReplicaCore: ReplicaComponent {
     package private(set) var health: LogHealth
     /// When the node is next to be stepped with `.deadline`.
     private var nodeDeadline: Instant
-    private var promises = WritePromises()
+    private var promises = DurabilityBarrier()
     private var lastLeader: NodeID?
     private var leaderChanges: UInt64 = 0
     /// The difference between this node's history and another's that was logged last.
@@ -39,7 +39,7 @@ package final class ReplicaCore: ReplicaComponent {
         cluster: ClusterID,
         identity: MemberIdentity,
         directory: DataDirectory,
-        viewed: LogIndex?,
+        lastIndexed: LogIndex?,
         health: LogHealth,
         shell: any ReplicaShell,
         now: Instant,
@@ -55,7 +55,7 @@ package final class ReplicaCore: ReplicaComponent {
             cluster: cluster,
             base: base,
             applied: LogIndex(broker.appliedIndex),
-            viewed: viewed
+            lastIndexed: lastIndexed
         )
         let node = RaftNode(
             identity: identity,
@@ -92,20 +92,20 @@ package final class ReplicaCore: ReplicaComponent {
     /// Campaigns at once: the node has just formed its cluster.
     package func campaign() { context.step(.campaign) }
 
-    package var measures: ReplicaMeasures {
-        ReplicaMeasures(
+    package var metrics: ReplicaMetrics {
+        ReplicaMetrics(
             leaderChanges: leaderChanges,
             commits: requests.commitTimes,
             replications: peers.replicationTimes,
             heldRequests: requests.waiting.heldCount,
-            pendingWrites: requests.waiting.askedCount
+            pendingWrites: requests.waiting.submittedCount
         )
     }
 
     /// Starts a turn at these readings of the monotonic clock and the wall clock (microseconds since 1970).
     package func beginTurn(now: Instant, wall: Int64) { context.setTime(now: now, wall: wall) }
 
-    package func take(_ input: ReplicaInput) {
+    package func handle(_ input: ReplicaInput) {
         switch input {
         case .write(let write): requests.propose(write)
         case .read(let read): requests.ask(read)
@@ -115,14 +115,14 @@ package final class ReplicaCore: ReplicaComponent {
         case .change(let change, let completion): requests.changeMembership(change, completion)
         case .promote(let promotion, let completion): requests.promote(promotion, completion)
         case .retain(let policy, let completion): requests.retain(policy, completion)
-        case .peerRequest(let request): receiver.receive(request, isLogSynced: promises.isDurable)
-        case .peerReport(let report): peers.receive(report)
-        case .peerAnswer(let answer): peers.receive(answer)
-        case .connectionRefused(let peer): peers.noteRefused(peer)
+        case .inboundRPC(let request): receiver.receive(request, isLogSynced: promises.isDurable)
+        case .rpcCompletion(let report): peers.receive(report)
+        case .inboundReply(let answer): peers.receive(answer)
+        case .connectionRefused(let peer): peers.recordRefused(peer)
         case .ownAddress(let answer, let listed): if members.receive(answer, at: listed) { drainReady() }
         case .claimed(let claim): requests.record(claim)
         case .persisted(let token): persisted(token)
-        case .room(let room): disk.update(room)
+        case .diskSpace(let diskSpace): disk.update(diskSpace)
         case .health(let health): receive(health)
         case .diskWork(let outcome): receive(outcome)
         case .failed(let reason): context.fail(reason)
@@ -134,7 +134,7 @@ package final class ReplicaCore: ReplicaComponent {
     package func endTurn() {
         if now >= nodeDeadline { context.step(.deadline) }
         advance()
-        if health.isWhole { keys.loadIfNeeded() }
+        if health.isIntact { keys.loadIfNeeded() }
         requests.hold(keys.checkLeadership())
         if clock.check() { drainReady() }
         if members.check() { drainReady() }
@@ -151,7 +151,7 @@ package final class ReplicaCore: ReplicaComponent {
     }
 
     /// Shuts down: rejects all waiting requests, and saves a checkpoint for the next boot.
-    package func end() {
+    package func shutDown() {
         requests.rejectAll()
         receiver.rejectAll()
         if context.failure == nil { applier.saveCheckpoint() }
@@ -169,7 +169,7 @@ package final class ReplicaCore: ReplicaComponent {
 
     /// Does what the node asks for, in the order of `Ready`'s fields.
     private func process(_ ready: Ready) {
-        context.observer?.willObey(ready)
+        context.observer?.willProcess(ready)
         if let members = ready.peers { peers.updateChannels(to: members) }
         send(ready.announcements, in: node.epoch)
         if let persist = ready.persist {
@@ -230,7 +230,7 @@ package final class ReplicaCore: ReplicaComponent {
         case .notSent(let peer, let reason):
             shell.log(.debug, "a peer is sent nothing", ["peer": "\(peer)", "reason": "\(reason)"])
             context.step(.undelivered(to: peer, lane: .append))
-        case .hear(let input): take(input)
+        case .deferredInput(let input): handle(input)
         case .keys(let earlier): keys.loaded(earlier)
         case .keysMissing(let last): keys.retryLoad(through: last)
         case .excess(let last): retention.forget(through: last, applier.broker)
@@ -243,13 +243,13 @@ package final class ReplicaCore: ReplicaComponent {
     }
 
     private func receive(_ health: LogHealth) {
-        let wasWhole = self.health.isWhole
+        let wasIntact = self.health.isIntact
         self.health = health
         context.step(.damaged(through: health.lost.last?.upperBound))
         applier.updateLogStart()
-        if health.isWhole {
+        if health.isIntact {
             applier.resumeAfterRepair()
-        } else if wasWhole, node.role == .leader {
+        } else if wasIntact, node.role == .leader {
             // Peers that lag need entries from the primary's disk, and clients read from it.
             shell.log(.notice, "a primary with damage hands over", [:])
             requests.transfer(to: nil) { _ in }
@@ -283,7 +283,7 @@ package final class ReplicaCore: ReplicaComponent {
     /// Waits for the disk: a node whose history differs, or just did, has nothing more urgent to do.
     private func persist(_ difference: HistoryDifference?) {
         do throws(StorageError) {
-            try context.directory.keepOddHistory(difference)
+            try context.directory.persistHistoryDifference(difference)
         } catch {
             shell.log(.error, "that the history differs can't be written down", ["error": "\(error)"])
         }

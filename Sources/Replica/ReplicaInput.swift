@@ -14,20 +14,20 @@ package enum ReplicaInput: Sendable {
     case promote(Promotion, completion: @Sendable (PromotionOutcome) -> Void)
     case retain(RetentionPolicy, completion: @Sendable (RetentionOutcome) -> Void)
 
-    case peerRequest(PeerRequest)
-    case peerReport(PeerReport)
+    case inboundRPC(InboundRPC)
+    case rpcCompletion(RPCCompletion)
     /// An answer from a peer whose latest start had to be recorded first.
-    case peerAnswer(AnswerFromPeer)
+    case inboundReply(InboundReply)
     /// A connection to this peer was refused: nobody listens there.
     case connectionRefused(NodeID)
     /// The answer to `ReplicaShell.ask(whoIsAt:)`.
-    case ownAddress(OwnAddressAnswer, at: String)
+    case ownAddress(AddressProbeResult, at: String)
     case claimed(Claim)
 
     /// Everything up to this token is on disk.
     case persisted(PersistToken)
     /// How much room the disk has. A write that found no room, or no file descriptor, waits until there is.
-    case room(Room)
+    case diskSpace(DiskSpace)
     case health(LogHealth)
     case diskWork(DiskWork.Outcome)
     /// The node can't go on, for this reason.

@@ -7,7 +7,7 @@ package struct ReplicaSettings: Sendable {
     package var url: String
     /// The members' addresses in this node's flags.
     package var flagged: [NodeID: String]
-    package var raft: Settings
+    package var raft: RaftSettings
     /// How long a new cluster keeps its messages.
     package var retention: RetentionPolicy?
     /// Whether the cluster was formed since this process began. In an older one, `retention` could remove messages that
@@ -19,12 +19,12 @@ package struct ReplicaSettings: Sendable {
     package var seed: UInt64
     /// The most client requests that may wait for a primary; more are refused as overload.
     package var heldMax: Int
-    package var paces = Paces()
+    package var tuning = Tuning()
 
     package init(
         url: String,
         flagged: [NodeID: String],
-        raft: Settings,
+        raft: RaftSettings,
         retention: RetentionPolicy? = nil,
         clockOffsetMax: Duration = .milliseconds(500),
         seed: UInt64,
@@ -39,9 +39,8 @@ package struct ReplicaSettings: Sendable {
         self.heldMax = heldMax
     }
 
-    /// How much a replica does in one turn, and how often it checks things. Simulated runs are short, so they use
-    /// smaller values.
-    package struct Paces: Sendable {
+    /// Per-turn work limits and check intervals. The simulator uses smaller values, because its runs are short.
+    package struct Tuning: Sendable {
         /// The most entries applied in one turn, so that a long replay delays no heartbeat.
         package var appliedPerTurnMax = 2048
         package var appliedBytesPerTurnMax = 4 << 20
@@ -50,18 +49,18 @@ package struct ReplicaSettings: Sendable {
         /// How long after the last entry the applied state is saved. A node that crashes after that, and comes back
         /// alone, knows which of its messages were committed.
         package var checkpointQuiet = Duration.seconds(1)
-        package var clockLook = Duration.milliseconds(50)
+        package var clockCheck = Duration.milliseconds(50)
         /// The pause between two attempts to hand over because of a wrong clock.
-        package var clockHandOver = Duration.seconds(10)
+        package var clockTransfer = Duration.seconds(10)
         /// The pause between two attempts to hand over because of a full disk.
-        package var roomHandOver = Duration.seconds(10)
-        package var retentionLook = Duration.seconds(1)
+        package var diskFullTransfer = Duration.seconds(10)
+        package var retentionCheck = Duration.seconds(1)
         /// How long expired messages stay in the log. Their keys go with them, and a client may still be sending one
         /// again that it got no answer for.
         package var expiredStay = Duration.seconds(60)
-        package var memberLook = Duration.milliseconds(200)
+        package var memberCheck = Duration.milliseconds(200)
         /// How long members may hear another process of this node before this one ends.
-        package var besideAnotherMax = Duration.seconds(2)
+        package var duplicateProcessMax = Duration.seconds(2)
 
         package init() {}
     }

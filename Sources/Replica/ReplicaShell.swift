@@ -9,8 +9,8 @@ package enum LogLevel: Sendable {
 
 /// What a replica needs from its machine. No call here waits: its outcome comes back as an input.
 package protocol ReplicaShell: AnyObject {
-    /// Sends a request to the peer at the address it names. Exactly one `PeerReport` says how it ended.
-    func send(_ message: PeerMessage)
+    /// Sends a request to the peer at the address it names. Exactly one `RPCCompletion` says how it ended.
+    func send(_ message: OutboundRPC)
 
     /// Writes to the log, in the order of the calls. `.persisted` says when it is on disk.
     func write(_ persist: Persist)
@@ -19,7 +19,7 @@ package protocol ReplicaShell: AnyObject {
     func begin(_ work: DiskWork)
 
     /// Starts the repair of entries that can't be read. `.health` says how it goes.
-    func noteDamage()
+    func reportCorruption()
 
     /// Asks who is at the address where the cluster lists this node. `.ownAddress` has the answer.
     func ask(whoIsAt url: String)
@@ -50,10 +50,10 @@ package protocol ReplicaShell: AnyObject {
 /// Observes every step of a replica, for the simulator.
 package protocol ReplicaObserver: AnyObject {
     /// The node was stepped with this event; before that it had this role.
-    func stepped(with event: Event, from role: RaftElection.Role)
+    func stepped(with event: RaftEvent, from role: RaftElection.Role)
 
     /// The node asks for this, and nothing of it is done yet.
-    func willObey(_ ready: Ready)
+    func willProcess(_ ready: Ready)
 
     /// - Parameter isFromDisk: whether its entries had to be read first.
     func sends(_ request: RPCRequest, to peer: NodeID, in epoch: Epoch, isFromDisk: Bool)
@@ -61,11 +61,11 @@ package protocol ReplicaObserver: AnyObject {
     func applied(_ entry: Entry)
 
     /// A message of this member is heard.
-    func hears(_ sender: MemberIdentity, _ starts: StartHistory, isAnswer: Bool)
+    func accepts(_ sender: MemberIdentity, _ boots: BootHistory, isReply: Bool)
 
     /// This process ends, because it runs on an older directory or a copy.
     func foundOutdated()
 
     /// Another node's state has replaced this one's.
-    func wentOn()
+    func restoredSnapshot()
 }

@@ -81,7 +81,7 @@ package final class FaultyDisk: Disk {
     package func forgetNames() { state.withLock { $0.keepsNames = false } }
 
     /// The disk as the next start finds it after a power cut.
-    package func reboot(_ fate: UnsyncedFate = .drawn) -> FaultyDisk {
+    package func reboot(_ fate: PowerLossEffect = .drawn) -> FaultyDisk {
         var state = state.withLock { $0 }
         state.volume.loseUnsynced(fate, using: &state.random)
         return FaultyDisk(Self.restarted(state))

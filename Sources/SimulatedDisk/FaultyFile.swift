@@ -32,7 +32,7 @@ final class FaultyFile: DiskFile {
     func write(_ bytes: [UInt8], at offset: Int) throws(StorageError) {
         try disk.change(orPart: { state in self.writePart(of: bytes, at: offset, &state) }) {
             state throws(StorageError) in
-            let fitting = min(bytes.count, self.room(at: offset, in: state))
+            let fitting = min(bytes.count, self.diskSpace(at: offset, in: state))
             state.volume[file].write(bytes[..<fitting], at: offset)
             state.writeBytesLeft = state.writeBytesLeft.map { $0 - fitting }
             guard fitting == bytes.count else {
@@ -55,7 +55,7 @@ final class FaultyFile: DiskFile {
     func close() {}
 
     /// How many bytes can be written at `offset`.
-    private func room(at offset: Int, in state: FaultyDisk.State) -> Int {
+    private func diskSpace(at offset: Int, in state: FaultyDisk.State) -> Int {
         let growth = state.capacityBytes.map { max(0, $0 - state.volume.usedBytes) } ?? Int.max / 2
         let overwritten = max(0, state.volume[file].current.count - offset)
         return min(overwritten + growth, state.writeBytesLeft ?? .max)

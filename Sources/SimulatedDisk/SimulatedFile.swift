@@ -62,7 +62,7 @@ struct SimulatedFile: Sendable {
     }
 
     /// Changes the file as a power cut does: the fate of each unsynced sector, and of the size, is random.
-    mutating func loseUnsynced(_ fate: UnsyncedFate, using random: inout SplitMix64) {
+    mutating func loseUnsynced(_ fate: PowerLossEffect, using random: inout SplitMix64) {
         if isSizeDirty, fate == .kept || fate == .drawn && random.next(below: 2) == 0 {
             resize(&durable, to: current.count)
         }
@@ -117,8 +117,8 @@ struct SimulatedFile: Sendable {
     }
 }
 
-/// What happens to unsynced writes and names in a power cut.
-package enum UnsyncedFate: Sendable {
+/// The effect of a power loss on unsynced writes and directory entries.
+package enum PowerLossEffect: Sendable {
     /// None of them reached the disk.
     case lost
     /// All of them did.

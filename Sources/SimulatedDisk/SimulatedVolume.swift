@@ -56,7 +56,7 @@ struct SimulatedVolume: Sendable {
 
     /// Changes the state as a power cut does: each unsynced name stands for any of the files it stood for since, and
     /// each unsynced sector has the old or the new bytes.
-    mutating func loseUnsynced(_ fate: UnsyncedFate, using random: inout SplitMix64) {
+    mutating func loseUnsynced(_ fate: PowerLossEffect, using random: inout SplitMix64) {
         for (name, before) in unsyncedNames.sorted(by: { $0.key < $1.key }) {
             switch fate {
             case .lost: names[name] = before[0]

@@ -4,7 +4,7 @@ package struct StorageError: Error, Hashable, Sendable {
         /// There is no room on the disk, or the quota is used up. Nothing changed; the call may be repeated.
         case diskFull
         /// Bytes on the disk are not the ones written there.
-        case damaged(Damage)
+        case damaged(Corruption)
         /// The system has no more memory or file descriptors. Nothing changed; the call may be repeated.
         case unavailable
         /// Another process uses the data directory.
@@ -47,7 +47,7 @@ package struct StorageError: Error, Hashable, Sendable {
     package var isShortage: Bool { code == .diskFull || code == .unavailable }
 
     /// Whether bytes on the disk are not the ones written there.
-    package var isDamage: Bool {
+    package var isCorruption: Bool {
         if case .damaged = code { true } else { false }
     }
 
@@ -72,19 +72,19 @@ package struct StorageError: Error, Hashable, Sendable {
     /// Damage with which no node can start.
     static func damaged(_ file: String, at offset: Int, _ what: String) -> StorageError {
         StorageError(
-            .damaged(Damage(file: file, offset: offset)),
+            .damaged(Corruption(file: file, offset: offset)),
             "\(file) is damaged at byte \(offset): \(what). The file was left as it is. Keep a copy, then let this "
                 + "node rejoin with an empty data directory, or restore the directory from a backup."
         )
     }
 
     /// Damage to entries of the log, which copies can repair.
-    static func damaged(_ damage: Damage) -> StorageError {
-        let entries = damage.entries.map { "entries \($0.text) of the log are" }
+    static func damaged(_ corruption: Corruption) -> StorageError {
+        let entries = corruption.entries.map { "entries \($0.text) of the log are" }
         return StorageError(
-            .damaged(damage),
-            "\(damage.file) is damaged at byte \(damage.offset): \(entries ?? "something is") not what was written "
-                + "there. Other nodes of the cluster have good copies."
+            .damaged(corruption),
+            "\(corruption.file) is damaged at byte \(corruption.offset): \(entries ?? "something is") not "
+                + "what was written there. Other nodes of the cluster have good copies."
         )
     }
 }

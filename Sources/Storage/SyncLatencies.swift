@@ -6,7 +6,7 @@ package final class SyncLatencies: Sendable {
     private struct Ring {
         var samples: [Duration] = []
         var next = 0
-        var counts = DurationCounts()
+        var counts = LatencyHistogram()
     }
 
     private static let samplesMax = 1024
@@ -32,7 +32,7 @@ package final class SyncLatencies: Sendable {
     }
 
     /// The durations of all syncs since the start.
-    package var counts: DurationCounts { ring.withLock { $0.counts } }
+    package var counts: LatencyHistogram { ring.withLock { $0.counts } }
 
     /// The time within which this share of the last 1024 syncs ended; nil before the first.
     ///

@@ -76,7 +76,7 @@ extension TandemClient {
         while true {
             let page = try await page(list)
             guard page.messages.isEmpty, page.hasMore, ContinuousClock.now + pause < deadline else { return page }
-            if !list.goOn(from: page.next) {
+            if !list.proceed(from: page.next) {
                 try await sleep(pause, because: "the node is rebuilding its index")
                 pause = min(pause * 2, CallPlan.lastPause)
             }
@@ -102,7 +102,7 @@ extension TandemClient {
         sender: String?,
         after: UInt64,
         lastEvent: String?
-    ) async throws(TandemError) -> News {
+    ) async throws(TandemError) -> PollResult {
         let list = ListCall(recipient: recipient, sender: sender, after: String(after))
         var call = list.call
         (call.isFollowed, call.lastEvent) = (true, lastEvent)
@@ -132,8 +132,8 @@ extension TandemClient {
     }
 }
 
-/// New messages for a client that follows them.
-enum News {
+/// The result of a subscriber's request for new messages.
+enum PollResult {
     case stream(HTTPClientStream)
     case page(MessagePage)
 }
@@ -179,7 +179,7 @@ private struct ListCall {
     }
 
     /// Continues from there. Returns false if that is where this page began.
-    mutating func goOn(from next: UInt64) -> Bool {
+    mutating func proceed(from next: UInt64) -> Bool {
         guard next != place else { return false }
         since = nil
         if order == .ascending { after = String(next) } else { before = next }

@@ -114,7 +114,7 @@ public final class TandemClient: Sendable {
             stallTimeout: min(left, configuration.attemptTimeout),
             responseBytesMax: configuration.responseBytesMax,
             isRepeatable: call.isRepeatable,
-            streaming: call.isFollowed ? Follower.streaming : nil
+            streaming: call.isFollowed ? StreamSubscriber.streaming : nil
         )
         do throws(HTTPClientError) {
             let response = try await http.send(request)

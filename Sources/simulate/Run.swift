@@ -24,7 +24,7 @@ struct Run: ParsableCommand {
     @Option(help: "Go on with further seeds until so many minutes are over.")
     var minutes: Double?
 
-    @Option(help: "How many worlds run at the same time, at most \(SeedsUnderWay.threadsMax).")
+    @Option(help: "How many worlds run at the same time, at most \(RunningSeeds.threadsMax).")
     var threads = 2
 
     @Flag(help: "Print everything that happens. With --seed.")
@@ -37,15 +37,15 @@ struct Run: ParsableCommand {
     var shrink = true
 
     func validate() throws {
-        guard (1...SeedsUnderWay.threadsMax).contains(threads) else {
-            throw ValidationError("--threads takes 1 to \(SeedsUnderWay.threadsMax).")
+        guard (1...RunningSeeds.threadsMax).contains(threads) else {
+            throw ValidationError("--threads takes 1 to \(RunningSeeds.threadsMax).")
         }
     }
 
     func run() throws {
         if let seed { return try runOne(seed) }
         if hashes { return printHashes() }
-        SeedsUnderWay.printOnTrap()
+        RunningSeeds.printOnTrap()
         let runner = SeedRunner(nodes: nodes, threads: threads)
         let time = ContinuousClock().now
         let deadline = minutes.map { time + .seconds($0 * 60) }

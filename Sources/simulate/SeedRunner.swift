@@ -28,7 +28,7 @@ struct SeedRunner {
         let progress = Mutex(Progress(next: first))
         DispatchQueue.concurrentPerform(iterations: threads) { thread in
             while let seed = Self.take(progress, end: end, deadline: deadline) {
-                SeedsUnderWay.note(seed, thread: thread)
+                RunningSeeds.note(seed, thread: thread)
                 let world = World(Swarm.scenario(seed: seed, topology: nodes))
                 let violations = world.run()
                 var statistics = world.statistics

@@ -12,7 +12,7 @@ enum ProcessStart {
     }
 
     /// Lets signals end the first process of a container, which the kernel otherwise exempts.
-    static func heedSignalsAsFirstProcess() {
+    static func handleSignalsAsInit() {
         guard getpid() == 1 else { return }
         for number in [SIGHUP, SIGINT, SIGQUIT, SIGTERM] { signal(number) { _exit(128 + $0) } }
     }

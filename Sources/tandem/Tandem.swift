@@ -32,7 +32,7 @@ struct Tandem: AsyncParsableCommand {
             let completed = try completedArguments()
             variables = completed.variables
             var command = try parseAsRoot(completed.arguments)
-            if !(command is Serve) { ProcessStart.heedSignalsAsFirstProcess() }
+            if !(command is Serve) { ProcessStart.handleSignalsAsInit() }
             if var asynchronous = command as? any AsyncParsableCommand {
                 try await asynchronous.run()
             } else {
@@ -81,7 +81,7 @@ struct Tandem: AsyncParsableCommand {
             )
         } catch let error as EnvironmentError {
             throw ValidationError(error.description)
-        } catch let error as WrongOption {
+        } catch let error as OptionError {
             let name = arguments.prefix(words).joined(separator: " ")
             let usage = "Usage: \(usageString(for: command))\n  See 'tandem \(name) --help' for more information."
             throw CommandFailure(status: .usage, message: "\(error)\n\(usage)")
@@ -150,7 +150,7 @@ struct Tandem: AsyncParsableCommand {
         } else {
             StandardError.write(text)
             if status == .usage {
-                for warning in StrayVariables.warnings() { StandardError.write("\(warning).") }
+                for warning in UnknownVariables.warnings() { StandardError.write("\(warning).") }
                 if !variables.isEmpty {
                     StandardError.write("Read from the environment: \(variables.joined(separator: ", ")).")
                 }

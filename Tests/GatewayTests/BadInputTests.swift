@@ -4,8 +4,8 @@ import HTTPTypes
 import Raft
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
+@testable import Node
 
 /// Each wrong request gets the right 4xx problem, and nothing is proposed.
 class BadInputTests: GatewayTestCase {

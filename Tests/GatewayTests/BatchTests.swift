@@ -4,8 +4,8 @@ import Messaging
 import Replica
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
+@testable import Node
 
 /// Several messages at once, plain text, and keys.
 class BatchTests: GatewayTestCase {

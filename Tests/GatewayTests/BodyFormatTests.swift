@@ -1,9 +1,9 @@
-import Cluster
 import Foundation
 import GatewayTestSupport
 import HTTPClient
 import HTTPTypes
 import Messaging
+import Node
 import Replica
 import XCTest
 

@@ -5,8 +5,8 @@ import Messaging
 import Raft
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
+@testable import Node
 
 /// `expires` in `POST /messages`.
 final class ExpiryTests: GatewayTestCase {

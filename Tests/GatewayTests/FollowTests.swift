@@ -7,8 +7,8 @@ import Raft
 import Replica
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
+@testable import Node
 
 /// Messages as they come: event streams, lines without end, and pages that wait.
 final class FollowTests: GatewayTestCase {
@@ -82,7 +82,7 @@ final class FollowTests: GatewayTestCase {
         let fresh = try stream("/messages")
         XCTAssertEqual(fresh.text, "retry: 1000\nid: 5\n\n", "it has missed nothing")
         replica.update { state in
-            state.page = MessagePage(messages: [], more: false, scannedThrough: 9, forgottenThrough: 9)
+            state.page = QueryResult(messages: [], more: false, scannedThrough: 9, forgottenThrough: 9)
         }
         replica.tell(.stored(through: 9))
         XCTAssertTrue(fresh.text.hasSuffix("id: 9\nevent: gap\ndata: {\"through\":9}\n\n"), fresh.text)
@@ -129,7 +129,7 @@ final class FollowTests: GatewayTestCase {
     /// A witness has no messages: the primary gives it pieces of the stream.
     func testAPieceOfAStreamNamesItsEnd() throws {
         replica.store("one")
-        let forwarded: HTTPFields = Self.events + [.forwardedBy: "w", .takesPieces: "1"]
+        let forwarded: HTTPFields = Self.events + [.forwardedBy: "w", .acceptsChunks: "1"]
         let beginning = try XCTUnwrap(try exchange(.get, "/messages", forwarded).response)
         XCTAssertEqual(beginning.body, [], "the client must know the place before it gets the first message")
         XCTAssertEqual(beginning.headers[.lastEventID], "0")
@@ -154,7 +154,7 @@ final class FollowTests: GatewayTestCase {
     /// Otherwise a later piece would begin before messages for others that were removed meanwhile.
     func testAnEmptyPieceSaysHowFarThereIsNothing() throws {
         for number in 1...7 { replica.store("\(number)") }
-        let forwarded: HTTPFields = Self.events + [.forwardedBy: "w", .takesPieces: "1", .lastEventID: "2"]
+        let forwarded: HTTPFields = Self.events + [.forwardedBy: "w", .acceptsChunks: "1", .lastEventID: "2"]
         let exchange = try exchange(.get, "/messages?recipient=nobody", forwarded)
         XCTAssertNil(exchange.response)
         exchange.expire()
@@ -256,7 +256,7 @@ final class FollowTests: GatewayTestCase {
         XCTAssertTrue(recent.text.hasPrefix("{\"messages\":[]"), recent.text)
         try assertProblem(try await ask(.get, "/messages?since=10m&after=1"), 422, "conflicting-parameters")
         replica.update { state in
-            state.page = MessagePage(messages: [], more: false, scannedThrough: 9, forgottenThrough: 9)
+            state.page = QueryResult(messages: [], more: false, scannedThrough: 9, forgottenThrough: 9)
         }
         let removed = try await ask(.get, "/messages?since=2023-11-14T22:13:20.002Z")
         XCTAssertEqual(removed.status, 200, "nobody has asked for what was removed while the node looked")

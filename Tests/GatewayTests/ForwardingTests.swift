@@ -10,8 +10,8 @@ import Replica
 import SocketTestSupport
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
+@testable import Node
 
 /// Two nodes of this machine: one passes on to the other over a real connection.
 final class ForwardingTests: XCTestCase {

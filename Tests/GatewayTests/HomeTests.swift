@@ -4,8 +4,8 @@ import HTTPTypes
 import Raft
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
+@testable import Node
 
 /// `GET /`.
 class HomeTests: GatewayTestCase {

@@ -4,8 +4,8 @@ import Raft
 import Replica
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
+@testable import Node
 
 /// `GET`, `POST` and `DELETE /members`.
 final class MembersTests: GatewayTestCase {

@@ -6,8 +6,8 @@ import Replica
 import Storage
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
+@testable import Node
 
 /// `GET /metrics`.
 final class MetricsTests: GatewayTestCase {
@@ -73,9 +73,9 @@ final class MetricsTests: GatewayTestCase {
             state.status.problems = [.init(name: .degraded, detail: "The backup is out.")]
             state.status.members[1].lagEntries = 17
             state.status.members[1].clockOffsetMilliseconds = -2.5
-            state.status.measures.leaderChanges = 3
-            state.status.measures.heldRequests = 2
-            for time in [1, 3, 7000] { state.status.measures.commits.add(.milliseconds(time)) }
+            state.status.metrics.leaderChanges = 3
+            state.status.metrics.heldRequests = 2
+            for time in [1, 3, 7000] { state.status.metrics.commits.add(.milliseconds(time)) }
         }
         let samples = try await samples()
         XCTAssertEqual(samples["tandem_problem{name=\"degraded\"}"], 1)

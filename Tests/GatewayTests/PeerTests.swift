@@ -4,8 +4,8 @@ import HTTPTypes
 import Raft
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
+@testable import Node
 
 /// The calls that only peers make.
 class PeerTests: GatewayTestCase {
@@ -22,7 +22,7 @@ class PeerTests: GatewayTestCase {
     }
 
     func testRefusalsAreProblems() async throws {
-        let cases: [(PeerResponse, Int, String)] = [
+        let cases: [(PeerHTTPResponse, Int, String)] = [
             (.malformed("no body"), 400, "bad-request"), (.foreign("another cluster"), 409, "foreign-peer"),
             (.unavailable("starting"), 503, "peer-not-ready"),
         ]

@@ -6,8 +6,8 @@ import Raft
 import Replica
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
+@testable import Node
 
 /// What `GET /messages` and `GET /messages/{id}` answer.
 class ReceiveTests: GatewayTestCase {
@@ -77,14 +77,14 @@ class ReceiveTests: GatewayTestCase {
     func testAPageThatEndsEarlyGoesOnAfterWhatWasLookedAt() async throws {
         replica.update { state in
             state.status.appliedIndex = 100_000
-            state.page = MessagePage(messages: [], more: true, scannedThrough: 100_000)
+            state.page = QueryResult(messages: [], more: true, scannedThrough: 100_000)
         }
         let reply = try await ask(.get, "/messages?recipient=rare&after=17")
         XCTAssertEqual(try reply.object()["next"] as? String, "/messages?recipient=rare&after=100000")
     }
 
     func testNextNeverGoesBack() async throws {
-        replica.update { $0.page = MessagePage(messages: [], more: false, scannedThrough: 3) }
+        replica.update { $0.page = QueryResult(messages: [], more: false, scannedThrough: 3) }
         let reply = try await ask(.get, "/messages?after=17&consistency=stale")
         XCTAssertEqual(try reply.object()["next"] as? String, "/messages?after=17&consistency=stale")
     }

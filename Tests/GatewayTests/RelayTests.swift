@@ -6,8 +6,8 @@ import Raft
 import Replica
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
+@testable import Node
 
 /// What a node that is not the primary does with what only the primary can answer.
 final class RelayTests: GatewayTestCase {

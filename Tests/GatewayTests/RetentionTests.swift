@@ -6,8 +6,8 @@ import Raft
 import Replica
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
+@testable import Node
 
 /// `GET` and `PUT /retention`, and what readers are told of messages that are gone.
 final class RetentionTests: GatewayTestCase {
@@ -85,7 +85,7 @@ final class RetentionTests: GatewayTestCase {
 
     func testWhoGoesOnBeforeTheFirstOneThatIsLeftIsTold() async throws {
         forgetSome()
-        replica.update { $0.page = MessagePage(messages: [], more: false, scannedThrough: 10, forgottenThrough: 4) }
+        replica.update { $0.page = QueryResult(messages: [], more: false, scannedThrough: 10, forgottenThrough: 4) }
         let reply = try await ask(.get, "/messages?after=2")
         try assertProblem(reply, 410, "no-longer-kept")
         XCTAssertEqual(try reply.object()["firstId"] as? Int, 5)

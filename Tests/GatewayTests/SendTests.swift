@@ -6,8 +6,8 @@ import Raft
 import Replica
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
+@testable import Node
 
 /// What `POST /messages` does with a message that is in order.
 class SendTests: GatewayTestCase {
@@ -107,7 +107,7 @@ class SendTests: GatewayTestCase {
     func testEachReasonNotToAcceptIsAProblemOfItsOwn() async throws {
         let cases: [(NotAccepted, Int, String)] = [
             (.noPrimary, 503, "no-primary"), (.noQuorum, 503, "no-quorum"),
-            (.tooFewCopies(atHand: 1), 503, "too-few-copies"), (.overloaded, 503, "overloaded"),
+            (.tooFewCopies(available: 1), 503, "too-few-copies"), (.overloaded, 503, "overloaded"),
             (.diskFull, 507, "disk-full"), (.forming, 503, "forming"), (.stopping, 503, "stopping"),
             (.removed, 503, "not-a-member"),
         ]
@@ -131,7 +131,7 @@ class SendTests: GatewayTestCase {
     }
 
     func testTooFewCopiesSaysHowManyThereAre() async throws {
-        replica.update { $0.writeOutcomes = [.notAccepted(.tooFewCopies(atHand: 1))] }
+        replica.update { $0.writeOutcomes = [.notAccepted(.tooFewCopies(available: 1))] }
         let reply1 = try await send("?copies=2")
         XCTAssertEqual(try reply1.object()["copiesAtHand"] as? Int, 1)
     }

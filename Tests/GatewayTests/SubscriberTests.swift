@@ -6,8 +6,8 @@ import Raft
 import Replica
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
+@testable import Node
 
 /// The positions that subscribers are told, and the memory that they hold.
 final class SubscriberTests: GatewayTestCase {
@@ -28,7 +28,7 @@ final class SubscriberTests: GatewayTestCase {
         let piece = try exchange(
             .get,
             "/messages?recipient=quiet",
-            events + [.forwardedBy: "w", .takesPieces: "1", .lastEventID: "0"]
+            events + [.forwardedBy: "w", .acceptsChunks: "1", .lastEventID: "0"]
         )
         storeForOthers()
         poll.expire()

@@ -5,8 +5,8 @@ import Raft
 import Replica
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
+@testable import Node
 
 /// `POST /leader`.
 class TransferTests: GatewayTestCase {

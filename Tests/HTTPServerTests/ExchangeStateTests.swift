@@ -15,8 +15,8 @@ final class ExchangeStateTests: XCTestCase {
         XCTAssertTrue(state.isParked)
         XCTAssertEqual(state.answer(1), .resume)
         XCTAssertEqual(state.answer(2), .drop)
-        XCTAssertEqual(state.takeAnswer(), 1)
-        XCTAssertNil(state.takeAnswer())
+        XCTAssertEqual(state.takeResponse(), 1)
+        XCTAssertNil(state.takeResponse())
     }
 
     func testFirstAnswerWinsWithinTheHandler() {
@@ -33,7 +33,7 @@ final class ExchangeStateTests: XCTestCase {
         XCTAssertTrue(state.peerIsGone().wasOwed)
         XCTAssertFalse(state.peerIsGone().wasOwed)
         XCTAssertEqual(state.answer(1), .drop)
-        XCTAssertNil(state.takeAnswer())
+        XCTAssertNil(state.takeResponse())
     }
 
     func testHangUpAfterTheAnswerIsNotTold() {
@@ -41,6 +41,6 @@ final class ExchangeStateTests: XCTestCase {
         _ = state.handlerReturned()
         XCTAssertEqual(state.answer(1), .resume)
         XCTAssertFalse(state.peerIsGone().wasOwed)
-        XCTAssertNil(state.takeAnswer())
+        XCTAssertNil(state.takeResponse())
     }
 }

@@ -59,9 +59,9 @@ final class RetentionTests: XCTestCase {
             XCTAssertEqual(restored.retention, expected, "at \(index)")
             XCTAssertEqual(restored.appliedIndex, index)
         }
-        broker.noteBeginning(after: 4)
+        broker.recordLogStart(after: 4)
         XCTAssertEqual(broker.state(at: 4, lastID: 4, stamp: .zero).retention, policy)
-        broker.noteBeginning(after: 5)
+        broker.recordLogStart(after: 5)
         XCTAssertEqual(broker.retention, RetentionPolicy())
     }
 

@@ -76,7 +76,7 @@ final class EpochTests: XCTestCase {
         let log = Fixture.entries(terms: [1, 1, 1, 1])
         var node = RaftNode(
             identity: Fixture.identity("a"),
-            settings: Settings(),
+            settings: RaftSettings(),
             seed: 1,
             restored: Fixture.restored(membership, log: log, committed: 3),
             now: .zero

@@ -33,7 +33,7 @@ final class FastFailoverTests: XCTestCase {
             node.step(.hesitate(true), now: .zero)
             node.step(.refused("b"), now: .milliseconds(10))
             guard let deadline = node.takeReady()?.deadline else { return XCTFail("no deadline") }
-            XCTAssertGreaterThan(deadline.since(.milliseconds(10)), Settings().electionTimeout * 2)
+            XCTAssertGreaterThan(deadline.since(.milliseconds(10)), RaftSettings().electionTimeout * 2)
             node.step(.deadline, now: deadline)
             XCTAssertEqual(node.role, .preCandidate)
         }
@@ -95,10 +95,10 @@ final class FastFailoverTests: XCTestCase {
         var node = Fixture.node()
         Fixture.elect(&node)
         node.step(.refused("c"), now: .zero)
-        XCTAssertEqual(node.status.peers.map(\.isAtHand), [true, false])
+        XCTAssertEqual(node.status.peers.map(\.isAvailable), [true, false])
         XCTAssertEqual(node.status.peers.map(\.isRefused), [false, true])
         node.receive(.heartbeat(.init(term: 2, round: 1)), from: "c")
-        XCTAssertEqual(node.status.peers.map(\.isAtHand), [true, true])
+        XCTAssertEqual(node.status.peers.map(\.isAvailable), [true, true])
     }
 
     /// A killed leader is replaced in a few tens of milliseconds: the figure the product promises, without disk and

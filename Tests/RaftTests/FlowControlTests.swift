@@ -7,7 +7,7 @@ final class FlowControlTests: XCTestCase {
         .appendEntries(.init(term: 2, outcome: .accepted(match: match)))
     }
 
-    private func leader(_ settings: Settings) -> RaftNode {
+    private func leader(_ settings: RaftSettings) -> RaftNode {
         var node = Fixture.node(settings: settings)
         Fixture.elect(&node)
         node.receive(accepted(2), from: "b")
@@ -21,7 +21,7 @@ final class FlowControlTests: XCTestCase {
     }
 
     func testABatchIsNeverSplitOverAppends() {
-        var node = leader(Settings(appendBytesMax: 100, appendEntriesMax: 4))
+        var node = leader(RaftSettings(appendBytesMax: 100, appendEntriesMax: 4))
         for _ in 0..<3 { propose([10, 10, 10], to: &node) }
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b").map { $0.entries.count }, [3])
         node.receive(accepted(5), from: "b")
@@ -30,7 +30,7 @@ final class FlowControlTests: XCTestCase {
 
     func testABatchAboveEveryLimitGoesAlone() {
         for sizes in [[50, 60, 1], [1, 1, 1, 1, 1, 1]] {
-            var node = leader(Settings(appendBytesMax: 100, appendEntriesMax: 4))
+            var node = leader(RaftSettings(appendBytesMax: 100, appendEntriesMax: 4))
             propose([1], to: &node)
             propose(sizes, to: &node)
             propose([1], to: &node)
@@ -47,13 +47,13 @@ final class FlowControlTests: XCTestCase {
     }
 
     func testBytesBoundAnAppend() {
-        var node = leader(Settings(appendBytesMax: 100))
+        var node = leader(RaftSettings(appendBytesMax: 100))
         for _ in 0..<5 { propose([40], to: &node) }
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b").map { $0.entries.count }, [2])
     }
 
     func testTheWindowBoundsWhatIsInFlight() {
-        var node = leader(Settings(appendEntriesMax: 1, appendsInFlightMax: 3))
+        var node = leader(RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3))
         for _ in 0..<5 { propose([1], to: &node) }
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b").map(\.previous.index), [2, 3, 4])
         node.receive(accepted(3), from: "b")
@@ -64,7 +64,7 @@ final class FlowControlTests: XCTestCase {
     }
 
     func testAProbeIsAloneInItsWindow() {
-        var node = Fixture.node(settings: Settings(appendEntriesMax: 1, appendsInFlightMax: 3))
+        var node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3))
         Fixture.elect(&node)
         for _ in 0..<5 { propose([1], to: &node) }
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b"), [], "the no-op is still unanswered")
@@ -73,13 +73,13 @@ final class FlowControlTests: XCTestCase {
     }
 
     func testWhatCameTogetherGoesTogether() {
-        var node = leader(Settings())
+        var node = leader(RaftSettings())
         for _ in 0..<100 { propose([1], to: &node) }
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b").map { $0.entries.count }, [100])
     }
 
     func testALostAppendSendsAgainFromTheMatch() {
-        var node = leader(Settings(appendEntriesMax: 1, appendsInFlightMax: 3))
+        var node = leader(RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3))
         for _ in 0..<3 { propose([1], to: &node) }
         node.persistAll(now: .zero)
         node.receive(accepted(3), from: "b")
@@ -90,7 +90,7 @@ final class FlowControlTests: XCTestCase {
     }
 
     func testALostHeartbeatLosesNoAppend() {
-        var node = leader(Settings())
+        var node = leader(RaftSettings())
         propose([1], to: &node)
         node.persistAll(now: .zero)
         node.step(.undelivered(to: "b", lane: .control), now: .zero)
@@ -104,7 +104,7 @@ final class FlowControlTests: XCTestCase {
 
     /// After a start nothing is in memory: the shell reads, one append at a time, as much as it likes.
     func testWhatIsNotInMemoryIsReadFromTheLog() {
-        var node = Fixture.node(terms: [1, 1, 1, 1], settings: Settings(appendsInFlightMax: 4))
+        var node = Fixture.node(terms: [1, 1, 1, 1], settings: RaftSettings(appendsInFlightMax: 4))
         Fixture.elect(&node)
         node.receive(
             .appendEntries(.init(term: 2, outcome: .conflict(rejected: 4, hint: EntryID(term: 1, index: 1)))),
@@ -138,7 +138,7 @@ final class FlowControlTests: XCTestCase {
     }
 
     func testCommittedEntriesLeaveMemoryWholeBatchesFirst() {
-        var node = leader(Settings(retainedBytesMax: 3 * (10 + 64)))
+        var node = leader(RaftSettings(retainedBytesMax: 3 * (10 + 64)))
         for _ in 0..<3 { propose([10, 10], to: &node) }
         node.persistAll(now: .zero)
         XCTAssertNotNil(node.entries(in: 3...8))
@@ -153,7 +153,7 @@ final class FlowControlTests: XCTestCase {
     }
 
     func testWhatIsNotCommittedStaysInMemory() {
-        var node = leader(Settings(retainedBytesMax: 0))
+        var node = leader(RaftSettings(retainedBytesMax: 0))
         for _ in 0..<5 { propose([100], to: &node) }
         node.persistAll(now: .zero)
         XCTAssertNotNil(node.entries(in: 3...7))
@@ -161,7 +161,7 @@ final class FlowControlTests: XCTestCase {
 
     /// A peer that was away while memory moved on gets what it missed from the log, then goes on as usual.
     func testALaggingPeerCatchesUpFromTheLog() {
-        var network = Network(settings: Settings(retainedBytesMax: 500))
+        var network = Network(settings: RaftSettings(retainedBytesMax: 500))
         network.logReadMax = 7
         network.elect("a")
         network.isolate("c")
@@ -228,7 +228,7 @@ final class FlowControlTests: XCTestCase {
     /// A follower learns of a commit at once, also when nothing else is to be sent, but not more often than five times
     /// in a heartbeat interval.
     func testCommitNewsIsFreshButBounded() {
-        var node = leader(Settings())
+        var node = leader(RaftSettings())
         var news: [LogIndex] = []
         var now = Instant.zero
         for index in 3...12 as ClosedRange<LogIndex> {

@@ -98,8 +98,8 @@ final class FollowerReadTests: XCTestCase {
         var node = follower()
         var refused = 0
         for ticket in 1...70_000 as ClosedRange<UInt64> { node.step(.read(Ticket(ticket)), now: .zero) }
-        for settlement in node.persistAll(now: .zero).settled {
-            guard case .rejected(_, .overloaded) = settlement else { return XCTFail("\(settlement)") }
+        for requestResult in node.persistAll(now: .zero).settled {
+            guard case .rejected(_, .overloaded) = requestResult else { return XCTFail("\(requestResult)") }
             refused += 1
         }
         XCTAssertEqual(refused, 70_000 - 65_536)
@@ -153,7 +153,7 @@ final class FollowerReadTests: XCTestCase {
             let round = questions(node.persistAll(now: .zero))[0].round
             node.step(.read(2), now: .zero)
             end(&node)
-            let refused = [1, 2].map { Settlement.rejected(Ticket($0), .notLeader(leader: leader)) }
+            let refused = [1, 2].map { RequestResult.rejected(Ticket($0), .notLeader(leader: leader)) }
             XCTAssertEqual(node.persistAll(now: .milliseconds(400)).settled, refused)
             node.receive(reply(round, 7), from: "b", now: .milliseconds(400))
             XCTAssertEqual(node.persistAll(now: .milliseconds(400)).settled, [])

@@ -97,7 +97,7 @@ final class HistoryTests: XCTestCase {
         )
         var node = RaftNode(
             identity: Fixture.identity("a"),
-            settings: Settings(),
+            settings: RaftSettings(),
             seed: 1,
             restored: restored,
             now: .zero

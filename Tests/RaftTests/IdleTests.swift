@@ -31,7 +31,7 @@ final class IdleTests: XCTestCase {
     }
 
     func testALeaderThatIsIdleAtOnceStillDoesItsWork() {
-        var network = Network(format: .second, settings: Settings(idleAfter: .zero))
+        var network = Network(format: .second, settings: RaftSettings(idleAfter: .zero))
         network.elect("a")
         let ticket = network.propose(at: "a")
         network.run(for: .seconds(1))

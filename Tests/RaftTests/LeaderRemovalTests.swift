@@ -127,7 +127,7 @@ final class LeaderRemovalTests: XCTestCase {
 
     /// It hears from its successor that its last entry is committed. By then it is a learner, and its copy no voter's.
     func testE6WhoLeftDoesNotCountItsOwnCopy() {
-        let settings = Settings(appendEntriesMax: 1, appendsInFlightMax: 2)
+        let settings = RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 2)
         var network = Network(voters: ["a", "b"], settings: settings)
         network.elect("a")
         network.run(for: .milliseconds(200))

@@ -112,7 +112,7 @@ final class LogPitfallTests: XCTestCase {
         for (start, end) in [(0, 0), (0, 2), (1, 4), (2, 5), (0, 6), (4, 6), (3, 3), (4, 4)] {
             var node = RaftNode(
                 identity: Fixture.identity("a"),
-                settings: Settings(),
+                settings: RaftSettings(),
                 seed: 1,
                 restored: restored,
                 now: .zero
@@ -239,7 +239,7 @@ final class LogPitfallTests: XCTestCase {
     /// A12: every append in the window is lost and nobody says so: an empty one, after a heartbeat was answered, starts
     /// the flow again.
     func testA12ALostWindowIsRecoveredByAnEmptyAppend() {
-        var node = Fixture.node(settings: Settings(appendsInFlightMax: 2))
+        var node = Fixture.node(settings: RaftSettings(appendsInFlightMax: 2))
         Fixture.elect(&node)
         node.receive(accepted(2), from: "b")
         for ticket in 1...4 as ClosedRange<UInt64> {
@@ -272,7 +272,7 @@ final class LogPitfallTests: XCTestCase {
 
     /// A14: a leader that is cut off under load keeps a bounded amount, refuses the rest, and steps down.
     func testA14ACutOffLeaderUnderLoadStaysSmall() {
-        var network = Network(settings: Settings(uncommittedBytesMax: 10_000))
+        var network = Network(settings: RaftSettings(uncommittedBytesMax: 10_000))
         network.elect("a")
         network.isolate("a")
         let tickets = (0..<200).map { _ in network.propose(at: "a", bytes: 1000) }

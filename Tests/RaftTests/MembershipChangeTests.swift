@@ -34,7 +34,7 @@ final class MembershipChangeTests: XCTestCase {
         for reads in [Format.first, .second] {
             var node = RaftNode(
                 identity: members[0].identity,
-                settings: Settings(reads: reads),
+                settings: RaftSettings(reads: reads),
                 seed: 1,
                 restored: restored,
                 now: .zero

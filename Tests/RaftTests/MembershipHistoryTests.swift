@@ -15,27 +15,27 @@ final class MembershipHistoryTests: XCTestCase {
         return MembershipHistory(base: versions[0], later: Array(versions.dropFirst()))
     }
 
-    private func mayHear(
+    private func mayAccept(
         _ sender: MemberIdentity,
         in history: MembershipHistory,
         at node: NodeID,
         commit: LogIndex
     ) -> Bool {
-        history.mayHear(sender, asLeader: false, at: identity(node), commit: commit)
+        history.mayAccept(sender, asLeader: false, at: identity(node), commit: commit)
     }
 
     func testC15WhoWasRemovedIsNotHeard() {
         let history = history([["a", "b", "c"], ["a", "b"]])
-        XCTAssertTrue(mayHear(identity("b"), in: history, at: "a", commit: 2))
-        XCTAssertTrue(mayHear(identity("d"), in: history, at: "a", commit: 2), "it may bring its own entry")
-        XCTAssertFalse(mayHear(identity("c"), in: history, at: "a", commit: 2))
-        XCTAssertTrue(mayHear(identity("c"), in: history, at: "a", commit: 1), "its removal may come to nothing")
+        XCTAssertTrue(mayAccept(identity("b"), in: history, at: "a", commit: 2))
+        XCTAssertTrue(mayAccept(identity("d"), in: history, at: "a", commit: 2), "it may bring its own entry")
+        XCTAssertFalse(mayAccept(identity("c"), in: history, at: "a", commit: 2))
+        XCTAssertTrue(mayAccept(identity("c"), in: history, at: "a", commit: 1), "its removal may come to nothing")
     }
 
     func testC15WhoWasRemovedItselfDoesNotHearWhoWentBefore() {
         let history = history([["a", "b", "c"], ["a", "c"], ["a"]])
-        XCTAssertFalse(mayHear(identity("b"), in: history, at: "c", commit: 3))
-        XCTAssertTrue(mayHear(identity("a"), in: history, at: "c", commit: 3))
+        XCTAssertFalse(mayAccept(identity("b"), in: history, at: "c", commit: 3))
+        XCTAssertTrue(mayAccept(identity("a"), in: history, at: "c", commit: 3))
     }
 
     /// Somebody was replaced under its name while this node was away, and leads.
@@ -43,17 +43,17 @@ final class MembershipHistoryTests: XCTestCase {
         let history = history([["a", "b", "c"], ["a", "b"]])
         let successor = MemberIdentity(id: "c", incarnation: 99)
         for commit in [0, 1, 2] as [LogIndex] {
-            XCTAssertTrue(mayHear(successor, in: history, at: "a", commit: commit), "\(commit)")
+            XCTAssertTrue(mayAccept(successor, in: history, at: "a", commit: commit), "\(commit)")
         }
-        XCTAssertFalse(mayHear(MemberIdentity(id: "b", incarnation: 99), in: history, at: "a", commit: 2))
+        XCTAssertFalse(mayAccept(MemberIdentity(id: "b", incarnation: 99), in: history, at: "a", commit: 2))
     }
     /// Somebody was replaced under its name while this node was away. Votes are noted by name, so only a leader is
     /// heard, and never one that was removed.
     func testAnothersNameIsHeardFromALeader() {
         let history = history([["a", "b", "c"], ["a", "b"]])
         for (sender, isHeard) in [(MemberIdentity(id: "b", incarnation: 99), true), (identity("c"), false)] {
-            XCTAssertEqual(history.mayHear(sender, asLeader: true, at: identity("a"), commit: 2), isHeard)
-            XCTAssertFalse(mayHear(sender, in: history, at: "a", commit: 2))
+            XCTAssertEqual(history.mayAccept(sender, asLeader: true, at: identity("a"), commit: 2), isHeard)
+            XCTAssertFalse(mayAccept(sender, in: history, at: "a", commit: 2))
         }
     }
     func testAnotherNodeOfAMembersNameGetsNoVote() {

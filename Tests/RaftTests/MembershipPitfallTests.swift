@@ -218,7 +218,7 @@ final class MembershipPitfallTests: XCTestCase {
                 now: .milliseconds(time)
             )
         }
-        func promote(_ ticket: Ticket, at time: Int) -> [Settlement] {
+        func promote(_ ticket: Ticket, at time: Int) -> [RequestResult] {
             node.step(.changeMembership(ticket, .makeVoter("l")), now: .milliseconds(time))
             return node.persistAll(now: .milliseconds(time)).settled.filter {
                 if case .rejected(ticket, _) = $0 { true } else { false }
@@ -257,7 +257,7 @@ final class MembershipPitfallTests: XCTestCase {
         )
         var node = RaftNode(
             identity: Fixture.identity("a"),
-            settings: Settings(),
+            settings: RaftSettings(),
             seed: 1,
             restored: restored,
             now: .zero

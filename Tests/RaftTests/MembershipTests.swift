@@ -305,7 +305,7 @@ final class MembershipTests: XCTestCase {
         let log = [Fixture.firstEntry(witness)]
         var node = RaftNode(
             identity: Fixture.identity("w"),
-            settings: Settings(),
+            settings: RaftSettings(),
             seed: 1,
             restored: Fixture.restored(.empty, log: log),
             now: .zero
@@ -324,7 +324,7 @@ final class MembershipTests: XCTestCase {
         XCTAssertNil(node.takeReady())
         let restarted = RaftNode(
             identity: Fixture.identity("w"),
-            settings: Settings(),
+            settings: RaftSettings(),
             seed: 1,
             restored: Fixture.restored(.empty, log: log + [change]),
             now: .zero

@@ -7,7 +7,7 @@ final class ProposalTests: XCTestCase {
         .appendEntries(.init(term: term, outcome: .accepted(match: match)))
     }
 
-    private func leader(of voters: [NodeID] = ["a", "b", "c"], settings: Settings = Settings()) -> RaftNode {
+    private func leader(of voters: [NodeID] = ["a", "b", "c"], settings: RaftSettings = RaftSettings()) -> RaftNode {
         var node = Fixture.node(of: voters, settings: settings)
         Fixture.elect(&node)
         for peer in voters.dropFirst() { node.receive(accepted(2), from: peer) }
@@ -15,7 +15,7 @@ final class ProposalTests: XCTestCase {
         return node
     }
 
-    private func propose(_ ticket: Ticket, copies: Int = 1, to node: inout RaftNode) -> [Settlement] {
+    private func propose(_ ticket: Ticket, copies: Int = 1, to node: inout RaftNode) -> [RequestResult] {
         node.step(.propose(Proposal(ticket: ticket, payloads: [[1]], copies: copies)), now: .zero)
         return node.persistAll(now: .zero).settled
     }
@@ -96,7 +96,7 @@ final class ProposalTests: XCTestCase {
             after: mine.chain
         )
         let append = AppendEntries(term: 9, previous: mine.id, entries: [first], commit: first.index)
-        var settled: [Settlement] = []
+        var settled: [RequestResult] = []
         // The commit counts once the first one has the epoch on the disk.
         for _ in 1...2 {
             let sender = Fixture.identity("d")
@@ -143,7 +143,7 @@ final class ProposalTests: XCTestCase {
         node.receive(.heartbeat(.init(term: 2, round: 1)), from: "b", now: .milliseconds(100))
         let later = Instant.milliseconds(151)
         node.step(.propose(Proposal(ticket: 1, payloads: [[1]], copies: 3)), now: later)
-        XCTAssertEqual(node.persistAll(now: later).settled, [.rejected(1, .tooFewCopies(atHand: 2))])
+        XCTAssertEqual(node.persistAll(now: later).settled, [.rejected(1, .tooFewCopies(available: 2))])
     }
 
     func testAWitnessIsNoCopy() {
@@ -151,7 +151,7 @@ final class ProposalTests: XCTestCase {
         Fixture.elect(&node)
         node.receive(accepted(2), from: "w")
         node.persistAll(now: .zero)
-        XCTAssertEqual(propose(1, copies: 3, to: &node), [.rejected(1, .tooFewCopies(atHand: 2))])
+        XCTAssertEqual(propose(1, copies: 3, to: &node), [.rejected(1, .tooFewCopies(available: 2))])
         XCTAssertEqual(propose(2, to: &node), [])
         node.receive(accepted(3), from: "w")
         XCTAssertEqual(node.persistAll(now: .zero).settled, [.committed(2, indexes: 3...3, copies: 1)])
@@ -188,7 +188,7 @@ final class ProposalTests: XCTestCase {
     }
 
     func testWhoWaitsForMoreCopiesIsBoundedByBytesAndKeepsNobodyElse() {
-        var node = leader(settings: Settings(uncommittedBytesMax: 200))
+        var node = leader(settings: RaftSettings(uncommittedBytesMax: 200))
         for ticket: Ticket in [1, 2, 3] {
             XCTAssertEqual(propose(ticket, copies: 3, to: &node), [])
             node.receive(accepted(LogIndex(2 + ticket.rawValue)), from: "b")
@@ -283,7 +283,7 @@ final class ProposalTests: XCTestCase {
     }
 
     func testTooMuchAtOnceIsRefusedUntilSomeIsCommitted() {
-        var node = leader(settings: Settings(uncommittedBytesMax: 200))
+        var node = leader(settings: RaftSettings(uncommittedBytesMax: 200))
         XCTAssertEqual(propose(1, to: &node), [])
         XCTAssertEqual(propose(2, to: &node), [])
         XCTAssertEqual(propose(3, to: &node), [])

@@ -236,7 +236,7 @@ final class SnapshotTests: XCTestCase {
 
     /// The window of a peer is full, and what comes behind it is folded away before the peer answers.
     func testAPeerWithAFullWindowWhoseNextEntryIsGoneIsSentASnapshot() {
-        var node = Fixture.node(settings: Settings(appendEntriesMax: 1, appendsInFlightMax: 3))
+        var node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3))
         Fixture.elect(&node)
         for peer in ["b", "c"] as [NodeID] { node.receive(appended(2), from: peer) }
         for ticket in UInt64(1)...8 {

@@ -286,7 +286,7 @@ final class TransferTests: XCTestCase {
         )
         var other = RaftNode(
             identity: stranger,
-            settings: Settings(),
+            settings: RaftSettings(),
             seed: 1,
             restored: restored,
             now: .zero

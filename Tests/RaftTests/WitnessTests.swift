@@ -4,7 +4,7 @@ import XCTest
 /// The pair with a witness (Pitfalls.md F1–F11): what the leader sends the witness, when it commits without its backup,
 /// and which of them can be elected afterwards.
 final class WitnessTests: XCTestCase {
-    private func pair(leading leader: NodeID = "a", settings: Settings = Settings()) -> Network {
+    private func pair(leading leader: NodeID = "a", settings: RaftSettings = RaftSettings()) -> Network {
         var network = Network(voters: ["a", "b"], witnesses: ["w"], settings: settings)
         network.elect(leader)
         network.run(for: .milliseconds(200))
@@ -119,7 +119,7 @@ final class WitnessTests: XCTestCase {
         XCTAssertNil(network.outcome(ticket))
         network.run(for: .milliseconds(200))
         XCTAssertEqual(copies(network, ticket), 1)
-        XCTAssertTrue(network.status("a").peers.contains { $0.id == "b" && $0.isOut && $0.isAtHand })
+        XCTAssertTrue(network.status("a").peers.contains { $0.id == "b" && $0.isOut && $0.isAvailable })
         // It stays out for as long as nothing moves, so that no write waits for it again and again.
         for _ in 0..<50 {
             let next = network.propose(at: "a")
@@ -183,7 +183,7 @@ final class WitnessTests: XCTestCase {
         _ = network.propose(at: "a")
         network.run(for: .seconds(2))
         let ticket = network.propose(at: "a", copies: 2)
-        XCTAssertEqual(network.outcome(ticket), .rejected(ticket, .tooFewCopies(atHand: 1)))
+        XCTAssertEqual(network.outcome(ticket), .rejected(ticket, .tooFewCopies(available: 1)))
         isClean(network)
     }
 
@@ -249,7 +249,7 @@ final class WitnessTests: XCTestCase {
 
     /// The backup never keeps up with the load: hand-overs fail, and hold up writes ever more rarely.
     func testABackupThatIsTooSlowHoldsUpWritesEverMoreRarely() {
-        var network = pair(settings: Settings(appendEntriesMax: 64))
+        var network = pair(settings: RaftSettings(appendEntriesMax: 64))
         network["b"].syncsAtOnce = false
         var waited = 0
         _ = network.propose(at: "a")

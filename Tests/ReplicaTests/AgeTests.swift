@@ -16,8 +16,8 @@ final class AgeTests: XCTestCase {
     private func age(at time: UInt64, ahead: Int64 = 0) throws -> Int64 {
         let now = Instant(nanoseconds: time * 1_000_000_000)
         let wall = (Int64(start + time) + ahead) * 1_000_000
-        _ = clock.wallClock.look(at: wall, now: now, offsets: [], others: 0)
-        clock.growOlder(at: now, wall: wall)
+        _ = clock.wallClock.check(at: wall, now: now, offsets: [], others: 0)
+        clock.advanceRetentionTime(at: now, wall: wall)
         return Int64(try XCTUnwrap(clock.age) / 1000) - Int64(start)
     }
 
@@ -89,7 +89,7 @@ final class AgeTests: XCTestCase {
         for (offset, expected) in [(86_400, 0), (-86_400, -86_400)] as [(Int64, Int64)] {
             var clock = WallClock(offsetMax: .milliseconds(500))
             let now = Instant(nanoseconds: 1_000_000_000)
-            _ = clock.look(at: 200_000_000_000, now: now, offsets: [offset * 1_000_000], others: 1)
+            _ = clock.check(at: 200_000_000_000, now: now, offsets: [offset * 1_000_000], others: 1)
             XCTAssertEqual(clock.standing, .disputed(by: offset * 1000))
             XCTAssertEqual(clock.timeForReaders(at: now), 200_000_000_000 + expected * 1_000_000)
         }

@@ -9,9 +9,9 @@ import XCTest
 final class AppliedEntriesTests: XCTestCase {
     /// Applies two entries a turn.
     private func slowReplica(_ members: [NodeID]) throws -> ReplicaOnPaper {
-        var paces = ReplicaSettings.Paces()
-        paces.appliedPerTurnMax = 2
-        return try ReplicaOnPaper(members, paces: paces)
+        var tuning = ReplicaSettings.Tuning()
+        tuning.appliedPerTurnMax = 2
+        return try ReplicaOnPaper(members, tuning: tuning)
     }
 
     private func drafts(_ count: Int) -> [Draft] {
@@ -25,7 +25,7 @@ final class AppliedEntriesTests: XCTestCase {
                 key: nil,
                 copies: 1,
                 holdUntil: replica.now + .seconds(1),
-                completion: told.note
+                completion: told.record
             )
         )
     }
@@ -71,7 +71,7 @@ final class AppliedEntriesTests: XCTestCase {
         try replica.writeAll()
 
         let told = Told<ReadOutcome>()
-        replica.turn(.read(ClientRead(holdUntil: replica.now + .seconds(1), completion: told.note)))
+        replica.turn(.read(ClientRead(holdUntil: replica.now + .seconds(1), completion: told.record)))
         let question = try XCTUnwrap(
             replica.shell.sent.last { if case .readIndex = $0.request { true } else { false } }
         )

@@ -6,7 +6,7 @@ final class PeerRouteTests: XCTestCase {
     /// Of two voters that moved, one was always asked at its old address, where candidates asked once a second.
     func testAnAddressThatGoesOnFailingIsTriedMoreAndMoreSeldom() {
         var route = PeerRoute(listed: "old", flagged: nil)
-        route.hear("new")
+        route.observe("new")
         var now = Instant.zero
         var tries = 0
         for _ in 1...100 {
@@ -42,7 +42,7 @@ final class PeerRouteTests: XCTestCase {
     func testAPeerThatMovedIsFoundWhereItSaysOrWhereTheFlagsHaveIt() {
         for isNamed in [true, false] {
             var route = PeerRoute(listed: "old", flagged: isNamed ? nil : "new")
-            if isNamed { route.hear("new") }
+            if isNamed { route.observe("new") }
             XCTAssertEqual(route.next(now: start), "old")
             XCTAssertTrue(route.failed(at: "old", "refused", now: start))
             XCTAssertEqual(route.next(now: start), "new")
@@ -70,7 +70,7 @@ final class PeerRouteTests: XCTestCase {
 
     func testAllAddressesAreTriedInTurn() {
         var route = PeerRoute(listed: "old", flagged: "flag")
-        route.hear("name")
+        route.observe("name")
         var tried: [String] = []
         for step in 0..<6 {
             let now = start + .seconds(2 * step)

@@ -7,7 +7,7 @@ final class PrimaryProgressTests: XCTestCase {
     private var progress = PrimaryProgress()
 
     private func goal(_ commit: UInt64, at time: UInt64) -> LogIndex {
-        progress.hear(LogIndex(commit), from: "a", now: Instant(nanoseconds: time * 1_000_000))
+        progress.observe(LogIndex(commit), from: "a", now: Instant(nanoseconds: time * 1_000_000))
         return progress.goal(under: "a")
     }
 
@@ -19,7 +19,7 @@ final class PrimaryProgressTests: XCTestCase {
     func testAnotherPrimaryIsAnotherMatter() {
         XCTAssertEqual(goal(500, at: 5000), 500)
         XCTAssertEqual(progress.goal(under: "b"), 0)
-        progress.hear(700, from: "b", now: Instant(nanoseconds: 5_100_000_000))
+        progress.observe(700, from: "b", now: Instant(nanoseconds: 5_100_000_000))
         XCTAssertEqual(progress.goal(under: "b"), 700)
     }
 

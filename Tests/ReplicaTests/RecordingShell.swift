@@ -8,15 +8,15 @@ import Synchronization
 
 /// Notes what a replica wants done, and does nothing of it by itself.
 final class RecordingShell: ReplicaShell {
-    var sent: [PeerMessage] = []
+    var sent: [OutboundRPC] = []
     var written: [Persist] = []
     var work: [DiskWork] = []
     var warnings: [String] = []
 
-    func send(_ message: PeerMessage) { sent.append(message) }
+    func send(_ message: OutboundRPC) { sent.append(message) }
     func write(_ persist: Persist) { written.append(persist) }
     func begin(_ work: DiskWork) { self.work.append(work) }
-    func noteDamage() {}
+    func reportCorruption() {}
     func ask(whoIsAt url: String) {}
     var wantsMessages: Bool { false }
     func advance(to index: UInt64, _ messages: [Message]?) {}
@@ -44,7 +44,7 @@ struct ReplicaOnPaper {
     init(
         _ members: [NodeID],
         format: Format = .first,
-        paces: ReplicaSettings.Paces = ReplicaSettings.Paces(),
+        tuning: ReplicaSettings.Tuning = ReplicaSettings.Tuning(),
         retention: RetentionPolicy? = nil,
         isNewCluster: Bool = true,
         hasMessage: Bool = false,
@@ -62,9 +62,9 @@ struct ReplicaOnPaper {
             incarnation: Incarnation(1),
             settings: storage
         )
-        let founding = MembershipCoding.encode(Membership(voters, format: format), cluster: Self.cluster)
-        try directory.adopt(cluster: Self.cluster, formation: founding)
-        let first = Entry(id: EntryID(term: 1, index: 1), kind: .membership, payload: founding, after: .empty)
+        let bootstrapRecord = MembershipCoding.encode(Membership(voters, format: format), cluster: Self.cluster)
+        try directory.adopt(cluster: Self.cluster, bootstrap: bootstrapRecord)
+        let first = Entry(id: EntryID(term: 1, index: 1), kind: .membership, payload: bootstrapRecord, after: .empty)
         var entries = [first]
         if hasMessage {
             var payload = Command.unstampedPayload(of: Draft(sender: "alice", recipient: "bob", content: "hello"))
@@ -72,15 +72,15 @@ struct ReplicaOnPaper {
             entries.append(Entry(id: EntryID(term: 1, index: 2), kind: .command, payload: payload, after: first.chain))
         }
         try directory.begin(HardState(term: 1, vote: nil), entries)
-        var settings = ReplicaSettings(url: "http://\(members[0])", flagged: [:], raft: Settings(), seed: 1)
-        settings.paces = paces
+        var settings = ReplicaSettings(url: "http://\(members[0])", flagged: [:], raft: RaftSettings(), seed: 1)
+        settings.tuning = tuning
         (settings.retention, settings.isNewCluster) = (retention, isNewCluster)
         core = try ReplicaCore(
             settings: settings,
             cluster: Self.cluster,
             identity: MemberIdentity(id: members[0], incarnation: Incarnation(1)),
             directory: directory,
-            viewed: nil,
+            lastIndexed: nil,
             health: LogHealth(),
             shell: shell,
             now: now,
@@ -92,7 +92,7 @@ struct ReplicaOnPaper {
     mutating func turn(after time: Duration = .milliseconds(1), _ inputs: ReplicaInput...) {
         now = now + time
         core.beginTurn(now: now, wall: 1_800_000_000_000_000 + Int64(now.nanoseconds / 1000))
-        for input in inputs { core.take(input) }
+        for input in inputs { core.handle(input) }
         core.endTurn()
     }
 
@@ -120,35 +120,35 @@ extension ReplicaOnPaper {
         _ request: RPCRequest,
         url: String? = nil,
         addresses: [String: String]? = nil,
-        _ told: Told<PeerReply>
+        _ told: Told<RPCDisposition>
     ) -> ReplicaInput {
-        .peerRequest(
-            PeerRequest(
+        .inboundRPC(
+            InboundRPC(
                 request: request,
                 from: peer,
-                starts: StartHistory(count: 0),
-                knownStart: nil,
+                boots: BootHistory(count: 0),
+                recordedBoot: nil,
                 epoch: .initial,
                 hlc: .zero,
                 clock: nil,
                 url: url,
                 addresses: addresses,
-                respond: told.note
+                respond: told.record
             )
         )
     }
 
     /// The second member's answer to this message.
     static func answered(
-        _ message: PeerMessage,
+        _ message: OutboundRPC,
         _ reply: RPCReply,
-        starts: StartHistory = StartHistory(count: 0)
+        boots: BootHistory = BootHistory(count: 0)
     ) -> ReplicaInput {
-        let answer = AnswerFromPeer(
+        let answer = InboundReply(
             reply: reply,
             from: peer,
             epoch: .initial,
-            starts: starts,
+            boots: boots,
             hlc: .zero,
             diskFull: false,
             roomBytes: 1 << 20,
@@ -156,7 +156,7 @@ extension ReplicaOnPaper {
             reads: .first,
             exchange: nil
         )
-        return .peerReport(PeerReport(of: message, .answered(answer)))
+        return .rpcCompletion(RPCCompletion(of: message, .answered(answer)))
     }
 }
 
@@ -164,7 +164,7 @@ extension ReplicaOnPaper {
 final class Told<Outcome: Sendable>: Sendable {
     private let outcomes = Mutex<[Outcome]>([])
 
-    func note(_ outcome: Outcome) { outcomes.withLock { $0.append(outcome) } }
+    func record(_ outcome: Outcome) { outcomes.withLock { $0.append(outcome) } }
 
     var all: [Outcome] { outcomes.withLock { $0 } }
 }

@@ -21,7 +21,7 @@ final class RemovedNodeTests: XCTestCase {
 
     func testItTellsTheVotersWhereAMemberIsNow() throws {
         var replica = try removed()
-        func told(_ url: String, _ addresses: [String: String]? = nil) -> [PeerMessage] {
+        func told(_ url: String, _ addresses: [String: String]? = nil) -> [OutboundRPC] {
             replica.shell.sent = []
             let question = RPCRequest.requestVote(.asMember(lastEntry: .zero))
             replica.turn(after: .seconds(1), ReplicaOnPaper.asked(question, url: url, addresses: addresses, Told()))
@@ -41,10 +41,10 @@ final class RemovedNodeTests: XCTestCase {
         let sent = try XCTUnwrap(replica.shell.sent.first)
         replica.shell.work = []
         let vote = RequestVote.Reply(term: 2, isPreVote: true, granted: false)
-        replica.turn(ReplicaOnPaper.answered(sent, .requestVote(vote), starts: StartHistory(count: 3)))
+        replica.turn(ReplicaOnPaper.answered(sent, .requestVote(vote), boots: BootHistory(count: 3)))
         XCTAssertEqual(replica.shell.work.count, 0, "an older copy may have answered")
         let later = Epoch(number: 3, id: 3, parent: 2, fork: 9)
-        replica.turn(.peerReport(PeerReport(of: sent, .otherEpoch(later, from: sent.receiver))))
+        replica.turn(.rpcCompletion(RPCCompletion(of: sent, .otherEpoch(later, from: sent.receiver))))
         XCTAssertNil(replica.core.node.divergence, "it has no messages to choose between")
     }
 }

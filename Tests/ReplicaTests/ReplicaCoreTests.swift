@@ -16,7 +16,7 @@ final class ReplicaCoreTests: XCTestCase {
                 key: nil,
                 copies: 1,
                 holdUntil: replica.now + hold,
-                completion: told.note
+                completion: told.record
             )
         )
     }
@@ -40,8 +40,8 @@ final class ReplicaCoreTests: XCTestCase {
     /// Votes reach the disk in order with entries: those would keep this node from voting.
     func testMessagesForAFullDiskAreTurnedAway() throws {
         var replica = try ReplicaOnPaper(["a", "b", "c"])
-        var room = replica.directory.room
-        (room.acceptsProposals, room.segmentBytes, room.preparedBytes) = (false, 100, 0)
+        var diskSpace = replica.directory.diskSpace
+        (diskSpace.acceptsProposals, diskSpace.segmentBytes, diskSpace.preparedBytes) = (false, 100, 0)
         let first = try replica.directory.log.entry(at: 1)
         let entry = Entry(
             id: EntryID(term: 2, index: 2),
@@ -49,12 +49,12 @@ final class ReplicaCoreTests: XCTestCase {
             payload: [UInt8](repeating: 7, count: 1000),
             after: first.chain
         )
-        let told = Told<PeerReply>()
+        let told = Told<RPCDisposition>()
         func append(_ entries: [Entry]) -> ReplicaInput {
             let request = AppendEntries(term: 2, previous: first.id, entries: entries, commit: 1)
             return ReplicaOnPaper.asked(.appendEntries(request), told)
         }
-        replica.turn(.room(room), append([entry]))
+        replica.turn(.diskSpace(diskSpace), append([entry]))
         guard case .unavailable(let reason)? = told.all.last else { return XCTFail("\(told.all)") }
         XCTAssertTrue(reason.contains("full"), reason)
         XCTAssertTrue(replica.shell.written.allSatisfy(\.entries.isEmpty))
@@ -69,26 +69,26 @@ final class ReplicaCoreTests: XCTestCase {
         replica.core.campaign()
         replica.turn()
         try replica.writeAll()
-        let plenty = replica.directory.room
+        let plenty = replica.directory.diskSpace
         var none = plenty
         (none.acceptsProposals, none.proposalBytes) = (false, 0)
 
         let refused = Told<WriteOutcome>()
-        replica.turn(.room(none), write(replica, refused))
+        replica.turn(.diskSpace(none), write(replica, refused))
         guard case .notAccepted(.diskFull)? = refused.all.first else { return XCTFail("\(refused.all)") }
 
         let limited = Told<RetentionOutcome>()
-        replica.turn(.room(plenty), .retain(RetentionPolicy(maxBytes: 1), completion: limited.note))
+        replica.turn(.diskSpace(plenty), .retain(RetentionPolicy(maxBytes: 1), completion: limited.record))
         try replica.writeAll()
         XCTAssertEqual(limited.all.count, 1)
         let (patient, hasty) = (Told<WriteOutcome>(), Told<WriteOutcome>())
-        replica.turn(.room(none), write(replica, patient), write(replica, hold: .milliseconds(20), hasty))
+        replica.turn(.diskSpace(none), write(replica, patient), write(replica, hold: .milliseconds(20), hasty))
         replica.turn(after: .milliseconds(10))
         XCTAssertTrue(patient.all.isEmpty && hasty.all.isEmpty)
         replica.turn(after: .milliseconds(10))
         guard case .notAccepted(.diskFull)? = hasty.all.first else { return XCTFail("\(hasty.all)") }
         XCTAssertTrue(patient.all.isEmpty)
-        replica.turn(.room(plenty))
+        replica.turn(.diskSpace(plenty))
         try replica.writeAll()
         guard case .committed? = patient.all.first else { return XCTFail("\(patient.all)") }
     }
@@ -111,7 +111,7 @@ final class ReplicaCoreTests: XCTestCase {
         replica.core.campaign()
         replica.turn()
         try replica.writeAll()
-        replica.turn(.diskWork(.keys(StoredKeys())))
+        replica.turn(.diskWork(.keys(KeyTable())))
         let key = try XCTUnwrap(IdempotencyKey("k"))
         let draft = Draft(sender: "a", recipient: "b", content: "hello")
         let told = Told<WriteOutcome>()
@@ -124,7 +124,7 @@ final class ReplicaCoreTests: XCTestCase {
                         isRepetition: isRepetition,
                         copies: 1,
                         holdUntil: replica.now + .seconds(1),
-                        completion: told.note
+                        completion: told.record
                     )
                 )
             )
@@ -148,7 +148,7 @@ final class ReplicaCoreTests: XCTestCase {
         XCTAssertEqual(replica.shell.warnings, [])
         for _ in 1...2 {
             let told = Told<RetentionOutcome>()
-            replica.turn(.retain(RetentionPolicy(maxMessages: 20), completion: told.note))
+            replica.turn(.retain(RetentionPolicy(maxMessages: 20), completion: told.record))
             try replica.writeAll()
             XCTAssertEqual(told.all.count, 1)
         }
@@ -230,7 +230,7 @@ final class ReplicaCoreTests: XCTestCase {
     /// Who takes over a name is not where the one before was.
     func testALateAnswerSaysNothingOfTheWayToAPeer() throws {
         var replica = try ReplicaOnPaper(["a", "b", "c"])
-        var message = PeerMessage(
+        var message = OutboundRPC(
             number: 1000,
             receiver: MemberIdentity(id: "b", incarnation: 9),
             request: .heartbeat(Heartbeat(term: 1, commit: 0, round: 1)),
@@ -238,16 +238,16 @@ final class ReplicaCoreTests: XCTestCase {
             hlc: .zero
         )
         message.url = "http://elsewhere"
-        let answer = PeerReport.Outcome.otherEpoch(.initial, from: message.receiver)
-        replica.turn(.peerReport(PeerReport(of: message, answer)))
+        let answer = RPCCompletion.Outcome.otherEpoch(.initial, from: message.receiver)
+        replica.turn(.rpcCompletion(RPCCompletion(of: message, answer)))
         XCTAssertEqual(replica.core.peers.channels["b"]?.route.current, "http://b")
-        replica.turn(.peerReport(PeerReport(of: message, .refused(reason: "gone"))))
+        replica.turn(.rpcCompletion(RPCCompletion(of: message, .refused(reason: "gone"))))
         XCTAssertNil(replica.core.peers.channels["b"]?.route.failure)
     }
 
     func testAPeersRequestIsAnsweredOnceWhatItPromisesIsOnDisk() throws {
         var replica = try ReplicaOnPaper(["a", "b", "c"])
-        let told = Told<PeerReply>()
+        let told = Told<RPCDisposition>()
         let vote = RequestVote(term: 2, isPreVote: false, lastEntry: EntryID(term: 1, index: 1))
         replica.turn(after: .seconds(1), ReplicaOnPaper.asked(.requestVote(vote), told))
         XCTAssertTrue(told.all.isEmpty)

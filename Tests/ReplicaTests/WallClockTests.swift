@@ -12,7 +12,7 @@ final class WallClockTests: XCTestCase {
     @discardableResult
     private func look(after passed: UInt64 = 50, others: Int? = nil, _ offsets: Int64...) -> Bool {
         now += passed
-        return clock.look(
+        return clock.check(
             at: (Int64(now) + ahead) * 1000,
             now: Instant(nanoseconds: now * 1_000_000),
             offsets: offsets.map { $0 * 1000 },

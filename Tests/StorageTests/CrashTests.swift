@@ -22,7 +22,7 @@ final class CrashTests: StorageTestCase {
     private func run(_ workload: Workload, on disk: FaultyDisk, _ progress: inout Progress) throws {
         let directory = try insisting { try open(disk) }
         progress.opened = true
-        try insisting { try directory.adopt(cluster: cluster, formation: [1, 2, 3]) }
+        try insisting { try directory.adopt(cluster: cluster, bootstrap: [1, 2, 3]) }
         progress.adopted = true
         for (number, call) in workload.calls.enumerated() {
             progress.possible = progress.durable.states(within: call)
@@ -50,7 +50,7 @@ final class CrashTests: StorageTestCase {
         var complete = Progress()
         try run(workload, on: rehearsal, &complete)
         for operation in 1...rehearsal.operations - 8 {
-            for (distance, fate) in [(1, UnsyncedFate.drawn), (2, .lost), (2, .drawn), (3 + operation % 4, .drawn)] {
+            for (distance, fate) in [(1, PowerLossEffect.drawn), (2, .lost), (2, .drawn), (3 + operation % 4, .drawn)] {
                 let disk = FaultyDisk(seed: UInt64(operation * 10 + distance))
                 disk.inject(.noRoom, at: operation)
                 disk.inject(.powerCutWithin, at: operation + distance)
@@ -70,7 +70,7 @@ final class CrashTests: StorageTestCase {
         XCTAssertGreaterThan(try rehearsal.list("log").count, 3)
         for operation in 1...count {
             for fault in [FaultyDisk.Fault.powerCutBefore, .powerCutAfter, .powerCutWithin] {
-                for (fate, seeds) in [(UnsyncedFate.lost, 1), (.kept, 1), (.drawn, drawnSeeds)] {
+                for (fate, seeds) in [(PowerLossEffect.lost, 1), (.kept, 1), (.drawn, drawnSeeds)] {
                     for seed in 0..<seeds {
                         let disk = FaultyDisk(seed: UInt64(operation * 100 + seed))
                         disk.inject(fault, at: operation)
@@ -92,16 +92,17 @@ final class CrashTests: StorageTestCase {
         if progress.opened { XCTAssertEqual(identity.incarnation, 11, context) }
         if progress.adopted { XCTAssertEqual(identity.cluster, cluster, context) }
         guard identity.cluster != nil else { return }
-        XCTAssertEqual(identity.formation, [1, 2, 3], context)
+        XCTAssertEqual(identity.bootstrap, [1, 2, 3], context)
         let found = try contents(of: directory)
         guard progress.possible.contains(found) else {
             return XCTFail("\(context): \(found.hardState) with \(found.last) is none of the possible states")
         }
-        try goOn(directory, from: found, disk, context)
+        try proceed(directory, from: found, disk, context)
     }
 
     /// What was recovered can be built on, and is there again at the next start.
-    private func goOn(_ directory: DataDirectory, from found: LogModel, _ disk: FaultyDisk, _ context: String) throws {
+    private func proceed(_ directory: DataDirectory, from found: LogModel, _ disk: FaultyDisk, _ context: String) throws
+    {
         var generator = SeededGenerator(seed: 5)
         var model = found
         let part = Persist(
@@ -113,7 +114,7 @@ final class CrashTests: StorageTestCase {
         XCTAssertEqual(try contents(of: directory), model, context)
         let again = try open(disk.reboot(.lost))
         XCTAssertEqual(try contents(of: again), model, context)
-        XCTAssertEqual(again.recovered.starts.count, directory.recovered.starts.count + 1, context)
+        XCTAssertEqual(again.recovered.boots.count, directory.recovered.boots.count + 1, context)
     }
 
     /// A crash while recovering from a crash changes nothing.

@@ -19,22 +19,22 @@ final class DataDirectoryTests: StorageTestCase {
         let directory = try open(disk, incarnation: 42)
         XCTAssertTrue(directory.recovered.isNew)
         XCTAssertEqual(directory.identity, DirectoryIdentity(node: "a", incarnation: 42))
-        XCTAssertEqual(directory.recovered.starts.count, 1)
-        try directory.adopt(cluster: cluster, formation: [5])
+        XCTAssertEqual(directory.recovered.boots.count, 1)
+        try directory.adopt(cluster: cluster, bootstrap: [5])
         try directory.close()
         let again = try open(disk, incarnation: 43)
         XCTAssertFalse(again.recovered.isNew)
         XCTAssertEqual(
             again.recovered.identity,
-            DirectoryIdentity(node: "a", incarnation: 42, cluster: cluster, formation: [5])
+            DirectoryIdentity(node: "a", incarnation: 42, cluster: cluster, bootstrap: [5])
         )
-        XCTAssertEqual(again.recovered.starts.count, 2)
+        XCTAssertEqual(again.recovered.boots.count, 2)
     }
 
     func testANodeThatJoinedRemembersAsWhatAndThatItHasSettledIn() throws {
         let disk = FaultyDisk(seed: 1)
         let directory = try open(disk)
-        try directory.adopt(cluster: cluster, formation: nil, isWitness: true)
+        try directory.adopt(cluster: cluster, bootstrap: nil, isWitness: true)
         XCTAssertFalse(try open(disk.reboot(.lost)).identity.hasSettledIn)
         XCTAssertTrue(try open(disk.reboot(.lost)).identity.isWitness)
         try directory.settleIn()
@@ -119,9 +119,9 @@ final class DataDirectoryTests: StorageTestCase {
         let directory = try openFormed(disk)
         try directory.persist([part(1, 3)])
         let entry = try directory.log.entry(at: 3)
-        try directory.trim(to: BaseState(entry: entry.id, chain: entry.chain, membership: [1], state: [2]))
+        try directory.trim(to: StoredSnapshot(entry: entry.id, chain: entry.chain, membership: [1], state: [2]))
         let peer = Membership.Member(id: "b", kind: .voter, incarnation: 21, url: "http://b")
-        _ = try directory.notePeer(peer, StartHistory(count: 1))
+        _ = try directory.persistPeer(peer, BootHistory(count: 1))
         try directory.close()
         for path in ["identity", "base", "base.copy", "peers", "peers.copy", "vote"] {
             let copy = disk.copy()

@@ -73,7 +73,7 @@ final class DiskFaultTests: StorageTestCase {
                 for next in operation..<operation + count { disk.inject(fault, at: next) }
                 let context = "\(count) of \(fault) at \(operation)"
                 let directory = try insisting { try open(disk) }
-                try insisting { try directory.adopt(cluster: cluster, formation: [1, 2, 3]) }
+                try insisting { try directory.adopt(cluster: cluster, bootstrap: [1, 2, 3]) }
                 for call in workload.calls { try insisting { try directory.persist(call) } }
                 XCTAssertEqual(try contents(of: directory).entries, expected.entries, context)
                 XCTAssertEqual(try contents(of: openFormed(disk.reboot(.lost))), expected, context)
@@ -124,7 +124,7 @@ final class DiskFaultTests: StorageTestCase {
         var directory: DataDirectory?
         try retrying { directory = try open(disk) }
         let opened = try XCTUnwrap(directory)
-        try retrying { try opened.adopt(cluster: cluster, formation: [1, 2, 3]) }
+        try retrying { try opened.adopt(cluster: cluster, bootstrap: [1, 2, 3]) }
         for call in workload.calls { try retrying { try opened.persist(call) } }
         let found = try contents(of: opened)
         XCTAssertEqual(found.entries, expected.entries, context)
@@ -136,7 +136,7 @@ final class DiskFaultTests: StorageTestCase {
     /// A power cut after the disk was full and before there was room: the failed call left nothing, or all of a part.
     func testB19PowerCutOnAFullDisk() throws {
         for budget in stride(from: 12_000, through: 40_000, by: 331) {
-            for fate in [UnsyncedFate.lost, .kept, .drawn] {
+            for fate in [PowerLossEffect.lost, .kept, .drawn] {
                 let disk = FaultyDisk(seed: UInt64(budget))
                 let directory = try openFormed(disk)
                 disk.setWriteBudget(budget)
@@ -178,8 +178,8 @@ final class DiskFaultTests: StorageTestCase {
     func testProposalsAreRefusedBeforeTheLastRoomIsUsedAndTakenAgainByThemselves() throws {
         let disk = FaultyDisk(seed: 1)
         let directory = try openFormed(disk)
-        XCTAssertTrue(directory.room.acceptsProposals)
-        XCTAssertEqual(directory.room.segmentBytes, 2048 - 64)
+        XCTAssertTrue(directory.diskSpace.acceptsProposals)
+        XCTAssertEqual(directory.diskSpace.segmentBytes, 2048 - 64)
         disk.setCapacity(0)
         var model = LogModel()
         var generator = SeededGenerator(seed: 1)
@@ -193,17 +193,17 @@ final class DiskFaultTests: StorageTestCase {
             try directory.persist([part])
             model.apply(part)
         }
-        while directory.room.acceptsProposals { try append() }
-        XCTAssertLessThan(directory.room.segmentBytes, 512)
-        XCTAssertEqual(directory.room.freeBytes, 0)
+        while directory.diskSpace.acceptsProposals { try append() }
+        XCTAssertLessThan(directory.diskSpace.segmentBytes, 512)
+        XCTAssertEqual(directory.diskSpace.freeBytes, 0)
         // A vote and a few small entries still fit.
         try directory.persist([Persist(token: PersistToken(1000), hardState: HardState(term: 7, vote: "b"))])
         token = 1000
         try append()
-        XCTAssertFalse(directory.room.acceptsProposals)
+        XCTAssertFalse(directory.diskSpace.acceptsProposals)
         disk.setCapacity(nil)
-        XCTAssertTrue(directory.room.acceptsProposals)
-        XCTAssertGreaterThan(directory.room.preparedBytes, 0)
+        XCTAssertTrue(directory.diskSpace.acceptsProposals)
+        XCTAssertGreaterThan(directory.diskSpace.preparedBytes, 0)
         XCTAssertEqual(try contents(of: directory).entries, model.entries)
     }
 
@@ -229,14 +229,14 @@ final class DiskFaultTests: StorageTestCase {
         directory.log.preparer.wait()
         for _ in 1...500 {
             // The first look has it tried again; the second one comes while it is.
-            for _ in 1...2 { XCTAssertFalse(directory.room.acceptsProposals) }
+            for _ in 1...2 { XCTAssertFalse(directory.diskSpace.acceptsProposals) }
             directory.log.preparer.wait()
         }
         disk.setCapacity(nil)
         directory.log.preparer.wait()
-        _ = directory.room
+        _ = directory.diskSpace
         directory.log.preparer.wait()
-        XCTAssertTrue(directory.room.acceptsProposals)
+        XCTAssertTrue(directory.diskSpace.acceptsProposals)
     }
 
     func testAFullDiskIsNotTriedAgainBeforeTheInterval() throws {
@@ -250,9 +250,9 @@ final class DiskFaultTests: StorageTestCase {
         try fillFirstSegment(of: directory)
         disk.setCapacity(nil)
         clock.withLock { $0 = $0 + .milliseconds(999) }
-        XCTAssertEqual(directory.room.preparedBytes, 0)
+        XCTAssertEqual(directory.diskSpace.preparedBytes, 0)
         clock.withLock { $0 = $0 + .milliseconds(1) }
-        XCTAssertGreaterThan(directory.room.preparedBytes, 0)
+        XCTAssertGreaterThan(directory.diskSpace.preparedBytes, 0)
     }
 
     // MARK: Helpers

@@ -37,7 +37,7 @@ final class ForeignHistoryTests: StorageTestCase {
         let other = FaultyDisk(seed: 1)
         let (directory, model) = try makeLog(6, seed: 1, on: other)
         let entry = model.entries[3]
-        try directory.trim(to: BaseState(entry: entry.id, chain: entry.chain, membership: [], state: []))
+        try directory.trim(to: StoredSnapshot(entry: entry.id, chain: entry.chain, membership: [], state: []))
         try directory.close()
         let disk = FaultyDisk(seed: 2)
         try makeLog(6, seed: 2, on: disk).0.close()

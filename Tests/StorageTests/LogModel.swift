@@ -4,7 +4,7 @@ import Storage
 /// What a data directory should hold, kept the simplest way.
 struct LogModel: Hashable {
     var hardState = HardState.initial
-    var base: BaseState?
+    var base: StoredSnapshot?
     /// Those after the base.
     var entries: [Entry] = []
 
@@ -15,12 +15,12 @@ struct LogModel: Hashable {
         entries.removeLast(max(0, entries.count - (base?.entry.index ?? .zero).distance(to: index)))
     }
 
-    mutating func trim(to base: BaseState) {
+    mutating func trim(to base: StoredSnapshot) {
         entries.removeAll { $0.index <= base.entry.index }
         self.base = base
     }
 
-    mutating func install(_ base: BaseState) {
+    mutating func install(_ base: StoredSnapshot) {
         entries = []
         self.base = base
     }

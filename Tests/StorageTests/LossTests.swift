@@ -5,7 +5,7 @@ import XCTest
 
 /// What was written last is missing: the node starts, knows that it may have acknowledged more than it has, and goes
 /// on behind what is left (Pitfalls.md B8, B18).
-final class LossTests: DamageTestCase {
+final class LossTests: CorruptionTestCase {
     /// The directory opens, keeps a beginning of the log, and says that there was more, at each start.
     private func checkLoss(_ disk: FaultyDisk, _ model: LogModel, _ context: String) throws {
         let directory = try open(disk)
@@ -18,7 +18,7 @@ final class LossTests: DamageTestCase {
         try directory.persist([Persist(token: PersistToken(1), entries: Array(model.entries[kept.count...]))])
         let again = try open(disk.reboot(.lost))
         XCTAssertEqual(again.recovered.lostFrom, last.next, context)
-        XCTAssertEqual(again.recovered.damage, [], context)
+        XCTAssertEqual(again.recovered.corruption, [], context)
         XCTAssertEqual(try contents(of: again).entries, model.entries, context)
         XCTAssertNotNil(again.obstacle, context)
     }
@@ -74,9 +74,9 @@ final class LossTests: DamageTestCase {
             { $0.plant(Array(($0.bytes(of: self.second) ?? []).prefix(300)), at: self.second) },
             { disk in for path in [self.first, self.second] { disk.plant(nil, at: path) } },
         ]
-        for (number, damage) in damages.enumerated() {
+        for (number, corruption) in damages.enumerated() {
             let damaged = disk.copy()
-            damage(damaged)
+            corruption(damaged)
             let rehearsal = damaged.copy()
             let expected = try open(rehearsal).recovered.lostFrom
             XCTAssertNotNil(expected)
@@ -99,7 +99,7 @@ final class LossTests: DamageTestCase {
         let before = disk.copy()
         let directory = try open(disk)
         let entry = try XCTUnwrap(model.entries.last)
-        let base = BaseState(entry: entry.id, chain: entry.chain, membership: [1], state: [2])
+        let base = StoredSnapshot(entry: entry.id, chain: entry.chain, membership: [1], state: [2])
         try directory.trim(to: base)
         for path in ["base", "base.copy"] { before.plant(disk.bytes(of: path), at: path) }
         // The last batch is cut off as torn: nothing stands behind it once the seal is gone.

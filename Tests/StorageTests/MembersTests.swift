@@ -14,7 +14,7 @@ final class MembersTests: StorageTestCase {
         let directory = try openJoined(disk)
         try directory.persist([membership([a, b], token: 1, after: directory)])
         XCTAssertEqual(try directory.everyKnownMember(), [a, b])
-        try damage("http://b:1", on: disk)
+        try corruption("http://b:1", on: disk)
         assertThrows("damaged", try directory.log.entry(at: 1))
         XCTAssertEqual(try directory.everyKnownMember(), [a, b])
     }
@@ -25,7 +25,7 @@ final class MembersTests: StorageTestCase {
         try directory.persist([membership([a, b], token: 1, after: directory)])
         try directory.close()
         let again = try openJoined(disk.reboot(.lost))
-        try damage("http://b:1", on: disk)
+        try corruption("http://b:1", on: disk)
         XCTAssertEqual(try again.everyKnownMember(), [a, b])
     }
 
@@ -35,15 +35,15 @@ final class MembersTests: StorageTestCase {
         let part = membership([a, b], token: 1, after: directory)
         try directory.persist([part])
         // The node heard from the other one.
-        _ = try directory.notePeer(b, StartHistory(count: 1))
+        _ = try directory.persistPeer(b, BootHistory(count: 1))
         try directory.close()
-        try damage("http://b:1", on: disk)
+        try corruption("http://b:1", on: disk)
         let again = try openJoined(disk.reboot(.lost))
-        XCTAssertEqual(again.log.damage.lostRanges, [1...1])
+        XCTAssertEqual(again.log.corruption.lostRanges, [1...1])
         XCTAssertEqual(try again.everyKnownMember(), [b])
         // Then it may be damaged once more.
         try again.repair(part.entries)
-        XCTAssertEqual(again.log.damage, [])
+        XCTAssertEqual(again.log.corruption, [])
         XCTAssertEqual(try again.everyKnownMember(), [a, b])
     }
 
@@ -62,7 +62,7 @@ final class MembersTests: StorageTestCase {
         XCTAssertEqual(try directory.everyKnownMember(), [a, b])
         let base = try directory.log.entry(at: 2)
         try directory.trim(
-            to: BaseState(entry: base.id, chain: base.chain, membership: base.payload, state: [])
+            to: StoredSnapshot(entry: base.id, chain: base.chain, membership: base.payload, state: [])
         )
         XCTAssertEqual(try directory.everyKnownMember(), [a])
     }
@@ -99,7 +99,7 @@ final class MembersTests: StorageTestCase {
     /// One that joined: what it knows of the others came with its log.
     private func openJoined(_ disk: FaultyDisk) throws -> DataDirectory {
         let directory = try open(disk)
-        if directory.identity.cluster == nil { try directory.adopt(cluster: cluster, formation: nil) }
+        if directory.identity.cluster == nil { try directory.adopt(cluster: cluster, bootstrap: nil) }
         return directory
     }
 
@@ -121,7 +121,7 @@ final class MembersTests: StorageTestCase {
         return part
     }
 
-    private func damage(_ text: String, on disk: FaultyDisk) throws {
+    private func corruption(_ text: String, on disk: FaultyDisk) throws {
         let bytes = try XCTUnwrap(disk.bytes(of: path))
         let pattern = Array(text.utf8)
         let place = bytes.indices.dropLast(pattern.count).first { Array(bytes[$0..<$0 + pattern.count]) == pattern }

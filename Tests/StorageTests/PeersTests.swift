@@ -8,27 +8,27 @@ final class PeersTests: StorageTestCase {
     private let b = Membership.Member(id: "b", kind: .voter, incarnation: 21, url: "http://b:1")
     private let c = Membership.Member(id: "c", kind: .witness, incarnation: 31, url: "http://c:1")
 
-    private func start(_ count: UInt64, of member: Membership.Member) -> PeerStart {
-        PeerStart(member, start: KnownStart(count: count))
+    private func start(_ count: UInt64, of member: Membership.Member) -> PeerBootRecord {
+        PeerBootRecord(member, start: KnownBoot(count: count))
     }
 
     /// A copy that was started as often as the original has other numbers.
     func testB18ACopyIsToldFromTheOriginal() throws {
         let disk = FaultyDisk(seed: 1)
         let directory = try openFormed(disk)
-        let common = StartHistory(count: 2, ids: [72, 71])
-        XCTAssertEqual(try directory.notePeer(b, common), .current)
+        let common = BootHistory(count: 2, ids: [72, 71])
+        XCTAssertEqual(try directory.persistPeer(b, common), .current)
         let original = common.next(id: 73)
         let copy = common.next(id: 83)
         XCTAssertEqual(directory.standing(of: b.identity, original), .news)
-        XCTAssertEqual(try directory.notePeer(b, original), .current)
-        let noted = KnownStart(count: 3, id: 73)
+        XCTAssertEqual(try directory.persistPeer(b, original), .current)
+        let noted = KnownBoot(count: 3, id: 73)
         for later in [copy, copy.next(id: 84), copy.next(id: 84).next(id: 85), common] {
             XCTAssertEqual(directory.standing(of: b.identity, later), .lacks(noted))
-            XCTAssertEqual(try directory.notePeer(b, later), .lacks(noted))
+            XCTAssertEqual(try directory.persistPeer(b, later), .lacks(noted))
         }
         let again = try openFormed(disk.reboot(.lost))
-        XCTAssertEqual(again.knownStart(of: b.identity), noted)
+        XCTAssertEqual(again.recordedBoot(of: b.identity), noted)
         XCTAssertEqual(again.standing(of: b.identity, copy), .lacks(noted))
         XCTAssertEqual(again.standing(of: b.identity, original.next(id: 74)), .news)
     }
@@ -36,14 +36,14 @@ final class PeersTests: StorageTestCase {
     /// Releases that only count their starts are judged by the counts.
     func testStartsWithoutNumbers() throws {
         let directory = try openFormed(FaultyDisk(seed: 1))
-        XCTAssertEqual(try directory.notePeer(b, StartHistory(count: 2)), .current)
-        XCTAssertEqual(directory.standing(of: b.identity, StartHistory(count: 2)), .current)
-        XCTAssertEqual(directory.standing(of: b.identity, StartHistory(count: 2, ids: [72])), .news)
-        XCTAssertEqual(try directory.notePeer(b, StartHistory(count: 3, ids: [73])), .current)
+        XCTAssertEqual(try directory.persistPeer(b, BootHistory(count: 2)), .current)
+        XCTAssertEqual(directory.standing(of: b.identity, BootHistory(count: 2)), .current)
+        XCTAssertEqual(directory.standing(of: b.identity, BootHistory(count: 2, ids: [72])), .news)
+        XCTAssertEqual(try directory.persistPeer(b, BootHistory(count: 3, ids: [73])), .current)
         // It went back to such a release, and came again.
-        XCTAssertEqual(try directory.notePeer(b, StartHistory(count: 4)), .current)
-        XCTAssertEqual(try directory.notePeer(b, StartHistory(count: 5, ids: [75])), .current)
-        XCTAssertEqual(directory.knownStart(of: b.identity), KnownStart(count: 5, id: 75))
+        XCTAssertEqual(try directory.persistPeer(b, BootHistory(count: 4)), .current)
+        XCTAssertEqual(try directory.persistPeer(b, BootHistory(count: 5, ids: [75])), .current)
+        XCTAssertEqual(directory.recordedBoot(of: b.identity), KnownBoot(count: 5, id: 75))
     }
 
     /// The numbers of the latest starts are on the disk, beside a vote of any length.
@@ -51,9 +51,9 @@ final class PeersTests: StorageTestCase {
         let disk = FaultyDisk(seed: 1)
         for start in 1...60 {
             let directory = try open(disk, start: UInt64(start))
-            XCTAssertEqual(directory.recovered.starts.count, UInt64(start))
-            let kept = (1...start).reversed().prefix(StartHistory.idsMax).map(UInt64.init)
-            XCTAssertEqual(directory.recovered.starts.ids, kept)
+            XCTAssertEqual(directory.recovered.boots.count, UInt64(start))
+            let kept = (1...start).reversed().prefix(BootHistory.idsMax).map(UInt64.init)
+            XCTAssertEqual(directory.recovered.boots.ids, kept)
             try directory.close()
         }
         let directory = try openFormed(disk)
@@ -61,30 +61,30 @@ final class PeersTests: StorageTestCase {
         try directory.persist([Persist(token: PersistToken(1), hardState: vote)])
         let again = try openFormed(disk.reboot(.lost))
         XCTAssertEqual(again.hardState, vote)
-        XCTAssertEqual(again.recovered.starts.ids.dropFirst(2).first, 60)
+        XCTAssertEqual(again.recovered.boots.ids.dropFirst(2).first, 60)
     }
 
     func testB18AnOlderDirectoryIsNoticed() throws {
         let disk = FaultyDisk(seed: 1)
         let directory = try openFormed(disk)
-        XCTAssertEqual(directory.recovered.peerStarts, [])
-        XCTAssertEqual(try directory.notePeer(b, StartHistory(count: 4)), .current)
-        XCTAssertEqual(try directory.notePeer(b, StartHistory(count: 4)), .current)
-        XCTAssertEqual(try directory.notePeer(b, StartHistory(count: 3)), .lacks(KnownStart(count: 4)))
-        XCTAssertEqual(try directory.notePeer(c, StartHistory(count: 1)), .current)
-        XCTAssertEqual(try directory.notePeer(b, StartHistory(count: 7)), .current)
-        XCTAssertEqual(try directory.notePeer(b, StartHistory(count: 6)), .lacks(KnownStart(count: 7)))
+        XCTAssertEqual(directory.recovered.peerBoots, [])
+        XCTAssertEqual(try directory.persistPeer(b, BootHistory(count: 4)), .current)
+        XCTAssertEqual(try directory.persistPeer(b, BootHistory(count: 4)), .current)
+        XCTAssertEqual(try directory.persistPeer(b, BootHistory(count: 3)), .lacks(KnownBoot(count: 4)))
+        XCTAssertEqual(try directory.persistPeer(c, BootHistory(count: 1)), .current)
+        XCTAssertEqual(try directory.persistPeer(b, BootHistory(count: 7)), .current)
+        XCTAssertEqual(try directory.persistPeer(b, BootHistory(count: 6)), .lacks(KnownBoot(count: 7)))
         let again = try openFormed(disk.reboot(.lost))
-        XCTAssertEqual(Set(again.recovered.peerStarts), [start(7, of: b), start(1, of: c)])
-        XCTAssertEqual(try again.notePeer(b, StartHistory(count: 6)), .lacks(KnownStart(count: 7)))
-        XCTAssertEqual(try again.notePeer(b, StartHistory(count: 8)), .current)
+        XCTAssertEqual(Set(again.recovered.peerBoots), [start(7, of: b), start(1, of: c)])
+        XCTAssertEqual(try again.persistPeer(b, BootHistory(count: 6)), .lacks(KnownBoot(count: 7)))
+        XCTAssertEqual(try again.persistPeer(b, BootHistory(count: 8)), .current)
     }
 
     func testB18ADirectoryKnownToBeAnOlderCopyIsAnObstacleToEveryStart() throws {
         let disk = FaultyDisk(seed: 1)
         let directory = try openFormed(disk)
         XCTAssertNil(directory.obstacle)
-        try directory.noteOutdated()
+        try directory.persistOutdated()
         XCTAssertNotNil(directory.obstacle)
         let again = try openFormed(disk.reboot(.lost))
         XCTAssertNotNil(again.obstacle)
@@ -97,21 +97,21 @@ final class PeersTests: StorageTestCase {
         let disk = FaultyDisk(seed: 1)
         let directory = try openFormed(disk)
         let other = Membership.Member(id: "b", kind: .voter, incarnation: 22, url: "http://b:2")
-        XCTAssertEqual(try directory.notePeer(b, StartHistory(count: 9)), .current)
-        XCTAssertEqual(try directory.notePeer(other, StartHistory(count: 1)), .current)
+        XCTAssertEqual(try directory.persistPeer(b, BootHistory(count: 9)), .current)
+        XCTAssertEqual(try directory.persistPeer(other, BootHistory(count: 1)), .current)
         XCTAssertEqual(
-            try openFormed(disk.reboot(.lost)).notePeer(b, StartHistory(count: 8)),
-            .lacks(KnownStart(count: 9))
+            try openFormed(disk.reboot(.lost)).persistPeer(b, BootHistory(count: 8)),
+            .lacks(KnownBoot(count: 9))
         )
     }
 
     func testWhatIsKnownIsNotWrittenAgain() throws {
         let disk = FaultyDisk(seed: 1)
         let directory = try openFormed(disk)
-        _ = try directory.notePeer(b, StartHistory(count: 2))
+        _ = try directory.persistPeer(b, BootHistory(count: 2))
         let operations = disk.operations
-        _ = try directory.notePeer(b, StartHistory(count: 2))
-        _ = try directory.notePeer(b, StartHistory(count: 1))
+        _ = try directory.persistPeer(b, BootHistory(count: 2))
+        _ = try directory.persistPeer(b, BootHistory(count: 1))
         XCTAssertEqual(disk.operations, operations)
     }
 
@@ -122,12 +122,12 @@ final class PeersTests: StorageTestCase {
         let formed = try openFormed(rehearsal)
         let before = rehearsal.copy()
         let start = rehearsal.operations
-        for (peer, boot) in notes { _ = try formed.notePeer(peer, StartHistory(count: boot)) }
+        for (peer, boot) in notes { _ = try formed.persistPeer(peer, BootHistory(count: boot)) }
         let opening = before.copy()
         _ = try openFormed(opening)
         for operation in opening.operations + 1...opening.operations + rehearsal.operations - start {
             for fault in [FaultyDisk.Fault.powerCutBefore, .powerCutAfter, .powerCutWithin] {
-                for fate in [UnsyncedFate.lost, .kept, .drawn] {
+                for fate in [PowerLossEffect.lost, .kept, .drawn] {
                     let disk = before.copy()
                     disk.inject(fault, at: operation)
                     let directory = try openFormed(disk)
@@ -135,12 +135,12 @@ final class PeersTests: StorageTestCase {
                     var next: (Membership.Member, UInt64)?
                     for (peer, boot) in notes {
                         next = (peer, boot)
-                        guard (try? directory.notePeer(peer, StartHistory(count: boot))) != nil else { break }
+                        guard (try? directory.persistPeer(peer, BootHistory(count: boot))) != nil else { break }
                         noted[peer] = boot
                     }
                     var possible = noted
                     if let (peer, boot) = next { possible[peer] = boot }
-                    let found = try openFormed(disk.reboot(fate)).recovered.peerStarts
+                    let found = try openFormed(disk.reboot(fate)).recovered.peerBoots
                     let boots = Dictionary(
                         uniqueKeysWithValues: try found.map { (try XCTUnwrap($0.member), $0.start.count) }
                     )
@@ -153,8 +153,8 @@ final class PeersTests: StorageTestCase {
     func testEverySingleBit() throws {
         let disk = FaultyDisk(seed: 1)
         let directory = try openFormed(disk)
-        _ = try directory.notePeer(b, StartHistory(count: 3))
-        _ = try directory.notePeer(c, StartHistory(count: 4))
+        _ = try directory.persistPeer(b, BootHistory(count: 3))
+        _ = try directory.persistPeer(c, BootHistory(count: 4))
         try directory.close()
         let durable = disk.copy()
         for path in ["peers", "peers.copy"] {
@@ -162,8 +162,8 @@ final class PeersTests: StorageTestCase {
                 let copy = durable.copy()
                 copy.flip(bit: offset % 8, ofByte: offset, in: path)
                 let again = try openFormed(copy)
-                XCTAssertEqual(again.recovered.damage, [Damage(file: path, offset: 0)])
-                XCTAssertEqual(again.recovered.peerStarts, [start(3, of: b), start(4, of: c)])
+                XCTAssertEqual(again.recovered.corruption, [Corruption(file: path, offset: 0)])
+                XCTAssertEqual(again.recovered.peerBoots, [start(3, of: b), start(4, of: c)])
                 XCTAssertEqual(copy.bytes(of: path), durable.bytes(of: path), "made good")
             }
         }
@@ -175,7 +175,7 @@ final class PeersTests: StorageTestCase {
     func testNotesOfAnEarlierRelease() throws {
         let disk = FaultyDisk(seed: 1)
         let directory = try openFormed(disk)
-        _ = try directory.notePeer(b, StartHistory(count: 3))
+        _ = try directory.persistPeer(b, BootHistory(count: 3))
         try directory.close()
         var bytes = try XCTUnwrap(disk.bytes(of: "peers"))
         // Kind, length and URL, the number of the start, and the checksum.
@@ -185,21 +185,21 @@ final class PeersTests: StorageTestCase {
         for place in 0..<4 { bytes.append(UInt8(truncatingIfNeeded: checksum.value >> UInt32(8 * place))) }
         for path in ["peers", "peers.copy"] { disk.plant(bytes, at: path) }
         let again = try openFormed(disk)
-        XCTAssertEqual(again.recovered.peerStarts, [PeerStart(peer: b.identity, start: KnownStart(count: 3))])
-        XCTAssertEqual(try again.notePeer(c, StartHistory(count: 1)), .current)
-        let notes = [PeerStart(peer: b.identity, start: KnownStart(count: 3)), start(1, of: c)]
-        XCTAssertEqual(try openFormed(disk.reboot(.lost)).recovered.peerStarts, notes)
-        XCTAssertEqual(try again.notePeer(b, StartHistory(count: 4)), .current)
-        XCTAssertEqual(Set(try openFormed(disk.reboot(.lost)).recovered.peerStarts), [start(4, of: b), notes[1]])
+        XCTAssertEqual(again.recovered.peerBoots, [PeerBootRecord(peer: b.identity, start: KnownBoot(count: 3))])
+        XCTAssertEqual(try again.persistPeer(c, BootHistory(count: 1)), .current)
+        let notes = [PeerBootRecord(peer: b.identity, start: KnownBoot(count: 3)), start(1, of: c)]
+        XCTAssertEqual(try openFormed(disk.reboot(.lost)).recovered.peerBoots, notes)
+        XCTAssertEqual(try again.persistPeer(b, BootHistory(count: 4)), .current)
+        XCTAssertEqual(Set(try openFormed(disk.reboot(.lost)).recovered.peerBoots), [start(4, of: b), notes[1]])
     }
 
     func testAFullDiskNotesNothing() throws {
         let disk = FaultyDisk(seed: 1)
         let directory = try openFormed(disk)
         disk.setCapacity(0)
-        assertThrows("diskFull", try directory.notePeer(b, StartHistory(count: 3)))
+        assertThrows("diskFull", try directory.persistPeer(b, BootHistory(count: 3)))
         disk.setCapacity(nil)
-        XCTAssertEqual(try directory.notePeer(b, StartHistory(count: 3)), .current)
-        XCTAssertEqual(try openFormed(disk.reboot(.lost)).recovered.peerStarts, [start(3, of: b)])
+        XCTAssertEqual(try directory.persistPeer(b, BootHistory(count: 3)), .current)
+        XCTAssertEqual(try openFormed(disk.reboot(.lost)).recovered.peerBoots, [start(3, of: b)])
     }
 }

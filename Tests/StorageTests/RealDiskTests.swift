@@ -32,14 +32,14 @@ final class RealDiskTests: StorageTestCase {
 
     func testAWorkloadIsThereAfterAReopen() throws {
         let directory = try open()
-        try directory.adopt(cluster: cluster, formation: [1])
+        try directory.adopt(cluster: cluster, bootstrap: [1])
         var model = LogModel()
         for call in Workload(seed: 9, calls: 300, payloadBytesMax: 1000).calls {
             try directory.persist(call)
             for part in call { model.apply(part) }
         }
         XCTAssertGreaterThan(directory.syncLatencies.quantile(0.99) ?? .zero, .zero)
-        XCTAssertGreaterThan(directory.room.freeBytes ?? 0, 0)
+        XCTAssertGreaterThan(directory.diskSpace.freeBytes ?? 0, 0)
         try directory.close()
         let again = try open(incarnation: 2)
         XCTAssertEqual(try contents(of: again), model)
@@ -52,7 +52,7 @@ final class RealDiskTests: StorageTestCase {
         var model = LogModel()
         do {
             let directory = try open()
-            try directory.adopt(cluster: cluster, formation: [1])
+            try directory.adopt(cluster: cluster, bootstrap: [1])
             for call in Workload(seed: 10, calls: 50).calls {
                 try directory.persist(call)
                 for part in call { model.apply(part) }
@@ -67,12 +67,12 @@ final class RealDiskTests: StorageTestCase {
         settings.preparesInBackground = true
         let disk = try RealDisk(path: path)
         let directory = try DataDirectory.open(on: disk, node: "a", incarnation: 1, settings: settings)
-        try directory.adopt(cluster: cluster, formation: nil)
+        try directory.adopt(cluster: cluster, bootstrap: nil)
         let done = Atomic(false)
         let askers = DispatchGroup()
         for _ in 0..<3 {
             DispatchQueue.global().async(group: askers) {
-                while !done.load(ordering: .acquiring) { XCTAssertTrue(directory.room.acceptsProposals) }
+                while !done.load(ordering: .acquiring) { XCTAssertTrue(directory.diskSpace.acceptsProposals) }
             }
         }
         var model = LogModel()

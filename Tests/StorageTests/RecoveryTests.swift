@@ -100,8 +100,8 @@ final class RecoveryTests: StorageTestCase {
     func testB14ATornBatchBeforeAWholeOneIsDamage() throws {
         let (disk, _) = try makeLog(batches: 3)
         try zero(headerBytes + 40..<headerBytes + 80, of: first, on: disk)
-        let damage = try openFormed(disk).recovered.damage
-        XCTAssertEqual(damage, [Damage(file: first, offset: headerBytes + 40, entries: 1...2)])
+        let corruption = try openFormed(disk).recovered.corruption
+        XCTAssertEqual(corruption, [Corruption(file: first, offset: headerBytes + 40, entries: 1...2)])
     }
 
     /// The last batch of a sealed log is known to have been whole.
@@ -114,10 +114,10 @@ final class RecoveryTests: StorageTestCase {
         // Into the mark, and into the last entry before it.
         let mark = try openFormed(flipped(stop - 1, on: disk))
         XCTAssertEqual(mark.log.summary, directory.log.summary)
-        XCTAssertEqual(mark.recovered.damage, [Damage(file: first, offset: stop - 56)])
+        XCTAssertEqual(mark.recovered.corruption, [Corruption(file: first, offset: stop - 56)])
         let entry = try openFormed(flipped(stop - 56 - 8, on: disk))
         XCTAssertEqual(entry.log.summary, directory.log.summary)
-        XCTAssertEqual(entry.recovered.damage.compactMap(\.entries), [4...4])
+        XCTAssertEqual(entry.recovered.corruption.compactMap(\.entries), [4...4])
     }
 
     func testSealingTwiceOrAnEmptyLogWritesNothing() throws {
@@ -138,7 +138,7 @@ final class RecoveryTests: StorageTestCase {
         XCTAssertEqual(try disk.list("log").count, 2)
         XCTAssertEqual(try end(of: second, on: disk), headerBytes)
         let directory = try openFormed(disk)
-        XCTAssertEqual(directory.room.preparedBytes, 4096)
+        XCTAssertEqual(directory.diskSpace.preparedBytes, 4096)
         XCTAssertEqual(try contents(of: directory).entries, model.entries)
     }
 
@@ -156,9 +156,9 @@ final class RecoveryTests: StorageTestCase {
         // Without the mark that says the log goes on, and without the batch before it.
         try zero(stop - 140..<stop, of: first, on: disk)
         let directory = try openFormed(disk)
-        let lost = try XCTUnwrap(directory.recovered.damage.first?.entries)
+        let lost = try XCTUnwrap(directory.recovered.corruption.first?.entries)
         XCTAssertEqual(directory.log.summary.last, model.last)
-        XCTAssertEqual(directory.log.damage.map(\.file), [first])
+        XCTAssertEqual(directory.log.corruption.map(\.file), [first])
         XCTAssertEqual(
             try directory.log.entries(from: 1, through: lost.lowerBound.previous, bytesMax: 1 << 20),
             Array(model.entries.prefix(Int(lost.lowerBound.rawValue) - 1))
@@ -173,7 +173,7 @@ final class RecoveryTests: StorageTestCase {
             for path in missing { copy.plant(nil, at: path) }
             let directory = try openFormed(copy)
             XCTAssertNil(directory.recovered.lostFrom)
-            let lost = try XCTUnwrap(directory.recovered.damage.compactMap(\.entries).first)
+            let lost = try XCTUnwrap(directory.recovered.corruption.compactMap(\.entries).first)
             assertThrows("damaged", try directory.log.entry(at: lost.lowerBound))
             try directory.repair(model.entries.filter { $0.index >= lost.lowerBound && $0.index < 120 })
             XCTAssertEqual(try contents(of: directory).entries, model.entries)

@@ -4,7 +4,7 @@ import Storage
 import XCTest
 
 /// Good copies, and others.
-final class RepairTests: DamageTestCase {
+final class RepairTests: CorruptionTestCase {
     /// A log of whose entries 5 to 8 not even the records' headers can be read, and what it holds. The ninth can't be
     /// checked without them.
     private func makeDamaged() throws -> (FaultyDisk, LogModel, DataDirectory) {
@@ -14,8 +14,8 @@ final class RepairTests: DamageTestCase {
             disk.flip(bit: 2, ofByte: offset + 9, in: path)
         }
         let directory = try open(disk)
-        XCTAssertEqual(directory.recovered.damage.compactMap(\.entries?.lowerBound).min(), 5)
-        XCTAssertEqual(directory.recovered.damage.compactMap(\.entries?.upperBound).max(), 9)
+        XCTAssertEqual(directory.recovered.corruption.compactMap(\.entries?.lowerBound).min(), 5)
+        XCTAssertEqual(directory.recovered.corruption.compactMap(\.entries?.upperBound).max(), 9)
         return (disk, model, directory)
     }
 
@@ -52,7 +52,7 @@ final class RepairTests: DamageTestCase {
         assertThrows("mismatch", try directory.repair(copies(model, 5...9).map(\.withoutPayload)))
         assertThrows("mismatch", try directory.repair(copies(model, 7...9) + copies(model, 5...6)))
         // Nothing of it was taken, and nothing else became unreadable.
-        XCTAssertEqual(directory.log.damage, directory.recovered.damage)
+        XCTAssertEqual(directory.log.corruption, directory.recovered.corruption)
         try checkServed(directory, model.entries, "after refused copies")
         try repair(directory, from: model.entries, "after refused copies")
         XCTAssertEqual(try contents(of: open(disk.reboot(.lost))).entries, model.entries)
@@ -62,10 +62,10 @@ final class RepairTests: DamageTestCase {
     func testCopiesInAnyOrder() throws {
         let (disk, model, directory) = try makeDamaged()
         for index in [9, 7, 5, 6, 8] {
-            XCTAssertFalse(directory.log.damage.isEmpty)
+            XCTAssertFalse(directory.log.corruption.isEmpty)
             try directory.repair(copies(model, index...index))
         }
-        XCTAssertEqual(directory.log.damage, [])
+        XCTAssertEqual(directory.log.corruption, [])
         XCTAssertEqual(try contents(of: directory).entries, model.entries)
         XCTAssertEqual(try contents(of: open(disk.reboot(.lost))).entries, model.entries)
         try directory.repair(model.entries)
@@ -83,11 +83,11 @@ final class RepairTests: DamageTestCase {
             disk.flip(bit: 2, ofByte: offset + 33, in: path)
         }
         assertThrows("damaged", try directory.log.entry(at: model.entries[first].index))
-        XCTAssertEqual(directory.log.damage.lostRanges.map(\.count), [1])
+        XCTAssertEqual(directory.log.corruption.lostRanges.map(\.count), [1])
         let sources = [Copies(id: "b", entries: model.entries)]
         let repair = LogRepair(directory: directory, sources: sources, withoutPayloads: false, mustStop: { false })
         XCTAssertEqual(try repair.run(), [])
-        XCTAssertEqual(directory.log.damage, [])
+        XCTAssertEqual(directory.log.corruption, [])
         XCTAssertEqual(try contents(of: open(disk.reboot(.lost))).entries, model.entries)
     }
 
@@ -117,7 +117,7 @@ final class RepairTests: DamageTestCase {
                     // Whatever a read meets.
                     for neighbour in neighbours where (try? directory.log.entry(at: neighbour.index)) != neighbour {
                         XCTAssertEqual(try repair.run(), [], context)
-                        XCTAssertEqual(directory.log.damage, [], context)
+                        XCTAssertEqual(directory.log.corruption, [], context)
                     }
                     XCTAssertEqual(try contents(of: directory).entries, model.entries, context)
                 }
@@ -141,7 +141,7 @@ final class RepairTests: DamageTestCase {
             XCTAssertNotEqual(try nobody.run(), [])
             let repair = LogRepair(directory: directory, sources: [others], withoutPayloads: false, mustStop: { false })
             XCTAssertEqual(try repair.run(), [])
-            XCTAssertEqual(directory.log.damage, [])
+            XCTAssertEqual(directory.log.corruption, [])
             XCTAssertEqual(try contents(of: directory).entries, model.entries)
         }
     }
@@ -162,7 +162,7 @@ final class RepairTests: DamageTestCase {
                     for lost in [1, other] {
                         assertThrows("damaged", try directory.log.entry(at: model.entries[lost].index))
                     }
-                    let base = BaseState(entry: last.id, chain: last.chain, membership: [], state: [1])
+                    let base = StoredSnapshot(entry: last.id, chain: last.chain, membership: [], state: [1])
                     var expected = model
                     expected.trim(to: base)
                     let repair = LogRepair(
@@ -182,14 +182,14 @@ final class RepairTests: DamageTestCase {
     private struct Copies: CopySource {
         let id: NodeID
         let entries: [Entry]
-        var base: BaseState?
+        var base: StoredSnapshot?
 
-        func copies(of range: ClosedRange<LogIndex>) -> Result<[Entry], NoCopy> {
+        func copies(of range: ClosedRange<LogIndex>) -> Result<[Entry], CopyUnavailable> {
             if let base, range.lowerBound <= base.entry.index {
-                return .failure(NoCopy(reason: "\(id) has removed them", base: base))
+                return .failure(CopyUnavailable(reason: "\(id) has removed them", base: base))
             }
             let copies = entries.filter { range.contains($0.index) }
-            return copies.isEmpty ? .failure(NoCopy(reason: "\(id) has none")) : .success(copies)
+            return copies.isEmpty ? .failure(CopyUnavailable(reason: "\(id) has none")) : .success(copies)
         }
     }
 
@@ -254,7 +254,7 @@ final class RepairTests: DamageTestCase {
                 XCTAssertThrowsError(
                     try {
                         let directory = try open(copy)
-                        while !directory.log.damage.isEmpty { try directory.repair(model.entries) }
+                        while !directory.log.corruption.isEmpty { try directory.repair(model.entries) }
                     }()
                 )
                 try checkRepairable(copy.reboot(), model, "operation \(operation) \(fault)")
@@ -270,7 +270,7 @@ final class RepairTests: DamageTestCase {
         try checkServed(directory, model.entries, "on a full disk")
         disk.setWriteBudget(nil)
         try directory.repair(model.entries)
-        XCTAssertEqual(directory.log.damage, [])
+        XCTAssertEqual(directory.log.corruption, [])
         XCTAssertEqual(try contents(of: open(disk.reboot(.lost))).entries, model.entries)
     }
 
@@ -279,7 +279,7 @@ final class RepairTests: DamageTestCase {
         for isInstalled in [true, false] {
             let (disk, model, directory) = try makeDamaged()
             let entry = model.entries[9]
-            let base = BaseState(entry: entry.id, chain: entry.chain, membership: [], state: [1])
+            let base = StoredSnapshot(entry: entry.id, chain: entry.chain, membership: [], state: [1])
             var expected = model
             if isInstalled {
                 try directory.install(base)
@@ -288,10 +288,10 @@ final class RepairTests: DamageTestCase {
                 try directory.trim(to: base)
                 expected.trim(to: base)
             }
-            XCTAssertEqual(directory.log.damage.compactMap(\.entries), [])
+            XCTAssertEqual(directory.log.corruption.compactMap(\.entries), [])
             XCTAssertEqual(try contents(of: directory), expected)
             let again = try open(disk.reboot(.lost))
-            XCTAssertEqual(again.recovered.damage.compactMap(\.entries), [])
+            XCTAssertEqual(again.recovered.corruption.compactMap(\.entries), [])
             XCTAssertEqual(try contents(of: again), expected)
         }
     }

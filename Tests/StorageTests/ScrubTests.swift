@@ -5,18 +5,18 @@ import Storage
 import XCTest
 
 /// Damage is found without anybody asking for the entry.
-final class ScrubTests: DamageTestCase {
+final class ScrubTests: CorruptionTestCase {
     /// Reads on until the round is over; what was found.
-    private func round(_ scrub: inout LogScrub, bytesMax: Int = 100) throws -> [Damage] {
-        var damage: [Damage] = []
+    private func round(_ scrub: inout ScrubCursor, bytesMax: Int = 100) throws -> [Corruption] {
+        var corruption: [Corruption] = []
         for _ in 0..<1000 {
             let step = try scrub.step(bytesMax: bytesMax)
-            damage += step.damage
+            corruption += step.corruption
             XCTAssertLessThanOrEqual(step.bytes, bytesMax + 400)
-            if step.isRoundComplete { return damage }
+            if step.isRoundComplete { return corruption }
         }
         XCTFail("the round does not end")
-        return damage
+        return corruption
     }
 
     func testEverySingleBit() throws {
@@ -26,13 +26,13 @@ final class ScrubTests: DamageTestCase {
             for offset in 64..<stop + 64 where offset < disk.bytes(of: path)?.count ?? 0 {
                 let copy = disk.copy()
                 let directory = try open(copy)
-                var scrub = LogScrub(directory.log)
+                var scrub = ScrubCursor(directory.log)
                 XCTAssertEqual(try round(&scrub), [])
                 copy.flip(bit: offset % 8, ofByte: offset, in: path)
                 let context = "\(path), byte \(offset)"
                 let found = try round(&scrub)
                 XCTAssertEqual(found.isEmpty, offset >= stop, context)
-                XCTAssertEqual(found, directory.log.damage, context)
+                XCTAssertEqual(found, directory.log.corruption, context)
                 try directory.repair([])
                 try repair(directory, from: model.entries, context)
                 XCTAssertEqual(try round(&scrub), [], context)
@@ -44,7 +44,7 @@ final class ScrubTests: DamageTestCase {
     func testASectorThatCanNotBeRead() throws {
         let (disk, model) = try makeLog(sealed: true)
         let directory = try open(disk)
-        var scrub = LogScrub(directory.log)
+        var scrub = ScrubCursor(directory.log)
         disk.spoil(512..<832, of: first)
         XCTAssertEqual(try round(&scrub).first?.file, first)
         try repair(directory, from: model.entries, "after a scrub")
@@ -55,7 +55,7 @@ final class ScrubTests: DamageTestCase {
         let (disk, _) = try makeLog(sealed: true)
         let directory = try open(disk)
         for bytesMax in [1, 56, 57, 300, 100_000] {
-            var scrub = LogScrub(directory.log)
+            var scrub = ScrubCursor(directory.log)
             XCTAssertEqual(try round(&scrub, bytesMax: bytesMax), [], "\(bytesMax)")
         }
     }
@@ -64,10 +64,10 @@ final class ScrubTests: DamageTestCase {
     func testALogThatChangesMeanwhile() throws {
         for seed in 1...20 as ClosedRange<UInt64> {
             let directory = try openFormed(FaultyDisk(seed: seed))
-            var scrub = LogScrub(directory.log)
-            for step in BaseWorkload(seed: seed, steps: 60).steps {
+            var scrub = ScrubCursor(directory.log)
+            for step in SnapshotWorkload(seed: seed, steps: 60).steps {
                 try step.run(on: directory)
-                XCTAssertEqual(try scrub.step(bytesMax: 200).damage, [], "seed \(seed)")
+                XCTAssertEqual(try scrub.step(bytesMax: 200).corruption, [], "seed \(seed)")
             }
             _ = try round(&scrub)
             XCTAssertEqual(try round(&scrub), [], "seed \(seed)")
@@ -80,7 +80,7 @@ final class ScrubTests: DamageTestCase {
         defer { try? FileManager.default.removeItem(atPath: path) }
         let disk = try RealDisk(path: path)
         let directory = try DataDirectory.open(on: disk, node: "a", incarnation: 1, settings: settings())
-        try directory.adopt(cluster: cluster, formation: [1, 2, 3])
+        try directory.adopt(cluster: cluster, bootstrap: [1, 2, 3])
         var (model, generator) = (LogModel(), SeededGenerator(seed: 1))
         for token in 1...40 as ClosedRange<UInt64> {
             let entries = Workload.entries(2, term: 1, after: model, payloadBytesMax: 200, using: &generator)
@@ -88,10 +88,10 @@ final class ScrubTests: DamageTestCase {
             try directory.persist([part])
             model.apply(part)
         }
-        var scrub = LogScrub(directory.log)
+        var scrub = ScrubCursor(directory.log)
         XCTAssertFalse(try scrub.step(bytesMax: 100).isRoundComplete)
         let entry = model.entries[60]
-        try directory.trim(to: BaseState(entry: entry.id, chain: entry.chain, membership: [7], state: [1]))
+        try directory.trim(to: StoredSnapshot(entry: entry.id, chain: entry.chain, membership: [7], state: [1]))
         XCTAssertFalse(FileManager.default.fileExists(atPath: "\(path)/\(first)"))
         let open = try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").compactMap {
             try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/\($0)")

@@ -5,7 +5,7 @@ import XCTest
 
 /// A start reads summaries of sealed segments instead of the segments, where all in them was applied before. It finds
 /// the same log, whatever becomes of a summary, and damage to what it didn't read is found before it is served.
-final class SegmentSummaryTests: DamageTestCase {
+final class SegmentSummaryTests: CorruptionTestCase {
     private let summary = "log/0000000001.summary"
 
     /// A log whose first segment need not be read: all entries count as applied.
@@ -25,12 +25,12 @@ final class SegmentSummaryTests: DamageTestCase {
         // Into the first entry's payload.
         let damaged = flipped(disk, bit: 3, ofByte: 64 + 40 + 40, in: first)
         let directory = try open(damaged)
-        XCTAssertEqual(directory.recovered.damage, [])
+        XCTAssertEqual(directory.recovered.corruption, [])
         XCTAssertEqual(directory.recovered.checkpoint?.entry, model.last)
         XCTAssertThrowsError(try directory.log.entry(at: 1)) { error in
             XCTAssertEqual(
                 (error as? StorageError)?.code,
-                .damaged(Damage(file: first, offset: 104, entries: 1...1))
+                .damaged(Corruption(file: first, offset: 104, entries: 1...1))
             )
         }
         XCTAssertEqual(try contents(of: open(disk)).entries, model.entries)
@@ -59,7 +59,7 @@ final class SegmentSummaryTests: DamageTestCase {
             let place = try XCTUnwrap(bytes.indices.first { bytes[$0...].starts(with: payload) })
             let recovered = try open(flipped(disk.copy(), bit: 2, ofByte: place, in: first)).recovered
             XCTAssertNotNil(recovered.checkpoint)
-            XCTAssertEqual(recovered.damage.map(\.entries), isFound ? [2...2] : [])
+            XCTAssertEqual(recovered.corruption.map(\.entries), isFound ? [2...2] : [])
         }
     }
 
@@ -72,10 +72,10 @@ final class SegmentSummaryTests: DamageTestCase {
         directory.keep(Checkpoint(entry: early.id, chain: early.chain, state: []))
         try directory.close()
         let copy = flipped(disk.copy(), bit: 3, ofByte: 64 + 40 + 40 + 200, in: first)
-        XCTAssertEqual(try open(copy.copy()).recovered.damage.map(\.file), [first])
+        XCTAssertEqual(try open(copy.copy()).recovered.corruption.map(\.file), [first])
         // Without a checkpoint nothing is known to be committed.
         copy.plant(nil, at: "checkpoint")
-        XCTAssertEqual(try open(copy).recovered.damage.map(\.file), [first])
+        XCTAssertEqual(try open(copy).recovered.corruption.map(\.file), [first])
     }
 
     /// Any bit of a segment that is not read at the start: noticed then, or when an entry is read, or by reading all
@@ -87,9 +87,9 @@ final class SegmentSummaryTests: DamageTestCase {
             let copy = flipped(disk, bit: offset % 8, ofByte: offset, in: first)
             let directory = try open(copy)
             try checkServed(directory, model.entries, context)
-            var scrub = LogScrub(directory.log)
+            var scrub = ScrubCursor(directory.log)
             while try !scrub.step(bytesMax: 1000).isRoundComplete {}
-            let isNoticed = !directory.recovered.damage.isEmpty || !directory.log.damage.isEmpty
+            let isNoticed = !directory.recovered.corruption.isEmpty || !directory.log.corruption.isEmpty
             XCTAssertTrue(isNoticed, context)
             try directory.repair([])
             try repair(directory, from: model.entries, context)
@@ -122,7 +122,7 @@ final class SegmentSummaryTests: DamageTestCase {
 
     private func checkRenewed(_ disk: FaultyDisk, _ model: LogModel, _ expected: [UInt8], _ context: String) throws {
         let directory = try open(disk)
-        XCTAssertEqual(directory.recovered.damage, [], context)
+        XCTAssertEqual(directory.recovered.corruption, [], context)
         XCTAssertEqual(try contents(of: directory).entries, model.entries, context)
         XCTAssertEqual(disk.bytes(of: summary), expected, context)
     }
@@ -184,17 +184,17 @@ final class SegmentSummaryTests: DamageTestCase {
         let damaged = flipped(disk, bit: 1, ofByte: 64 + 40 + 40, in: first)
         let rehearsal = damaged.copy()
         let directory = try open(rehearsal)
-        var scrub = LogScrub(directory.log)
+        var scrub = ScrubCursor(directory.log)
         while try !scrub.step(bytesMax: 1000).isRoundComplete {}
         let start = rehearsal.operations
         try repair(directory, from: model.entries, "rehearsal")
         XCTAssertNotEqual(rehearsal.bytes(of: summary), old)
         for operation in start + 1...rehearsal.operations {
             for fault in [FaultyDisk.Fault.powerCutBefore, .powerCutAfter, .powerCutWithin] {
-                for fate in [UnsyncedFate.lost, .kept, .drawn] {
+                for fate in [PowerLossEffect.lost, .kept, .drawn] {
                     let copy = damaged.copy()
                     let directory = try open(copy)
-                    var scrub = LogScrub(directory.log)
+                    var scrub = ScrubCursor(directory.log)
                     while try !scrub.step(bytesMax: 1000).isRoundComplete {}
                     copy.inject(fault, at: operation)
                     XCTAssertThrowsError(try directory.repair(model.entries))
@@ -212,10 +212,10 @@ final class SegmentSummaryTests: DamageTestCase {
     func testDamageElsewhereHasAllSegmentsRead() throws {
         let (disk, _) = try makeAppliedLog()
         let copy = flipped(disk, bit: 3, ofByte: 64 + 40 + 40, in: first)
-        XCTAssertEqual(try open(copy.copy()).recovered.damage, [])
+        XCTAssertEqual(try open(copy.copy()).recovered.corruption, [])
         copy.flip(bit: 3, ofByte: 64 + 40 + 40, in: second)
         let directory = try open(copy)
-        XCTAssertEqual(directory.recovered.damage.map(\.file), [first, second])
+        XCTAssertEqual(directory.recovered.corruption.map(\.file), [first, second])
         XCTAssertNil(directory.recovered.checkpoint)
     }
 
@@ -235,23 +235,23 @@ final class SegmentSummaryTests: DamageTestCase {
         directory.keep(Checkpoint(entry: applied.last, chain: applied.lastChain, state: []))
         try directory.close()
         let copy = flipped(disk.copy(), bit: 3, ofByte: 64 + 40 + 40, in: first)
-        XCTAssertEqual(try open(copy.copy()).recovered.damage, [])
+        XCTAssertEqual(try open(copy.copy()).recovered.corruption, [])
         for name in try copy.list("log") where name.hasSuffix(".log") && name > "0000000002.log" {
             copy.plant(nil, at: "log/" + name)
         }
-        XCTAssertEqual(try open(copy).recovered.damage.map(\.file), [first])
+        XCTAssertEqual(try open(copy).recovered.corruption.map(\.file), [first])
     }
 
     /// What can be made again takes no room from what can't.
     func testNoSummaryIsMadeWhereThereIsLittleRoom() throws {
         let (disk, model) = try makeAppliedLog()
         let bytes = try XCTUnwrap(disk.bytes(of: summary))
-        for (room, isMade) in [(bytes.count * 3 / 2, false), (bytes.count * 2, true)] {
+        for (diskSpace, isMade) in [(bytes.count * 3 / 2, false), (bytes.count * 2, true)] {
             let copy = disk.copy()
             copy.plant(nil, at: summary)
-            copy.setCapacity(copy.usedBytes + room)
+            copy.setCapacity(copy.usedBytes + diskSpace)
             XCTAssertEqual(try contents(of: open(copy)).entries, model.entries)
-            XCTAssertEqual(copy.bytes(of: summary), isMade ? bytes : nil, "\(room) bytes")
+            XCTAssertEqual(copy.bytes(of: summary), isMade ? bytes : nil, "\(diskSpace) bytes")
         }
     }
 
@@ -259,7 +259,7 @@ final class SegmentSummaryTests: DamageTestCase {
         let (disk, model) = try makeAppliedLog()
         let directory = try open(disk)
         let entry = model.entries[model.entries.count - 2]
-        try directory.trim(to: BaseState(entry: entry.id, chain: entry.chain, membership: [], state: [1]))
+        try directory.trim(to: StoredSnapshot(entry: entry.id, chain: entry.chain, membership: [], state: [1]))
         XCTAssertNil(disk.bytes(of: first))
         XCTAssertNil(disk.bytes(of: summary))
         try directory.close()
@@ -279,7 +279,7 @@ final class SegmentSummaryTests: DamageTestCase {
             let directory = try openFormed(disk)
             var model = LogModel()
             var generator = SeededGenerator(seed: 4)
-            var base = BaseState(entry: .zero, chain: .empty, membership: [], state: [1])
+            var base = StoredSnapshot(entry: .zero, chain: .empty, membership: [], state: [1])
             for token in 1...60 as ClosedRange<UInt64> {
                 var part = Persist(token: PersistToken(token))
                 if token == cut {
@@ -296,7 +296,7 @@ final class SegmentSummaryTests: DamageTestCase {
             keepCheckpoint(in: directory)
             try directory.close()
             let again = try openFormed(disk)
-            XCTAssertEqual(again.recovered.damage, [], "cut \(cut)")
+            XCTAssertEqual(again.recovered.corruption, [], "cut \(cut)")
             XCTAssertEqual(try contents(of: again).entries, model.entries, "cut \(cut)")
         }
     }
@@ -321,7 +321,7 @@ final class SegmentSummaryTests: DamageTestCase {
         for seed in 1...60 as ClosedRange<UInt64> {
             let disk = FaultyDisk(seed: seed)
             let directory = try openFormed(disk)
-            for step in BaseWorkload(seed: seed, steps: 40).steps { try step.run(on: directory) }
+            for step in SnapshotWorkload(seed: seed, steps: 40).steps { try step.run(on: directory) }
             used += try checkSummaries(of: directory, on: disk, "seed \(seed)")
         }
         XCTAssertGreaterThan(used, 0)

@@ -48,7 +48,7 @@ final class StorageBenchmarks: StorageTestCase {
                 node: "a",
                 incarnation: 1
             )
-            try directory.adopt(cluster: cluster, formation: nil)
+            try directory.adopt(cluster: cluster, bootstrap: nil)
             let rounds = min(3000, 300_000 / batch)
             var batches: [[Entry]] = []
             var summary = LogSummary.empty
@@ -77,7 +77,7 @@ final class StorageBenchmarks: StorageTestCase {
     func testRecoverAndRead() throws {
         let count = 2_000_000
         var directory = try DataDirectory.open(on: RealDisk(path: path), node: "a", incarnation: 1)
-        try directory.adopt(cluster: cluster, formation: nil)
+        try directory.adopt(cluster: cluster, bootstrap: nil)
         for token in 1...UInt64(count / 1000) {
             let batch = entries(1000, payloadBytes: 200, after: directory.log.summary)
             try directory.persist([Persist(token: PersistToken(token), entries: batch)])
@@ -109,7 +109,7 @@ final class StorageBenchmarks: StorageTestCase {
     func testStartOfALargeLog() throws {
         let count = ProcessInfo.processInfo.environment["TANDEM_ENTRIES"].flatMap { Int($0) } ?? 10_000_000
         var directory = try DataDirectory.open(on: RealDisk(path: path), node: "a", incarnation: 1)
-        try directory.adopt(cluster: cluster, formation: nil)
+        try directory.adopt(cluster: cluster, bootstrap: nil)
         for token in 1...UInt64(count / 10_000) {
             let batch = entries(10_000, payloadBytes: 100, after: directory.log.summary)
             try directory.persist([Persist(token: PersistToken(token), entries: batch)])

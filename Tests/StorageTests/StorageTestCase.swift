@@ -38,7 +38,7 @@ class StorageTestCase: XCTestCase {
     /// Opens a directory and makes it one of the cluster, where it isn't yet.
     func openFormed(_ disk: FaultyDisk, settings: StorageSettings? = nil) throws -> DataDirectory {
         let directory = try open(disk, settings: settings)
-        if directory.identity.cluster == nil { try directory.adopt(cluster: cluster, formation: [1, 2, 3]) }
+        if directory.identity.cluster == nil { try directory.adopt(cluster: cluster, bootstrap: [1, 2, 3]) }
         return directory
     }
 

@@ -6,7 +6,7 @@ import XCTest
 /// B1, B9: a vote is one write and one sync, and outlives whatever happens to the disk after that.
 final class VoteTests: StorageTestCase {
     private let faults: [FaultyDisk.Fault] = [.powerCutBefore, .powerCutAfter, .powerCutWithin]
-    private let fates: [UnsyncedFate] = [.lost, .kept, .drawn]
+    private let fates: [PowerLossEffect] = [.lost, .kept, .drawn]
 
     private func vote(_ term: Term, _ token: UInt64) -> Persist {
         Persist(token: PersistToken(token), hardState: HardState(term: term, vote: "b"))

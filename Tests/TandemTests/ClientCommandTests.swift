@@ -61,9 +61,9 @@ final class ClientCommandTests: XCTestCase {
         XCTAssertEqual(lines.report, "No line is known to be sent.")
         lines.sent = .init(number: 500, text: .success(""))
         XCTAssertEqual(lines.report, "Sent: lines 1 to 500.")
-        lines.underWay = .init(number: 1000, text: .success(""))
+        lines.inFlight = .init(number: 1000, text: .success(""))
         XCTAssertEqual(lines.report, "Sent: lines 1 to 500. Those up to line 1000 may be stored as well.")
-        (lines.underWay, lines.hasRefused) = (nil, true)
+        (lines.inFlight, lines.hasRefused) = (nil, true)
         XCTAssertEqual(lines.report, "Sent: lines 1 to 500, except those listed above.")
     }
 

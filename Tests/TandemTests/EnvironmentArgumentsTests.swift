@@ -71,7 +71,7 @@ final class EnvironmentArgumentsTests: XCTestCase {
         let names = [
             "TANDEM_VOTERS", "TANDEM_VOTER", "TANDEM_PORT_80_TCP", "TANDEM_SERVICE_HOST", "TANDEM_COLOUR", "PATH",
         ]
-        let stray = StrayVariables.find(in: names, options: ["voter", "id"])
+        let stray = UnknownVariables.find(in: names, options: ["voter", "id"])
         XCTAssertEqual(stray.map(\.name), ["TANDEM_COLOUR", "TANDEM_VOTERS"])
         XCTAssertEqual(stray.map(\.meant), [nil, "TANDEM_VOTER"])
         XCTAssertTrue(Tandem.options.isSuperset(of: ["voter", "url", "max-age", "clients"]))

@@ -63,9 +63,9 @@ final class LineBatchTests: XCTestCase {
 
     func testThereIsALimit() {
         let full = batch(500)
-        XCTAssertFalse(full.hasRoom(for: OutgoingMessage(sender: "a", recipient: "b", content: "")))
+        XCTAssertFalse(full.hasSpace(for: OutgoingMessage(sender: "a", recipient: "b", content: "")))
         let large = OutgoingMessage(sender: "a", recipient: "b", content: String(repeating: "x", count: 2 << 20))
-        XCTAssertTrue(LineBatch().hasRoom(for: large))
-        XCTAssertFalse(batch(1).hasRoom(for: large))
+        XCTAssertTrue(LineBatch().hasSpace(for: large))
+        XCTAssertFalse(batch(1).hasSpace(for: large))
     }
 }

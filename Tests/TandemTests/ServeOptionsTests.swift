@@ -1,7 +1,7 @@
 import ArgumentParser
-import Cluster
 import Foundation
 import HTTPServer
+import Node
 import Raft
 import Storage
 import TandemClient
@@ -151,7 +151,7 @@ final class ServeOptionsTests: XCTestCase {
         {
             let parsed = try Tandem.parseAsRoot(["serve", "--join", join] + flags)
             let configuration = try XCTUnwrap(parsed as? Serve).serverConfiguration
-            XCTAssertEqual(configuration.replica.joining, JoinWish(url: join, kind: kind))
+            XCTAssertEqual(configuration.replica.joining, JoinRequest(url: join, kind: kind))
             XCTAssertEqual(configuration.replica.members, [])
             XCTAssertEqual(configuration.replica.url, kind == .witness ? "http://h:9" : "http://127.0.0.1:12345")
         }

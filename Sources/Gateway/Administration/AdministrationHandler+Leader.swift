@@ -1,11 +1,11 @@
-import Cluster
 import HTTPServer
+import Node
 import Raft
 import Replica
 
 /// `POST /leader`: a planned change of the primary.
 extension AdministrationHandler {
-    func transfer(_ call: Call) throws(Problem) {
+    func transfer(_ call: RoutedRequest) throws(Problem) {
         let request = call.exchange.request
         try MediaType.requireJSON(request)
         try MediaType.requireAcceptsJSON(request)

@@ -1,33 +1,33 @@
-import Cluster
 import HTTPServer
 import HTTPTypes
+import Node
 import Raft
 import Replica
 
 /// `GET`, `POST` and `DELETE /members`, `DELETE /members/{id}`: the members of the cluster.
 extension AdministrationHandler {
-    func listMembers(_ call: Call) throws(Problem) {
+    func listMembers(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         call.exchange.respond(.json(MemberList(replica.status)))
     }
 
-    func setMember(_ call: Call) throws(Problem) {
+    func setMember(_ call: RoutedRequest) throws(Problem) {
         let request = call.exchange.request
         try MediaType.requireJSON(request)
         try MediaType.requireAcceptsJSON(request)
-        let wish = try MemberWish(json: request.body)
+        let update = try MemberUpdate(json: request.body)
         change(call) { pending in
-            onPrimary(pending) { take(wish, for: pending) }
+            onPrimary(pending) { take(update, for: pending) }
         }
     }
 
-    func removeMember(_ call: Call) throws(Problem) {
+    func removeMember(_ call: RoutedRequest) throws(Problem) {
         let request = call.exchange.request
         try MediaType.requireJSON(request)
         try MediaType.requireAcceptsJSON(request)
         let fields = try StringFields(json: request.body, names: ["id", "incarnation"], example: #"{"id":"d"}"#)
-        let id = try MemberWish.id(fields)
-        let incarnation = try MemberWish.incarnation(fields)
+        let id = try MemberUpdate.id(fields)
+        let incarnation = try MemberUpdate.incarnation(fields)
         change(call) { pending in
             onPrimary(pending) {
                 remove(id, incarnation, for: pending) { Problem.Members(field: $0) }
@@ -36,7 +36,7 @@ extension AdministrationHandler {
     }
 
     /// The same without a body, because some proxies drop it.
-    func removeNamedMember(_ call: Call) throws(Problem) {
+    func removeNamedMember(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let name = call.pathValues["id"] ?? ""
         guard let id = NodeID(named: name) else {
@@ -44,7 +44,7 @@ extension AdministrationHandler {
         }
         let text = try call.query.one("incarnation")
         let incarnation = text.flatMap(Incarnation.init(hexadecimal:))
-        if let text, incarnation == nil { throw Query.invalid("incarnation", text, MemberWish.incarnationRule) }
+        if let text, incarnation == nil { throw Query.invalid("incarnation", text, MemberUpdate.incarnationRule) }
         change(call) { pending in
             onPrimary(pending) {
                 remove(id, incarnation, for: pending) { Problem.Members(parameter: $0) }
@@ -52,11 +52,11 @@ extension AdministrationHandler {
         }
     }
 
-    private func take(_ wish: MemberWish, for pending: PendingRequest) {
+    private func take(_ update: MemberUpdate, for pending: PendingRequest) {
         let status = replica.status
         let step: MembershipStep
         do throws(Problem) {
-            step = try MembershipStep(towards: wish, from: status.members.map(\.member))
+            step = try MembershipStep(towards: update, from: status.members.map(\.member))
         } catch {
             return refuse(error, status, pending)
         }

@@ -1,12 +1,12 @@
-import Cluster
 import HTTPServer
+import Node
 import Raft
 import Replica
 
 /// `POST /promote`: this node goes on alone. Unlike the other calls here, it is for the node asked, because there is no
 /// primary.
 extension AdministrationHandler {
-    func promote(_ call: Call) throws(Problem) {
+    func promote(_ call: RoutedRequest) throws(Problem) {
         let exchange = call.exchange
         let request = exchange.request
         try MediaType.requireJSON(request)

@@ -1,16 +1,16 @@
-import Cluster
 import HTTPServer
 import Messaging
+import Node
 import Replica
 
 /// `GET` and `PUT /retention`: how long the cluster keeps its messages.
 extension AdministrationHandler {
-    func showRetention(_ call: Call) throws(Problem) {
+    func showRetention(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         call.exchange.respond(.json(RetentionReport(replica.status.retention)))
     }
 
-    func setRetention(_ call: Call) throws(Problem) {
+    func setRetention(_ call: RoutedRequest) throws(Problem) {
         let request = call.exchange.request
         try MediaType.requireJSON(request)
         try MediaType.requireAcceptsJSON(request)

@@ -1,5 +1,5 @@
-import Cluster
 import HTTPServer
+import Node
 import Raft
 import Replica
 
@@ -11,7 +11,7 @@ struct AdministrationHandler: Sendable {
     let lifecycle: Lifecycle
 
     /// Has the primary make a change, wherever it is. Answers 504 if nothing else has answered in time.
-    func change(_ call: Call, attempt: @escaping @Sendable (PendingRequest) -> Void) {
+    func change(_ call: RoutedRequest, attempt: @escaping @Sendable (PendingRequest) -> Void) {
         let request = call.exchange.request
         let pending = PendingRequest(call.exchange, configuration: configuration, attempt: attempt)
         guard !lifecycle.isStopping else { return relay.settle(pending, after: .stopping) }

@@ -1,16 +1,16 @@
-import Cluster
 import HTTPServer
 import HTTPTypes
 import Messaging
+import Node
 import Raft
 import Replica
 
 /// Takes messages: `POST /messages`.
 extension ClientHandler {
-    func send(_ call: Call) throws(Problem) { try send(call, granted: nil) }
+    func send(_ call: RoutedRequest) throws(Problem) { try send(call, granted: nil) }
 
     /// - Parameter granted: the memory that an earlier attempt has waited for.
-    private func send(_ call: Call, granted: MemoryReservation?) throws(Problem) {
+    private func send(_ call: RoutedRequest, granted: MemoryReservation?) throws(Problem) {
         let exchange = call.exchange
         let request = exchange.request
         let format = try BodyFormat(request, call.query)
@@ -28,7 +28,7 @@ extension ClientHandler {
             reservation = request.reservation ?? configuration.server.memory.reserve(cost, for: .requests)
             guard reservation?.grow(to: cost) == true else { return send(call, afterReserving: cost) }
         }
-        let reply = SendReply(
+        let reply = SendResponse(
             body: body,
             preference: Preferences(request.header(.prefer)).return,
             reservation: reservation
@@ -53,7 +53,7 @@ extension ClientHandler {
     }
 
     /// Holds only the request while it waits, and then parses it again.
-    private func send(_ call: Call, afterReserving bytes: Int) {
+    private func send(_ call: RoutedRequest, afterReserving bytes: Int) {
         let (request, server) = (call.exchange.request, configuration.server)
         request.reservation?.correct(to: request.body.count)
         server.memory.reserve(bytes, for: .requests, within: server.memoryWait) { [self] reservation in
@@ -78,7 +78,7 @@ extension ClientHandler {
         key: IdempotencyKey?,
         isRepetition: Bool,
         copies: Int,
-        reply: SendReply,
+        reply: SendResponse,
         for pending: PendingRequest,
         admission: MemoryReservation? = nil
     ) {
@@ -120,10 +120,10 @@ extension ClientHandler {
 
     /// Repeats the answer to a write with the same key, if its messages were the same.
     private func repeatReply(
-        _ reply: SendReply,
+        _ reply: SendResponse,
         ids: ClosedRange<UInt64>,
         copies: Int,
-        to exchange: any Answering,
+        to exchange: any Responder,
         after found: [Message] = []
     ) {
         var query = MessageQuery(

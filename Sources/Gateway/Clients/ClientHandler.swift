@@ -1,7 +1,7 @@
-import Cluster
 import HTTPServer
 import HTTPTypes
 import Logging
+import Node
 
 /// Clients' requests: messages that they send and read. It is a class because every request keeps it until it is
 /// answered.
@@ -34,7 +34,7 @@ final class ClientHandler: Sendable {
     /// Answers 504 if nothing else has answered in time.
     ///
     /// - Parameter wait: how long the client itself wants to wait, in addition to the usual time.
-    func park(_ exchange: any Answering, longer wait: Duration = .zero) {
+    func park(_ exchange: any Responder, longer wait: Duration = .zero) {
         let request = exchange.request
         exchange.park(until: configuration.requestTimeout + wait) { Problem.timedOut.response(to: request) }
     }

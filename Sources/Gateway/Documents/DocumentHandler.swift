@@ -1,7 +1,7 @@
 import COpenAPI
-import Cluster
 import HTTPServer
 import HTTPTypes
+import Node
 
 /// Documents that never change while a node runs: its version, its description, its explanations.
 struct DocumentHandler: Sendable {
@@ -9,12 +9,12 @@ struct DocumentHandler: Sendable {
 
     let version: String
 
-    func version(_ call: Call) throws(Problem) {
+    func version(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         call.exchange.respond(.json(VersionReport(version: version)))
     }
 
-    func openAPI(_ call: Call) throws(Problem) {
+    func openAPI(_ call: RoutedRequest) throws(Problem) {
         call.exchange.respond(
             Response(
                 status: .ok,
@@ -24,7 +24,7 @@ struct DocumentHandler: Sendable {
         )
     }
 
-    func problem(_ call: Call) throws(Problem) {
+    func problem(_ call: RoutedRequest) throws(Problem) {
         let name = call.pathValues["name"] ?? ""
         guard let page = ProblemType(rawValue: name)?.page ?? ReplicaStatus.Problem.Name(rawValue: name)?.page else {
             throw Problem(

@@ -1,7 +1,7 @@
-import Cluster
 import HTTPServer
 import HTTPTypes
 import Messaging
+import Node
 import Raft
 import Replica
 
@@ -15,8 +15,8 @@ extension ClientHandler {
     func follow(
         _ selection: MessageSelection,
         after resumed: EventID?,
-        as form: StreamForm,
-        for exchange: any Answering
+        as form: StreamFormat,
+        for exchange: any Responder
     ) {
         let filter = selection.filter
         let begin: @Sendable (UInt64) -> Void = { [self] place in
@@ -25,7 +25,7 @@ extension ClientHandler {
             guard resumed != nil else {
                 return exchange.respond(form.piece([], through: EventID(place, epoch: replica.status.epoch)))
             }
-            givePiece(filter, as: form, after: place, to: exchange)
+            sendChunk(filter, as: form, after: place, to: exchange)
         }
         if let resumed {
             return requireGiven(resumed.place(in: form, on: replica.status), filter, as: form, for: exchange, begin)
@@ -44,7 +44,7 @@ extension ClientHandler {
                     switch result {
                     case .success(let place): begin(place)
                     case .failure where form == .events && !exchange.request.isForwarded:
-                        exchange.respond(StreamForm.retryLater)
+                        exchange.respond(StreamFormat.retryLater)
                     case .failure(let failure): refuse(exchange, failure)
                     }
                 }
@@ -57,8 +57,8 @@ extension ClientHandler {
     private func requireGiven(
         _ id: UInt64,
         _ filter: MessageFilter,
-        as form: StreamForm,
-        for exchange: any Answering,
+        as form: StreamFormat,
+        for exchange: any Responder,
         _ begin: @escaping @Sendable (UInt64) -> Void
     ) {
         // What this node still has to apply was given too.
@@ -76,7 +76,7 @@ extension ClientHandler {
     }
 
     /// `EventSource` polyfills resume with a parameter instead of the header.
-    func lastEventID(_ call: Call) throws(Problem) -> EventID? {
+    func lastEventID(_ call: RoutedRequest) throws(Problem) -> EventID? {
         func parse(_ name: String, _ text: String?) throws(Problem) -> EventID? {
             guard let text, !text.isEmpty else { return nil }
             guard let id = EventID(text) else { throw Query.invalid(name, text, "an event id such as 1042") }
@@ -88,10 +88,10 @@ extension ClientHandler {
 
     private func stream(
         _ filter: MessageFilter,
-        as form: StreamForm,
+        as form: StreamFormat,
         after place: UInt64,
         beginning text: [UInt8] = [],
-        for exchange: any Answering
+        for exchange: any Responder
     ) {
         let epoch = replica.status.epoch
         let key = "\(form.rawValue)\(epoch)"
@@ -100,7 +100,7 @@ extension ClientHandler {
             heartbeat: form.heartbeat,
             every: Self.heartbeatInterval
         )
-        let follower = MessageFollower(
+        let follower = SubscriptionCursor(
             replica: replica,
             memory: configuration.server.memory,
             filter: filter,

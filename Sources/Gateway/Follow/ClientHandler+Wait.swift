@@ -1,24 +1,24 @@
-import Cluster
 import HTTPServer
 import Messaging
+import Node
 
 /// Long polls: `GET /messages?wait=20s` gives an empty page once the time is over, or the node can no longer know what
 /// is new.
 extension ClientHandler {
     func wait(
         _ selection: MessageSelection,
-        after page: MessagePage,
+        after page: QueryResult,
         _ consistency: ConsistencyReport,
         until deadline: ContinuousClock.Instant,
-        for exchange: any Answering
+        for exchange: any Responder
     ) {
         let limit = selection.limit ?? configuration.listLimit
         let emptyPage: @Sendable (UInt64) -> Response = { position in
-            MessageList(MessagePage(messages: [], more: false, scannedThrough: position), of: selection).response(
+            MessageList(QueryResult(messages: [], more: false, scannedThrough: position), of: selection).response(
                 consistency
             )
         }
-        let follower = MessageFollower(
+        let follower = SubscriptionCursor(
             replica: replica,
             memory: configuration.server.memory,
             filter: selection.filter,
@@ -27,7 +27,7 @@ extension ClientHandler {
         ) { follower, event in
             switch event {
             case .messages(let news, _):
-                let list = MessageList(MessagePage(news, limit: limit), of: selection)
+                let list = MessageList(QueryResult(news, limit: limit), of: selection)
                 let body = follower.encode(news, count: limit, key: "\(selection.comesAsLines)\(list.next)") {
                     list.body
                 }
@@ -47,15 +47,15 @@ extension ClientHandler {
     }
 }
 
-extension MessagePage {
+extension QueryResult {
     /// A page of new messages, as many as fit.
     fileprivate init(_ news: NewMessages, limit: Int) {
-        let isWhole = news.messages.count <= limit
-        let messages = isWhole ? news.messages : Array(news.messages.prefix(limit))
+        let isIntact = news.messages.count <= limit
+        let messages = isIntact ? news.messages : Array(news.messages.prefix(limit))
         self.init(
             messages: messages,
-            more: !isWhole,
-            scannedThrough: isWhole ? news.through : messages.last?.id ?? news.through
+            more: !isIntact,
+            scannedThrough: isIntact ? news.through : messages.last?.id ?? news.through
         )
     }
 }

@@ -1,4 +1,4 @@
-import Cluster
+import Node
 
 /// The id of an event in a stream: a message's id, and the epoch unless it is the first. After an operator has let a
 /// node go on alone, ids may be used again.
@@ -22,7 +22,7 @@ struct EventID: Hashable, Sendable, LosslessStringConvertible {
 
     /// Where to continue on a node with this status. Messages after the fork of a later epoch were lost, and others
     /// have their ids. Lines don't show an epoch, so the id of a line counts as one of the current epoch.
-    func place(in form: StreamForm, on status: ReplicaStatus) -> UInt64 {
+    func place(in form: StreamFormat, on status: ReplicaStatus) -> UInt64 {
         guard epoch < status.epoch, form == .events || epoch > 0 else { return message }
         return min(message, status.fork)
     }

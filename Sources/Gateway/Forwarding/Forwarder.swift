@@ -1,7 +1,7 @@
-import Cluster
 package import HTTPClient
 import HTTPServer
 import HTTPTypes
+import Node
 import Raft
 import Replica
 import Synchronization
@@ -49,7 +49,7 @@ struct Forwarder: Sendable {
     ) -> @Sendable () -> Void {
         var headers = headers(of: request)
         if let place { headers[.lastEventID] = place }
-        if isPiece { headers[.takesPieces] = "1" }
+        if isPiece { headers[.acceptsChunks] = "1" }
         var target = request.originForm(answeredWithin: limit, besides: configuration.requestTimeout)
         if isPiece { target = Self.removing(["lastEventId", "positions"], from: target) }
         var outgoing = HTTPClientRequest(

@@ -3,7 +3,7 @@ import HTTPTypes
 
 /// A client's request that only the primary can answer.
 struct PendingRequest: Sendable {
-    let exchange: any Answering
+    let exchange: any Responder
     let begun: ContinuousClock.Instant
     /// Until when the request may wait for a primary.
     var holdUntil: ContinuousClock.Instant
@@ -20,7 +20,7 @@ struct PendingRequest: Sendable {
     ///   - wait: how long the client wants to wait for messages, in addition to everything else.
     ///   - attempt: settles the request, or hands it to `Relay.settle`.
     init(
-        _ exchange: any Answering,
+        _ exchange: any Responder,
         configuration: GatewayConfiguration,
         wait: Duration = .zero,
         attempt: @escaping @Sendable (PendingRequest) -> Void

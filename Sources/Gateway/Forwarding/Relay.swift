@@ -1,7 +1,7 @@
-import Cluster
 import HTTPClient
 import HTTPServer
 import HTTPTypes
+import Node
 import Raft
 import Replica
 
@@ -10,7 +10,7 @@ struct Relay: Sendable {
     let configuration: GatewayConfiguration
     let replica: any ReplicaService
     let forwarder: Forwarder
-    let passages: Passages
+    let forwardingTracker: ForwardingTracker
 
     func settle(_ pending: PendingRequest, after reason: NotAccepted) {
         let isForwarded = pending.exchange.request.isForwarded
@@ -49,24 +49,24 @@ struct Relay: Sendable {
         let left = pending.answerBy - .now
         guard left > .zero else { return pending.refuse(.timedOut) }
         let request = pending.rewritten?() ?? pending.exchange.request
-        let passage = request.isRepeatable ? passages.begin(to: primary.id, within: left) : nil
+        let forwardedRequest = request.isRepeatable ? forwardingTracker.begin(to: primary.id, within: left) : nil
         let cancel = forwarder.send(request, to: primary, within: left) { result in
-            if let passage { passages.end(passage) }
+            if let forwardedRequest { forwardingTracker.end(forwardedRequest) }
             switch result {
             case .success(let response) where response.saysNotPrimary:
-                lookAgain(pending, after: primary)
+                recheck(pending, after: primary)
             // A request that this node refuses now may have been carried out before.
             case .success(let response) where pending.isInDoubt && response.status.leavesDoubt:
                 pending.refuse(.timedOut)
             case .success(let response): pending.exchange.respond(response)
-            case .failure where passage?.isGivenUp == true:
+            case .failure where forwardedRequest?.isGivenUp == true:
                 let message = "another node is the primary now"
                 let error = HTTPClientError(.connectionLost, message, mayHaveBeenReceived: true)
                 recover(pending, from: error, of: primary)
             case .failure(let error): recover(pending, from: error, of: primary)
             }
         }
-        passage?.begun(cancel)
+        forwardedRequest?.begun(cancel)
         if [.get, .head].contains(request.method) { pending.exchange.onHangUp(cancel) }
     }
 
@@ -80,7 +80,7 @@ struct Relay: Sendable {
             pending.isInDoubt = true
         }
         switch error.code {
-        case .refused, .couldNotConnect, .connectionLost: lookAgain(pending, after: primary)
+        case .refused, .couldNotConnect, .connectionLost: recheck(pending, after: primary)
         case .timedOut: pending.refuse(.timedOut)
         case .overloaded: pending.refuse(Problem(NotAccepted.overloaded))
         case .closed, .cancelled: pending.refuse(Problem(NotAccepted.stopping))
@@ -93,7 +93,7 @@ struct Relay: Sendable {
 
     /// Gives the request to the replica again as soon as another primary is known. Until then it tries from time to
     /// time, because the former one may be back.
-    private func lookAgain(_ pending: PendingRequest, after former: Primary) {
+    private func recheck(_ pending: PendingRequest, after former: Primary) {
         // Another one may be known by now, also where the request has waited for as long as it may.
         let wait = min(pending.hold, configuration.forwardRetryInterval)
         replica.awaitPrimary(otherThan: former.id, within: wait) { next in

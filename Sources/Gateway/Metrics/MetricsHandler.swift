@@ -1,6 +1,6 @@
-import Cluster
 import HTTPServer
 import HTTPTypes
+import Node
 import Raft
 import Replica
 import Storage
@@ -10,9 +10,9 @@ struct MetricsHandler: Sendable {
     let replica: any ReplicaService
     let lifecycle: Lifecycle
     let version: String
-    let server: ServerWatch
+    let server: HTTPServerReference
 
-    func report(_ call: Call) throws(Problem) {
+    func report(_ call: RoutedRequest) throws(Problem) {
         var metrics = MetricsText()
         let status = replica.measuredStatus()
         addNode(status, to: &metrics)
@@ -83,7 +83,7 @@ struct MetricsHandler: Sendable {
     }
 
     private func addRequests(_ routes: [Route], to metrics: inout MetricsText) {
-        let measured = routes.map { (method: $0.method.rawValue, path: $0.path.description, $0.measures.values) }
+        let measured = routes.map { (method: $0.method.rawValue, path: $0.path.description, $0.metrics.values) }
             .filter { !$0.2.answers.isEmpty }
         metrics.begin("http_requests_total", .counter, "Answers to requests that a path and method exist for.")
         for (method, path, values) in measured {
@@ -105,15 +105,15 @@ struct MetricsHandler: Sendable {
     }
 
     private func addTimes(_ status: ReplicaStatus, to metrics: inout MetricsText) {
-        let measures = status.measures
-        let histograms: [(String, String, DurationCounts)] = [
+        let replicaMetrics = status.metrics
+        let histograms: [(String, String, LatencyHistogram)] = [
             (
                 "commit_duration_seconds", "The time from taking a write to answering it, on a primary.",
-                measures.commits
+                replicaMetrics.commits
             ),
             (
                 "replication_duration_seconds", "The time from sending entries to a member until they are on its disk.",
-                measures.replications
+                replicaMetrics.replications
             ), ("sync_duration_seconds", "How long syncs of the log took.", status.syncs),
             (
                 "turn_duration_seconds", "How long each turn of the replica took.",
@@ -128,11 +128,11 @@ struct MetricsHandler: Sendable {
             "leader_changes_total",
             .counter,
             "How often the node saw another leader, or none.",
-            Double(measures.leaderChanges)
+            Double(replicaMetrics.leaderChanges)
         )
         metrics.begin("waiting_requests", .gauge, "Requests that wait for a primary, or for enough copies.")
-        metrics.add("waiting_requests", ["for": "primary"], Double(measures.heldRequests))
-        metrics.add("waiting_requests", ["for": "commit"], Double(measures.pendingWrites))
+        metrics.add("waiting_requests", ["for": "primary"], Double(replicaMetrics.heldRequests))
+        metrics.add("waiting_requests", ["for": "commit"], Double(replicaMetrics.pendingWrites))
     }
 
     private func addMemory(_ server: HTTPServerMetrics, to metrics: inout MetricsText) {

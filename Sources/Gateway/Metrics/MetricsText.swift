@@ -23,9 +23,9 @@ struct MetricsText {
     }
 
     /// A histogram.
-    mutating func add(_ name: String, _ labels: [(String, String)], _ times: DurationCounts) {
+    mutating func add(_ name: String, _ labels: [(String, String)], _ times: LatencyHistogram) {
         var count: UInt64 = 0
-        for (limit, number) in zip(DurationCounts.limits, times.counts) {
+        for (limit, number) in zip(LatencyHistogram.limits, times.counts) {
             count += number
             add(name + "_bucket", labels + [("le", "\(limit / 1000)")], Double(count))
         }

@@ -1,6 +1,6 @@
-import Cluster
 import HTTPServer
 import HTTPTypes
+import Node
 import Raft
 
 /// Peers' requests: replication, votes, and the forming of a cluster.
@@ -9,7 +9,7 @@ struct PeerHandler: Sendable {
     /// How long a peer waits at most, for example for a slow disk.
     let limit: Duration
 
-    func handle(_ call: Call) throws(Problem) {
+    func handle(_ call: RoutedRequest) throws(Problem) {
         let exchange = call.exchange
         try MediaType.requireJSON(exchange.request)
         exchange.park(until: limit) {
@@ -17,7 +17,7 @@ struct PeerHandler: Sendable {
         }
         let request = exchange.request
         let digest = request.header(ContentDigest.fieldName)
-        replica.handlePeerRequest(path: request.path, body: request.body, digest: digest) { response in
+        replica.handleRPC(path: request.path, body: request.body, digest: digest) { response in
             switch response {
             case .answer(let body, let sender):
                 exchange.tagConnection(sender.rawValue)

@@ -1,5 +1,5 @@
-import Cluster
 import HTTPTypes
+import Node
 import Raft
 package import Replica
 
@@ -31,11 +31,11 @@ extension Problem {
             self.init(.noPrimary, "No primary was found while the request was held.")
         case .noQuorum:
             self.init(.noQuorum, "Fewer than a majority of the voters can be reached.")
-        case .tooFewCopies(let atHand):
+        case .tooFewCopies(let available):
             self.init(
                 .tooFewCopies,
-                "Voters that hold messages and can be counted on now: \(atHand).",
-                Members(copiesAtHand: atHand)
+                "Voters that hold messages and can be counted on now: \(available).",
+                Members(copiesAtHand: available)
             )
         case .overloaded:
             self.init(.overloaded, "Too many requests wait to be stored.")

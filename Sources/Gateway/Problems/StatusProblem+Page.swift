@@ -1,4 +1,4 @@
-package import Cluster
+package import Node
 
 // The problems of `/status` are explained like errors, even those that no request is answered with.
 extension ReplicaStatus.Problem.Name {

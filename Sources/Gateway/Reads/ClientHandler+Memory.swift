@@ -1,6 +1,6 @@
-import Cluster
 import HTTPServer
 import Messaging
+import Node
 
 extension ClientHandler {
     /// Responds with messages that were read from disk, within the memory budget.
@@ -10,7 +10,7 @@ extension ClientHandler {
     ///
     /// - Parameter granted: what `readAgain` was called with.
     func respond(
-        to exchange: any Answering,
+        to exchange: any Responder,
         with messages: [Message],
         granted: MemoryReservation?,
         render: () -> Response,

@@ -1,20 +1,20 @@
-import Cluster
 import HTTPServer
 import Logging
 import Messaging
+import Node
 import Raft
 import Replica
 
 /// Gives messages: `GET /messages`.
 extension ClientHandler {
-    func receive(_ call: Call) throws(Problem) {
+    func receive(_ call: RoutedRequest) throws(Problem) {
         var selection = try MessageSelection(call.query, limitMax: configuration.listLimitMax, now: replica.time)
         let form = try form(of: selection, call.exchange.request)
         try requireSameHistory()
         let resumed = try lastEventID(call)
         if let endless = form.endless {
             try selection.requireEndless()
-            if replica.status.kind == .witness { return passOnPieces(after: resumed, as: endless, to: call.exchange) }
+            if replica.status.kind == .witness { return forwardChunks(after: resumed, as: endless, to: call.exchange) }
             return follow(selection, after: resumed, as: endless, for: call.exchange)
         }
         selection.comesAsLines = form.mediaType == MediaType.lines
@@ -35,9 +35,9 @@ extension ClientHandler {
     private func form(
         of selection: MessageSelection,
         _ request: Request
-    ) throws(Problem) -> (mediaType: String, endless: StreamForm?) {
+    ) throws(Problem) -> (mediaType: String, endless: StreamFormat?) {
         // A witness of an earlier release passes a client's request on, and can only pass a page back.
-        let mayStream = !request.isForwarded || request.header(.takesPieces) != nil
+        let mayStream = !request.isForwarded || request.header(.acceptsChunks) != nil
         let types =
             selection.isFollowed
             ? [MediaType.lines, MediaType.events]
@@ -152,7 +152,7 @@ extension ClientHandler {
     }
 
     /// Answers a read that failed on this node.
-    func refuse(_ exchange: any Answering, _ failure: ReadFailure) {
+    func refuse(_ exchange: any Responder, _ failure: ReadFailure) {
         switch failure {
         case .overloaded: exchange.refuse(Problem(.overloaded, "Too many reads are queued on this node. Retry later."))
         case .repairing:

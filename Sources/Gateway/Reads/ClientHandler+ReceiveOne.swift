@@ -1,13 +1,13 @@
-import Cluster
 import HTTPServer
 import HTTPTypes
 import Messaging
+import Node
 import Raft
 import Replica
 
 /// Gives one message: `GET /messages/{id}`.
 extension ClientHandler {
-    func receiveOne(_ call: Call) throws(Problem) {
+    func receiveOne(_ call: RoutedRequest) throws(Problem) {
         let exchange = call.exchange
         try MediaType.requireAcceptsJSON(exchange.request)
         let consistency: Consistency = try call.query.word("consistency") ?? .linearizable
@@ -58,7 +58,7 @@ extension ClientHandler {
 
     private func read(
         _ id: UInt64,
-        for exchange: any Answering,
+        for exchange: any Responder,
         granted: MemoryReservation? = nil,
         otherwise absent: @escaping @Sendable () -> Void
     ) {

@@ -1,4 +1,4 @@
-import Cluster
+import Node
 
 /// What a client demands of a read.
 enum Consistency: String, CaseIterable, Sendable {

@@ -1,17 +1,17 @@
-import Cluster
 import HTTPServer
 import HTTPTypes
 import Messaging
+import Node
 
 /// One page of messages as an answer.
 struct MessageList: Sendable {
-    let page: MessagePage
+    let page: QueryResult
     /// The path to the next page.
     let next: String
     private let previous: String?
     private let comesAsLines: Bool
 
-    init(_ page: MessagePage, of selection: MessageSelection) {
+    init(_ page: QueryResult, of selection: MessageSelection) {
         self.page = page
         next = selection.next(after: page)
         previous = selection.previous(before: page)
@@ -38,7 +38,7 @@ struct MessageList: Sendable {
     }
 
     var body: [UInt8] {
-        if comesAsLines { return StreamForm.lines.text(of: page.messages, epoch: 0) }
+        if comesAsLines { return StreamFormat.lines.text(of: page.messages, epoch: 0) }
         var body: [UInt8] = []
         body.reserveCapacity(page.messages.approximateBytes + 1024)
         body.append("{\"messages\":[")

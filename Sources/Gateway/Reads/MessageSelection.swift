@@ -1,6 +1,6 @@
-import Cluster
 import HTTPClient
 import Messaging
+import Node
 
 /// Which messages a client wants: the query of `GET /messages`.
 struct MessageSelection: Hashable, Sendable {
@@ -145,7 +145,7 @@ struct MessageSelection: Hashable, Sendable {
     }
 
     /// The target of the request that continues after `page`, with all other parameters unchanged.
-    func next(after page: MessagePage) -> String {
+    func next(after page: QueryResult) -> String {
         var next = self
         if order == .descending {
             if page.scannedThrough <= Int64.max { next.before = page.scannedThrough }
@@ -159,7 +159,7 @@ struct MessageSelection: Hashable, Sendable {
     }
 
     /// The target of the request for the page before `page`, in the other direction; nil if nothing can be there.
-    func previous(before page: MessagePage) -> String? {
+    func previous(before page: QueryResult) -> String? {
         var previous = self
         (previous.wait, previous.start) = (nil, .after(0))
         if order == .descending {

@@ -11,7 +11,7 @@ struct ClusterCheck: Sendable {
     private static let unknown = "?"
 
     /// The exchange to answer. Its answer names the cluster if the client asks for that.
-    func check(_ exchange: any Answering) throws(Problem) -> any Answering {
+    func check(_ exchange: any Responder) throws(Problem) -> any Responder {
         guard let expected = exchange.request.header(.cluster) else { return exchange }
         if let cluster = cluster(), expected != cluster, expected != Self.unknown {
             throw Problem(
@@ -21,6 +21,6 @@ struct ClusterCheck: Sendable {
             )
         }
         // The cluster may have been formed by the time of the answer.
-        return AmendedExchange(exchange: exchange) { $0.headers[.cluster] = cluster() }
+        return TransformingResponder(exchange: exchange) { $0.headers[.cluster] = cluster() }
     }
 }

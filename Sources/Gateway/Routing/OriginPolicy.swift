@@ -20,10 +20,10 @@ package struct OriginPolicy: Sendable {
         + "Tandem-Cluster, traceparent, tracestate"
 
     /// The exchange to answer. A page of an allowed origin may read its answer, even if it is a problem.
-    func admit(_ exchange: any Answering) -> any Answering {
+    func admit(_ exchange: any Responder) -> any Responder {
         guard !allowed.isEmpty else { return exchange }
         let origin = exchange.request.header(Self.originField)
-        return AmendedExchange(exchange: exchange) { addHeaders(to: &$0, for: origin) }
+        return TransformingResponder(exchange: exchange) { addHeaders(to: &$0, for: origin) }
     }
 
     /// Lets a page read a response of the HTTP server itself. If the server has not read the request's origin, this

@@ -1,7 +1,7 @@
 import HTTPServer
 import HTTPTypes
 
-extension Call {
+extension RoutedRequest {
     /// Evaluates the preconditions of a write (RFC 9110, section 13).
     ///
     /// Writable resources have no entity tag, so only `*` can match. They have no modification date either, so the RFC

@@ -8,10 +8,10 @@ struct RequestLog: Sendable {
     let logger: Logger
 
     /// - Returns: the exchange that the handler answers.
-    func follow(_ exchange: any Answering) -> any Answering {
+    func follow(_ exchange: any Responder) -> any Responder {
         guard logger.logLevel <= .debug else { return exchange }
         let begun = ContinuousClock.now
-        return AmendedExchange(exchange: exchange) { response in
+        return TransformingResponder(exchange: exchange) { response in
             let time = (ContinuousClock.now - begun) / .milliseconds(1)
             var metadata = Self.cause(of: response, path: exchange.request.path)
             metadata["method"] = "\(exchange.request.method)"

@@ -4,7 +4,7 @@ package import HTTPTypes
 /// One line of the table in `Routes`: a method and path, the parameters of its URL, and its handler.
 package final class Route: Sendable {
     /// Begins to handle one request. An error that it throws is the answer. Otherwise it answers, now or later.
-    package typealias Handler = @Sendable (Call) throws(Problem) -> Void
+    package typealias Handler = @Sendable (RoutedRequest) throws(Problem) -> Void
 
     package enum Audience: Hashable, Sendable {
         /// Anybody who uses a host name that the node knows.
@@ -23,7 +23,7 @@ package final class Route: Sendable {
     let lastingParameters: [String]
     package let audience: Audience
     let handler: Handler
-    let measures = RouteMeasures()
+    let metrics = RouteMetrics()
 
     private init(
         _ method: HTTPRequest.Method,
@@ -74,9 +74,9 @@ package final class Route: Sendable {
     }
 }
 
-/// A request on its way to a handler.
-package struct Call: Sendable {
-    package let exchange: any Answering
+/// A request that has been matched to a route.
+package struct RoutedRequest: Sendable {
+    package let exchange: any Responder
     /// The values of the names in the path template.
     package let pathValues: [String: String]
     package let query: Query

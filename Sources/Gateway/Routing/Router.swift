@@ -33,7 +33,7 @@ package struct Router: Sendable {
     }
 
     /// Answers one request, now or later.
-    package func handle(_ exchange: any Answering) {
+    package func handle(_ exchange: any Responder) {
         let exchange = origins.admit(exchange)
         do throws(Problem) {
             try dispatch(exchange)
@@ -42,7 +42,7 @@ package struct Router: Sendable {
         }
     }
 
-    private func dispatch(_ exchange: any Answering) throws(Problem) {
+    private func dispatch(_ exchange: any Responder) throws(Problem) {
         let request = exchange.request
         let found = find(request.path)
         var exchange = exchange
@@ -71,11 +71,11 @@ package struct Router: Sendable {
             )
         }
         // From here on, every answer is counted, and logged if that is wanted.
-        let measured = MeasuredExchange(exchange, route.measures)
+        let measured = MeteredResponder(exchange, route.metrics)
         let answering = log.follow(measured)
         do throws(Problem) {
             let query = try Query(request.query, for: route)
-            let call = Call(
+            let call = RoutedRequest(
                 exchange: answering,
                 pathValues: pathValues,
                 query: query,

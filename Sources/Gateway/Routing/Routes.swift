@@ -1,4 +1,4 @@
-import Cluster
+import Node
 
 /// Every call that this server answers, as in openapi.yaml. A contract test keeps the two equal.
 package enum Routes {

@@ -1,6 +1,6 @@
-import Cluster
 import HTTPServer
 import HTTPTypes
+import Node
 import Replica
 
 /// `/livez` and `/readyz`, in the text form that Kubernetes uses.
@@ -15,12 +15,12 @@ struct HealthHandler: Sendable {
     }
 
     /// Answers whether the process is alive, which also holds without a primary, or while the node stops.
-    func live(_ call: Call) throws(Problem) {
+    func live(_ call: RoutedRequest) throws(Problem) {
         try respond(to: call, with: [Check(name: "process", failure: nil)])
     }
 
     /// Answers whether the node should get requests. Load balancers ask with OPTIONS as well.
-    func ready(_ call: Call) throws(Problem) {
+    func ready(_ call: RoutedRequest) throws(Problem) {
         try respond(to: call, with: readiness(replica.status))
     }
 
@@ -46,11 +46,11 @@ struct HealthHandler: Sendable {
     }
 
     private static func unfitness(of status: ReplicaStatus) -> String? {
-        guard status.health.isWhole else { return "parts of the log are damaged" }
+        guard status.health.isIntact else { return "parts of the log are damaged" }
         return status.historyDiffers ? "the node's history is not known to be the others'" : nil
     }
 
-    private func respond(to call: Call, with checks: [Check]) throws(Problem) {
+    private func respond(to call: RoutedRequest, with checks: [Check]) throws(Problem) {
         let excluded = call.query.all("exclude")
         if let unknown = excluded.first(where: { name in !checks.contains { $0.name == name } }) {
             throw Query.invalid("exclude", unknown, "one of these", checks.map(\.name))

@@ -1,6 +1,6 @@
-import Cluster
 import HTTPServer
 import HTTPTypes
+import Node
 
 /// `GET /`: an introduction, for people who open the address in a browser or ask with curl.
 struct HomeHandler: Sendable {
@@ -8,7 +8,7 @@ struct HomeHandler: Sendable {
     let health: HealthHandler
     let version: String
 
-    func page(_ call: Call) throws(Problem) {
+    func page(_ call: RoutedRequest) throws(Problem) {
         let page = HomePage(replica.status, unreadiness: health.unreadiness(replica.status), version: version)
         let accept = call.exchange.request.header(.accept) ?? "*/*"
         let wantsHTML =

@@ -6,7 +6,7 @@ struct StatusHandler: Sendable {
     let lifecycle: Lifecycle
     let version: String
 
-    func report(_ call: Call) throws(Problem) {
+    func report(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let uptime = (ContinuousClock.now - lifecycle.startedAt).components.seconds
         call.exchange.respond(

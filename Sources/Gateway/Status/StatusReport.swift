@@ -1,5 +1,5 @@
-import Cluster
 package import Messaging
+import Node
 import Raft
 import Replica
 
@@ -25,7 +25,7 @@ package struct StatusReport: Encodable, Sendable {
     package var members: [Member]
     package var clock: Clock
     package var storage: StorageSummary
-    package var problems: [Complaint]
+    package var problems: [ReportedProblem]
 
     package struct Node: Encodable, Sendable {
         package var id: String
@@ -81,7 +81,8 @@ package struct StatusReport: Encodable, Sendable {
         package var repairedEntries: UInt64
     }
 
-    package struct Complaint: Encodable, Sendable {
+    /// An entry in the list of problems.
+    package struct ReportedProblem: Encodable, Sendable {
         package var name: String
         package var detail: String
     }
@@ -130,7 +131,7 @@ extension StatusReport {
             damagedEntries: status.health.lost.reduce(0) { $0 + UInt64($1.count) },
             repairedEntries: status.health.repaired
         )
-        problems = status.problems.map { Complaint(name: $0.name.rawValue, detail: $0.detail) }
+        problems = status.problems.map { ReportedProblem(name: $0.name.rawValue, detail: $0.detail) }
     }
 
     private static func state(_ role: ReplicaStatus.Role) -> String {

@@ -1,5 +1,5 @@
 extension ConnectionLoop {
-    func obey(_ message: LoopMessage, _ daemon: MHDDaemon) {
+    func process(_ message: LoopMessage, _ daemon: MHDDaemon) {
         switch message {
         case .serve(let socket, let once):
             if once { servedOnce.insert(socket.descriptor) }
@@ -46,11 +46,11 @@ extension ConnectionLoop {
             preconditionFailure("resumed while \(connection.phase)")
         }
         connection.phase = .resuming
-        goOn(connection)
+        proceed(connection)
     }
 
     /// The common part of ``resume(_:)`` and ``resumeStream(_:)``: undoes one ``suspend(_:)``.
-    func goOn(_ connection: Connection) {
+    func proceed(_ connection: Connection) {
         suspendedCount -= 1
         environment.counters.parked.subtract(1)
         environment.counters.resumes.add(1)
@@ -93,12 +93,12 @@ extension ConnectionLoop {
     /// Answers everything, closes everything, and frees the daemon. The library would abort if connections were still
     /// suspended.
     func finish(_ daemon: MHDDaemon) {
-        let farewell = environment.refusal
+        let removalNotice = environment.refusal
         drain(idleTimeout: .zero)
         for connection in slots.all {
             guard case .parked = connection.phase, let exchange = connection.exchange else { continue }
             // False: the exchange was answered just before, and its message is in the inbox.
-            if exchange.conclude(fallback: { farewell(.answerTimeout, nil) }) { resume(connection) }
+            if exchange.conclude(fallback: { removalNotice(.answerTimeout, nil) }) { resume(connection) }
         }
         let limit = now + .seconds(1)
         while slots.count > 0, now < limit || suspendedCount > 0 {

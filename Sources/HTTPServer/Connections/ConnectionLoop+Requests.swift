@@ -108,7 +108,7 @@ extension ConnectionLoop {
         environment.counters.bodyBytesIn.add(piece.count)
         connection.progress.add(piece.count)
         switch connection.intake?.received(piece) {
-        case .goOn:
+        case .proceed:
             // Entries take as long as the line needs; a peer that sends nothing is still noticed.
             if environment.kind == .peers, !isDraining, !connection.hasLastWords {
                 connection.receiveUntil = now + environment.configuration.receiveTimeout
@@ -139,7 +139,7 @@ extension ConnectionLoop {
             }
         case .resuming:
             // Without an answer, the client has hung up, and returning false closes the connection.
-            guard let answer = connection.exchange?.takeAnswer() else { return false }
+            guard let answer = connection.exchange?.takeResponse() else { return false }
             return reply(connection, answer)
         case .idle, .awaitingHead, .awaitingMemory, .handling, .parked, .replying, .streaming, .streamWaiting:
             preconditionFailure("the library called back while \(connection.phase)")
@@ -202,7 +202,7 @@ extension ConnectionLoop {
     }
 
     /// Sends the handler's response as it is, even if memory is short: it may confirm a write.
-    func reply(_ connection: Connection, _ answer: Exchange.Answer) -> Bool {
+    func reply(_ connection: Connection, _ answer: Exchange.Reply) -> Bool {
         switch answer {
         case .response(let response): send(response, on: connection)
         case .rendered(let render): send(render(), on: connection)

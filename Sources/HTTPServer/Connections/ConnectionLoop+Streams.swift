@@ -60,7 +60,7 @@ extension ConnectionLoop {
         guard case .streamWaiting = connection.phase, stream.stopWaiting() else { return }
         connection.phase = .streaming
         connection.progress = TransferProgress(at: now)
-        goOn(connection)
+        proceed(connection)
     }
 
     /// Handles a stream that has sent nothing for a while.

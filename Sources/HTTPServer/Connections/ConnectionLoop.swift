@@ -87,7 +87,7 @@ final class ConnectionLoop {
 
     private func readInbox(_ daemon: MHDDaemon) {
         environment.inbox.take(into: &messages)
-        for message in messages { obey(message, daemon) }
+        for message in messages { process(message, daemon) }
         messages.removeAll(keepingCapacity: true)
     }
 

@@ -25,7 +25,7 @@ struct MHDConnection {
         scratch: inout [UInt8]
     ) -> InspectedHead {
         var head = cmicrohttpd_head()
-        scratch.withUnsafeMutableBufferPointer { room in
+        scratch.withUnsafeMutableBufferPointer { byteBuffer in
             let (method, version) = (line.method, line.version)
             cmicrohttpd_inspect(
                 raw,
@@ -33,8 +33,8 @@ struct MHDConnection {
                 version,
                 headersMax,
                 headerBytesMax,
-                room.baseAddress,
-                room.count,
+                byteBuffer.baseAddress,
+                byteBuffer.count,
                 &head
             )
         }
@@ -98,12 +98,12 @@ struct MHDConnection {
 }
 
 /// Called when the library asks for more of a stream's body.
-private let readStream: cmicrohttpd_stream_read = { context, room, count in
-    guard let context, let room else { return Int64(CMICROHTTPD_STREAM_ABORT) }
+private let readStream: cmicrohttpd_stream_read = { context, byteBuffer, count in
+    guard let context, let byteBuffer else { return Int64(CMICROHTTPD_STREAM_ABORT) }
     let connection = Unmanaged<Connection>.fromOpaque(context).takeUnretainedValue()
     switch connection.loop.streamNeeds(connection, atMost: count) {
     case .bytes(let bytes):
-        _ = UnsafeMutableBufferPointer(start: room, count: count).update(fromContentsOf: bytes)
+        _ = UnsafeMutableBufferPointer(start: byteBuffer, count: count).update(fromContentsOf: bytes)
         return Int64(bytes.count)
     case .wait: return 0
     case .end: return Int64(CMICROHTTPD_STREAM_END)

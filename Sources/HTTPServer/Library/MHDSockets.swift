@@ -14,9 +14,9 @@ struct Socket: Sendable, Equatable {
     }
 
     /// Copies received bytes without removing them.
-    func peek(into room: inout [UInt8]) -> Peek {
-        let result = room.withUnsafeMutableBufferPointer { room in
-            cmicrohttpd_peek(descriptor, room.baseAddress, room.count)
+    func peek(into byteBuffer: inout [UInt8]) -> Peek {
+        let result = byteBuffer.withUnsafeMutableBufferPointer { byteBuffer in
+            cmicrohttpd_peek(descriptor, byteBuffer.baseAddress, byteBuffer.count)
         }
         if result >= 0 { return .bytes(Int(result)) }
         return -result == EAGAIN ? .nothingYet : .failed
@@ -216,9 +216,10 @@ enum HTTPDate {
 }
 
 func errorText(_ error: Int32) -> String {
-    var room = [CChar](repeating: 0, count: 128)
-    return room.withUnsafeMutableBufferPointer { room in
-        guard let start = room.baseAddress, let text = cmicrohttpd_error_text(error, start, room.count) else {
+    var byteBuffer = [CChar](repeating: 0, count: 128)
+    return byteBuffer.withUnsafeMutableBufferPointer { byteBuffer in
+        guard let start = byteBuffer.baseAddress, let text = cmicrohttpd_error_text(error, start, byteBuffer.count)
+        else {
             return "error \(error)"
         }
         return String(cString: text)

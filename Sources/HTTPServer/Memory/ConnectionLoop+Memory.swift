@@ -27,7 +27,7 @@ extension ConnectionLoop {
         connection.reservation = reservation
         connection.progress = TransferProgress(at: .now)
         connection.phase = .awaitingHead
-        goOn(connection)
+        proceed(connection)
         receive(on: connection, until: now + receiveTimeout)
     }
 

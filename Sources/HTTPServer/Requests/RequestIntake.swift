@@ -14,9 +14,9 @@ struct RequestIntake {
         case refuse(Refusal)
     }
 
-    /// What to do after a piece of the body.
-    enum PieceAction: Equatable {
-        case goOn
+    /// The next step after a chunk of the request body.
+    enum ChunkAction: Equatable {
+        case proceed
         /// The body is too large even to drop: refuse it while the client still sends.
         case refuseNow(Refusal)
         /// The client was refused and continues to send: close the connection.
@@ -46,21 +46,21 @@ struct RequestIntake {
     }
 
     /// Takes a piece of the body.
-    mutating func received(_ piece: some Collection<UInt8>) -> PieceAction {
+    mutating func received(_ piece: some Collection<UInt8>) -> ChunkAction {
         receivedBytes += piece.count
         guard receivedBytes > bodyBytesMax else {
             if phase == .receiving { body.append(contentsOf: piece) }
-            return .goOn
+            return .proceed
         }
         discard(because: .bodyTooLarge(limit: bodyBytesMax))
         guard receivedBytes > bodyBytesMax + Self.discardedBytesMax, case .discarding(let refusal) = phase else {
-            return .goOn
+            return .proceed
         }
         if !hasRefused {
             hasRefused = true
             return .refuseNow(refusal)
         }
-        return receivedBytes > bodyBytesMax + 2 * Self.discardedBytesMax ? .close : .goOn
+        return receivedBytes > bodyBytesMax + 2 * Self.discardedBytesMax ? .close : .proceed
     }
 
     /// From now on drops everything, and answers `refusal` at the end. The first refusal counts.

@@ -12,7 +12,7 @@ package struct ClientWrite: Sendable {
     /// When to refuse the write if no primary is known by then.
     package var holdUntil: Instant
     /// Whether the write is held because the disks have no room for it.
-    var awaitsRoom = false
+    var awaitsSpace = false
     /// When the primary took the write.
     var proposedAt: Instant = .zero
     package var completion: @Sendable (WriteOutcome) -> Void

@@ -4,15 +4,17 @@ import Raft
 /// Owns the idempotency keys: those of writes in flight, those applied, and those loaded from the log after a boot.
 package final class KeyTracker: ReplicaComponent {
     let context: ReplicaContext
-    package private(set) var writes = KeyedWrites<ClientWrite>()
+    package private(set) var writes = WriteDeduplicator<ClientWrite>()
     /// The last entry applied before this boot, until loading of the keys up to it has started.
     private var unloadedThrough: LogIndex?
     private var nextLoad = Instant.zero
-    private static let pauseAfterDamage = Duration.milliseconds(500)
+    private static let pauseAfterCorruption = Duration.milliseconds(500)
 
     init(_ context: ReplicaContext, applied: LogIndex) { (self.context, unloadedThrough) = (context, applied) }
 
-    func admit(_ write: ClientWrite, under key: IdempotencyKey, applied: UInt64) -> KeyedWrites<ClientWrite>.Standing {
+    func admit(_ write: ClientWrite, under key: IdempotencyKey, applied: UInt64)
+        -> WriteDeduplicator<ClientWrite>.KeyStatus
+    {
         writes.admit(key, write, leadingSince: node.leadingSince, applied: applied)
     }
 
@@ -22,20 +24,20 @@ package final class KeyTracker: ReplicaComponent {
     func checkLeadership() -> [ClientWrite] { writes.lead(since: node.leadingSince) }
 
     func forget(through id: UInt64) { writes.forget(through: id) }
-    func loaded(_ keys: StoredKeys) { writes.add(earlier: keys) }
+    func loaded(_ keys: KeyTable) { writes.add(earlier: keys) }
 
     /// Reads the keys of messages that were applied before this process began. This may take a second.
     func loadIfNeeded() {
         guard let last = unloadedThrough, now >= nextLoad else { return }
         unloadedThrough = nil
         // Messages had no keys before the second format.
-        guard node.membership.format >= .second else { return writes.add(earlier: StoredKeys()) }
+        guard node.membership.format >= .second else { return writes.add(earlier: KeyTable()) }
         shell.begin(.readKeys(through: last))
     }
 
     /// Schedules another attempt to load the keys. Until it succeeds, this node accepts no writes with a key.
     func retryLoad(through last: LogIndex) {
         unloadedThrough = last
-        nextLoad = now + Self.pauseAfterDamage
+        nextLoad = now + Self.pauseAfterCorruption
     }
 }

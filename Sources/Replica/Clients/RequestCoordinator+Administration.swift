@@ -59,7 +59,7 @@ extension NotAccepted {
     init?(_ rejection: Rejection) {
         switch rejection {
         case .noQuorum: self = .noQuorum
-        case .tooFewCopies(let atHand): self = .tooFewCopies(atHand: atHand)
+        case .tooFewCopies(let available): self = .tooFewCopies(available: available)
         case .overloaded: self = .overloaded
         case .notLeader, .transferring, .noSuccessor, .transferTimedOut, .change, .promotion: return nil
         }

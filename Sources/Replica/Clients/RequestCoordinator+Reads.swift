@@ -27,7 +27,7 @@ extension RequestCoordinator {
 
     /// Whether a read must wait for more than one turn can apply: this node has only just started, or does not keep up.
     private func isFar(from index: LogIndex) -> Bool {
-        index.rawValue > applier.broker.appliedIndex + UInt64(settings.paces.appliedPerTurnMax)
+        index.rawValue > applier.broker.appliedIndex + UInt64(settings.tuning.appliedPerTurnMax)
     }
 
     func serve(_ read: ClientRead, through index: LogIndex) {

@@ -13,11 +13,11 @@ package final class RequestCoordinator: ReplicaComponent {
     private let keys: KeyTracker
     private let disk: DiskSpaceMonitor
     package private(set) var waiting = WaitingClients()
-    private(set) var commitTimes = DurationCounts()
+    private(set) var commitTimes = LatencyHistogram()
     /// Whether peers can no longer reach this node, so that missing entries will not arrive.
     private(set) var isLeaving = false
     /// Results that wait until their entries are applied.
-    private var settling: Deque<Settlement> = []
+    private var settling: Deque<RequestResult> = []
     private var lastClaim: Claim?
 
     init(applier: LogApplier, peers: RPCSender, disk: DiskSpaceMonitor) {
@@ -25,11 +25,11 @@ package final class RequestCoordinator: ReplicaComponent {
         (context, clock, keys, retention) = (applier.context, applier.clock, applier.keys, applier.retention)
     }
 
-    func register(_ request: WaitingClients.Asked) -> Ticket { waiting.ask(request, now: now) }
+    func register(_ request: WaitingClients.Submitted) -> Ticket { waiting.ask(request, now: now) }
     func hold(_ writes: [ClientWrite]) { if !writes.isEmpty { waiting.heldWrites += writes } }
     func add(_ waiter: AppliedWaiter) { waiting.appliedWaiters.append(waiter) }
     func add(_ waiter: PrimaryWaiter) { waiting.primaryWaiters.append(waiter) }
-    func add(_ settlements: [Settlement]) { settling.append(contentsOf: settlements) }
+    func add(_ requestResults: [RequestResult]) { settling.append(contentsOf: requestResults) }
     func record(_ claim: Claim) { lastClaim = claim }
     func leave() { isLeaving = true }
 
@@ -49,7 +49,7 @@ package final class RequestCoordinator: ReplicaComponent {
         guard node.membership.format >= .second || !write.hasExpiry else {
             return refuse(write, .notKnownToAll("A message that expires"))
         }
-        guard disk.hasRoom(for: write) else { return waitForRoom(write) }
+        guard disk.hasSpace(for: write) else { return waitForSpace(write) }
         var stamped = write.payloads
         var stamps: [HybridTimestamp] = []
         stamps.reserveCapacity(stamped.count)
@@ -74,7 +74,7 @@ package final class RequestCoordinator: ReplicaComponent {
         case .new:
             guard write.isRepetition else { return true }
             refuse(write, .expired)
-        case .underWay: break
+        case .inFlight: break
         case .unknown: wait(for: write)
         case .stored(let ids):
             let ticket = register(.repeated(write))
@@ -85,17 +85,18 @@ package final class RequestCoordinator: ReplicaComponent {
     }
 
     /// Handles a write that finds no room: holds it while room is being made, and refuses it otherwise.
-    private func waitForRoom(_ write: ClientWrite) {
-        let makesRoom = applier.broker.retention?.maxBytes != nil && retention.schedule.isRemoving(now: now)
-        guard makesRoom, disk.room.lacking == nil, now < write.holdUntil, waiting.heldCount < settings.heldMax else {
+    private func waitForSpace(_ write: ClientWrite) {
+        let isFreeingSpace = applier.broker.retention?.maxBytes != nil && retention.schedule.isRemoving(now: now)
+        guard isFreeingSpace, disk.diskSpace.lacking == nil, now < write.holdUntil, waiting.heldCount < settings.heldMax
+        else {
             let bytes = write.payloads.reduce(0) { $0 + $1.count + Entry.overhead }
             if let successor = disk.recordRefusal(bytes: bytes) { transfer(to: successor) { _ in } }
-            return refuse(write, disk.room.lacking == nil ? .diskFull : .overloaded)
+            return refuse(write, disk.diskSpace.lacking == nil ? .diskFull : .overloaded)
         }
         // Its key is free again until the write is proposed.
         hold(keys.release(write))
         var write = write
-        write.awaitsRoom = true
+        write.awaitsSpace = true
         waiting.heldWrites.append(write)
     }
 
@@ -134,27 +135,27 @@ package final class RequestCoordinator: ReplicaComponent {
 
     func settleDecided() {
         for _ in 0..<settling.count {
-            let settlement = settling.removeFirst()
+            let requestResult = settling.removeFirst()
             // If nobody waits for the outcome any more, the settlement need not wait either.
-            if !waiting.isWaiting(settlement.ticket) || isDecided(settlement) {
-                settle(settlement)
+            if !waiting.isWaiting(requestResult.ticket) || isDecided(requestResult) {
+                settle(requestResult)
             } else {
-                settling.append(settlement)
+                settling.append(requestResult)
             }
         }
     }
 
-    private func isDecided(_ settlement: Settlement) -> Bool {
-        switch settlement {
+    private func isDecided(_ requestResult: RequestResult) -> Bool {
+        switch requestResult {
         case .committed(_, let indexes, _): indexes.upperBound.rawValue <= applier.broker.appliedIndex
         case .readable(_, let index): isDecided(readableFrom: index)
         case .rejected, .overwritten, .transferred: true
         }
     }
 
-    func settle(_ settlement: Settlement) {
-        retention.proposalSettled(settlement)
-        switch settlement {
+    func settle(_ requestResult: RequestResult) {
+        retention.proposalSettled(requestResult)
+        switch requestResult {
         case .committed(let ticket, let indexes, let copies):
             switch waiting.take(ticket) {
             case .write(let write, let stamps):
@@ -190,7 +191,7 @@ package final class RequestCoordinator: ReplicaComponent {
         }
     }
 
-    private func refuse(_ asked: WaitingClients.Asked, _ rejection: Rejection) {
+    private func refuse(_ asked: WaitingClients.Submitted, _ rejection: Rejection) {
         switch asked {
         case .write(let write, _):
             hold(keys.release(write))
@@ -213,9 +214,9 @@ package final class RequestCoordinator: ReplicaComponent {
         guard waiting.heldCount > 0 else { return false }
         let servesAll = canServeHeld
         let (writes, reads) = waiting.takeHeld { servesAll || now >= $0 }
-        let hasRoom = disk.hasRoomForClients
+        let hasSpace = disk.hasSpaceForClients
         for write in writes {
-            let mustWait = node.role == .leader && write.awaitsRoom && !hasRoom && now < write.holdUntil
+            let mustWait = node.role == .leader && write.awaitsSpace && !hasSpace && now < write.holdUntil
             if mustWait { waiting.heldWrites.append(write) } else { propose(write) }
         }
         for read in reads { ask(read) }
@@ -229,9 +230,9 @@ package final class RequestCoordinator: ReplicaComponent {
         guard !node.isTransferring else { return false }
         // A write with a key must also wait until this node knows all keys.
         let knowsKeys = keys.writes.isReady(leadingSince: node.leadingSince, applied: applier.broker.appliedIndex)
-        let hasRoom = disk.hasRoomForClients
+        let hasSpace = disk.hasSpaceForClients
         return !waiting.heldReads.isEmpty
-            || waiting.heldWrites.contains { (knowsKeys || $0.key == nil) && (hasRoom || !$0.awaitsRoom) }
+            || waiting.heldWrites.contains { (knowsKeys || $0.key == nil) && (hasSpace || !$0.awaitsSpace) }
     }
 
     func endTurn() {

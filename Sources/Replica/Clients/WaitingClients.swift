@@ -4,8 +4,8 @@ import Raft
 
 /// Clients that wait for an outcome.
 package struct WaitingClients {
-    /// A client's request that was given to the node.
-    enum Asked {
+    /// A request that was submitted to the Raft node.
+    enum Submitted {
         case write(ClientWrite, stamps: [HybridTimestamp])
         /// The messages are stored already, under the same key.
         case repeated(ClientWrite)
@@ -17,7 +17,7 @@ package struct WaitingClients {
     }
 
     /// Requests that were given to the node and are not settled yet.
-    private(set) var asked: [Ticket: Asked] = [:]
+    private(set) var asked: [Ticket: Submitted] = [:]
     /// Requests that were given to the node in this turn. It may still give them back.
     private var fresh: [Ticket] = []
     /// When each request may be forgotten because nobody waits any more, oldest first.
@@ -33,7 +33,7 @@ package struct WaitingClients {
     /// Longer than any client waits for an outcome.
     private static let patience = Duration.seconds(120)
 
-    mutating func ask(_ asked: Asked, now: Instant) -> Ticket {
+    mutating func ask(_ asked: Submitted, now: Instant) -> Ticket {
         lastTicket += 1
         let ticket = Ticket(lastTicket)
         self.asked[ticket] = asked
@@ -42,7 +42,7 @@ package struct WaitingClients {
         return ticket
     }
 
-    mutating func take(_ ticket: Ticket) -> Asked? {
+    mutating func take(_ ticket: Ticket) -> Submitted? {
         asked.removeValue(forKey: ticket)
     }
 
@@ -71,7 +71,7 @@ package struct WaitingClients {
         if expiries.count > 2 * asked.count + 1024 { expiries.removeAll { asked[$0.ticket] == nil } }
     }
 
-    package var askedCount: Int { asked.count }
+    package var submittedCount: Int { asked.count }
 
     var heldCount: Int { heldWrites.count + heldReads.count }
 

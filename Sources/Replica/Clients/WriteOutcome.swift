@@ -22,7 +22,7 @@ package enum NotAccepted: Hashable, Sendable {
     /// This node is the primary or knows it, but fewer than a majority of the voters can be reached.
     case noQuorum
     /// Fewer voters can be reached than the write asks copies for.
-    case tooFewCopies(atHand: Int)
+    case tooFewCopies(available: Int)
     /// Too much is proposed and not yet committed, or too much is held.
     case overloaded
     /// Too few nodes have room on their disks.

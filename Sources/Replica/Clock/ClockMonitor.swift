@@ -14,9 +14,11 @@ package final class ClockMonitor: ReplicaComponent {
 
     func stamp() -> HybridTimestamp { state.stamp(at: now, wall: context.wall) }
     func merge(_ stamp: HybridTimestamp) { state.merge(stamp) }
-    func merge(fromPeer stamp: HybridTimestamp) { state.hear(stamp, at: now, wall: context.wall) }
-    func record(_ note: PeerClock.Note, from peer: NodeID) { state.offsets.note(note, from: peer, now: now) }
-    func record(_ exchange: ClockExchange, with peer: NodeID) { state.offsets.note(exchange, with: peer, now: now) }
+    func merge(fromPeer stamp: HybridTimestamp) { state.observe(stamp, at: now, wall: context.wall) }
+    func record(_ note: PeerClock.RequestMetadata, from peer: NodeID) {
+        state.offsets.record(note, from: peer, now: now)
+    }
+    func record(_ exchange: ClockExchange, with peer: NodeID) { state.offsets.record(exchange, with: peer, now: now) }
 
     /// A node that becomes primary must stamp above everything in its log.
     func mergeStamps(of entries: [Entry]) {
@@ -26,7 +28,7 @@ package final class ClockMonitor: ReplicaComponent {
     }
 
     /// What a request says about clocks. A primary tells the others how far their clocks are apart.
-    func takeNote(for peer: NodeID) -> PeerClock.Note {
+    func takeNote(for peer: NodeID) -> PeerClock.RequestMetadata {
         let others = node.leader == context.identity.id ? node.membership.members.map(\.id) : []
         return state.offsets.takeNote(for: peer, others: others, now: now)
     }
@@ -34,14 +36,14 @@ package final class ClockMonitor: ReplicaComponent {
     /// Compares the clocks if that is due. Returns whether it started a leadership transfer.
     func check() -> Bool {
         guard now >= nextCheck else { return false }
-        nextCheck = now + settings.paces.clockLook
+        nextCheck = now + settings.tuning.clockCheck
         compareClocks()
         let isOff = state.wallClock.isOff
         if node.hesitates != isOff { context.step(.hesitate(isOff)) }
         guard isOff, node.role == .leader, !node.isTransferring, now >= nextTransfer,
             let successor = voterWithCorrectClock
         else { return false }
-        nextTransfer = now + settings.paces.clockHandOver
+        nextTransfer = now + settings.tuning.clockTransfer
         shell.log(.notice, "handing over, because this node's clock is wrong", ["to": "\(successor)"])
         context.step(.transferLeadership(ReplicaContext.ownTicket, to: successor))
         return true
@@ -53,12 +55,12 @@ package final class ClockMonitor: ReplicaComponent {
     private func compareClocks() {
         let others = node.membership.members.filter { $0.id != context.identity.id }
         let offsets = others.compactMap { state.offsets.offset(of: $0.id, now: now) }
-        if state.wallClock.look(at: context.wall, now: now, offsets: offsets, others: others.count) {
+        if state.wallClock.check(at: context.wall, now: now, offsets: offsets, others: others.count) {
             state.offsets = ClockOffsets()
             shell.log(.notice, "the wall clock was changed", [:])
         }
         if !state.isConfirmed { state.confirm(isConfirmed(by: offsets), at: now) }
-        state.growOlder(at: now, wall: context.wall)
+        state.advanceRetentionTime(at: now, wall: context.wall)
         if let time = state.wallClock.timeForReaders(at: now) { shell.setTime(time, at: now) }
     }
 
@@ -72,9 +74,9 @@ package final class ClockMonitor: ReplicaComponent {
 
     /// A voter whose clock is right.
     private var voterWithCorrectClock: NodeID? {
-        let atHand = node.status.peers.filter(\.isAtHand).map(\.id)
+        let available = node.status.peers.filter(\.isAvailable).map(\.id)
         return node.membership.voters.first { voter in
-            guard voter.kind == .voter, atHand.contains(voter.id) else { return false }
+            guard voter.kind == .voter, available.contains(voter.id) else { return false }
             return state.offsets.offset(of: voter.id, now: now).map(state.wallClock.isInTime) ?? false
         }?.id
     }

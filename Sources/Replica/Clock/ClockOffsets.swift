@@ -5,24 +5,24 @@ package import Raft
 /// Heartbeats go between the primary and each other member, so these two know each other's offset. The others learn
 /// from the primary how far their clocks are apart.
 package struct ClockOffsets {
-    private var measured: [NodeID: ClockOffset] = [:]
+    private var measured: [NodeID: OffsetEstimator] = [:]
     /// Exchanges begun here that the other member has not been told about.
     private var untold: [NodeID: ClockExchange] = [:]
     private var told: (by: NodeID, offsets: [NodeID: Int64], at: Instant)?
 
-    /// Offsets older than this are forgotten, like the exchanges of `ClockOffset`.
+    /// Offsets older than this are forgotten, like the exchanges of `OffsetEstimator`.
     private static let age = Duration.seconds(10)
 
     /// Adds an exchange that this node began.
-    mutating func note(_ exchange: ClockExchange, with peer: NodeID, now: Instant) {
-        measured[peer, default: ClockOffset()].add(exchange, now: now)
+    mutating func record(_ exchange: ClockExchange, with peer: NodeID, now: Instant) {
+        measured[peer, default: OffsetEstimator()].add(exchange, now: now)
         untold[peer] = exchange
     }
 
     /// Takes in what a peer's request says about clocks.
-    mutating func note(_ note: PeerClock.Note, from peer: NodeID, now: Instant) {
+    mutating func record(_ note: PeerClock.RequestMetadata, from peer: NodeID, now: Instant) {
         if let exchange = note.exchange {
-            measured[peer, default: ClockOffset()].add(exchange, mirrored: true, now: now)
+            measured[peer, default: OffsetEstimator()].add(exchange, mirrored: true, now: now)
         }
         guard let offsets = note.offsets else { return }
         let plausible = offsets.filter { $0.value.magnitude < 1 << 53 }
@@ -32,8 +32,8 @@ package struct ClockOffsets {
     /// What the next request to `peer` says about clocks. Each exchange is told once.
     ///
     /// - Parameter others: the members whose offsets a primary tells.
-    mutating func takeNote(for peer: NodeID, others: [NodeID], now: Instant) -> PeerClock.Note {
-        var note = PeerClock.Note(exchange: untold.removeValue(forKey: peer))
+    mutating func takeNote(for peer: NodeID, others: [NodeID], now: Instant) -> PeerClock.RequestMetadata {
+        var note = PeerClock.RequestMetadata(exchange: untold.removeValue(forKey: peer))
         let offsets = others.filter { $0 != peer }.compactMap { id in
             measured[id]?.estimate(now: now).map { (id.rawValue, $0) }
         }

@@ -1,7 +1,7 @@
 /// What heartbeats and votes carry to compare clocks. Times are microseconds since 1970.
 package struct PeerClock: Sendable {
-    /// What a request says in addition to its time.
-    package struct Note: Sendable {
+    /// The clock data that an RPC carries in addition to its send time.
+    package struct RequestMetadata: Sendable {
         /// The sender's last exchange with the receiver, so that the receiver can measure the offset too.
         package var exchange: ClockExchange?
         /// From a primary: how far the other members' clocks are ahead of its own.
@@ -15,15 +15,15 @@ package struct PeerClock: Sendable {
 
     /// When the request was sent.
     package var sent: Int64
-    package var note: Note
+    package var note: RequestMetadata
 
-    package init(sent: Int64, note: Note) {
+    package init(sent: Int64, note: RequestMetadata) {
         self.sent = sent
         self.note = note
     }
 
-    /// What answers carry.
-    package struct Answer: Sendable {
+    /// The clock data that a reply carries.
+    package struct ReplyMetadata: Sendable {
         package var received: Int64
         package var answered: Int64
 

@@ -13,7 +13,7 @@ package struct ReplicaClock {
     private var aging: Aging?
     /// Whether messages may be removed for their age. A clock may have been wrong since the start.
     private(set) var isConfirmed = false
-    private var firstLook: Instant?
+    private var firstCheck: Instant?
 
     private struct Aging {
         /// How far `age` may have come.
@@ -58,15 +58,15 @@ package struct ReplicaClock {
     mutating func merge(_ seen: HybridTimestamp) { logical.merge(seen) }
 
     /// Takes in a peer's reading. A reading that is further ahead than a clock may be is ignored.
-    mutating func hear(_ seen: HybridTimestamp, at now: Instant, wall: Int64) {
+    mutating func observe(_ seen: HybridTimestamp, at now: Instant, wall: Int64) {
         let most = milliseconds(at: now, wall: wall) + offsetMax.wholeNanoseconds / 1_000_000
         if seen.timestamp.millisecondsSinceEpoch <= most { logical.merge(seen) }
     }
 
     /// Notes whether other clocks say that it is as late as this one shows. If there are none, it counts after a while.
     mutating func confirm(_ isRight: Bool, at now: Instant) {
-        let since = firstLook ?? now
-        firstLook = since
+        let since = firstCheck ?? now
+        firstCheck = since
         guard !isConfirmed, isRight || now.since(since) >= Self.patience else { return }
         isConfirmed = true
         // What was thought of the time before is void.
@@ -75,7 +75,7 @@ package struct ReplicaClock {
 
     /// Lets `age` follow the clocks, but never jump ahead with them: whoever sets a clock wrong must not lose messages.
     /// What it is behind, it makes up little by little.
-    mutating func growOlder(at now: Instant, wall: Int64) {
+    mutating func advanceRetentionTime(at now: Instant, wall: Int64) {
         let time = milliseconds(at: now, wall: wall)
         guard let aging, aging.most >= Self.plausible else {
             self.aging = Aging(most: time, at: now, newest: latest.timestamp.millisecondsSinceEpoch)

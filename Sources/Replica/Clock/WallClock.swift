@@ -3,7 +3,8 @@ package import Raft
 /// Compares this machine's wall clock with those of the other members: whether it is right, and what time most of them
 /// show.
 package struct WallClock: Sendable {
-    package enum Standing: Hashable, Sendable {
+    /// Whether this node's wall clock agrees with its peers'.
+    package enum ClockStatus: Hashable, Sendable {
         /// The clock is right, as far as anybody can tell.
         case agreed
         /// The clock was set a moment ago, and the other members' clocks are being measured.
@@ -14,7 +15,7 @@ package struct WallClock: Sendable {
         case disputed(by: Int64)
     }
 
-    package private(set) var standing = Standing.agreed
+    package private(set) var standing = ClockStatus.agreed
     /// What to add to the wall clock, in milliseconds, to get the time that most members show.
     package private(set) var correction: Int64 = 0
 
@@ -48,7 +49,7 @@ package struct WallClock: Sendable {
     ///   - offsets: how far the other members' clocks are ahead of this one, in microseconds, as far as known.
     ///   - others: how many other members there are.
     /// - Returns: whether the clock was set since the last check. Earlier offsets are void then.
-    package mutating func look(at wall: Int64, now: Instant, offsets: [Int64], others: Int) -> Bool {
+    package mutating func check(at wall: Int64, now: Instant, offsets: [Int64], others: Int) -> Bool {
         let expected = last.map { $0.wall + Int64(now.since($0.at).wholeNanoseconds / 1000) } ?? wall
         last = (wall, now)
         let isSet = abs(wall - expected) > offsetMax

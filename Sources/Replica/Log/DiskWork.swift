@@ -9,11 +9,11 @@ package enum DiskWork: Sendable {
     /// Reads the state that the log goes on from, for a peer whose log ends before it.
     case readBase(term: Term, to: NodeID, epoch: Epoch)
     /// Records a member's latest start, and then hears what the member sent.
-    case noteStart(Membership.Member, StartHistory, thenHear: ReplicaInput)
+    case persistBoot(Membership.Member, BootHistory, thenHandle: ReplicaInput)
     /// Reads the idempotency keys of what was applied before this process began.
     case readKeys(through: LogIndex)
     /// Finds out which messages the cluster no longer wants to keep.
-    case findExcess(RetentionLook)
+    case findExcess(RetentionCheck)
     /// Lets the log begin after this entry, which is applied.
     case trim(to: LogIndex, of: ClusterID, Membership, Broker)
 
@@ -22,8 +22,8 @@ package enum DiskWork: Sendable {
         case send(RPCRequest, to: NodeID, epoch: Epoch)
         /// Nothing was sent to the peer: what it needs is gone, or can't be read.
         case notSent(to: NodeID, reason: String)
-        indirect case hear(ReplicaInput)
-        case keys(StoredKeys)
+        indirect case deferredInput(ReplicaInput)
+        case keys(KeyTable)
         case keysMissing(through: LogIndex)
         /// Everything up to this entry is to go; nil if everything stays.
         case excess(UInt64?)
@@ -50,13 +50,13 @@ extension DiskWork {
     /// Does the work. Waits for the disk.
     ///
     /// - Parameter noteDamage: called if an entry can't be read.
-    package func run(in directory: DataDirectory, noteDamage: () -> Void) -> Outcome {
+    package func run(in directory: DataDirectory, reportCorruption: () -> Void) -> Outcome {
         do {
             return try attempt(in: directory)
         } catch {
-            let isDamage = (error as? StorageError)?.isDamage ?? false
-            if isDamage { noteDamage() }
-            return outcome(of: error, isDamage: isDamage)
+            let isCorruption = (error as? StorageError)?.isCorruption ?? false
+            if isCorruption { reportCorruption() }
+            return outcome(of: error, isCorruption: isCorruption)
         }
     }
 
@@ -68,14 +68,14 @@ extension DiskWork {
                 return .failed("the base of a trimmed log is missing")
             }
             return .send(.installSnapshot(InstallSnapshot(term: term, snapshot: snapshot)), to: peer, epoch: epoch)
-        case .noteStart(let member, let starts, let input):
-            _ = try directory.notePeer(member, starts)
-            return .hear(input)
-        case .readKeys(let last): return .keys(try StoredKeys.read(from: directory.log, through: last))
-        case .findExcess(let look): return .excess(try look.excess())
+        case .persistBoot(let member, let boots, let input):
+            _ = try directory.persistPeer(member, boots)
+            return .deferredInput(input)
+        case .readKeys(let last): return .keys(try KeyTable.read(from: directory.log, through: last))
+        case .findExcess(let check): return .excess(try check.excess())
         case .trim(let index, let cluster, let membership, let broker):
             try directory.trim(
-                to: try BaseState(at: index, in: directory, of: cluster, membership: membership, broker: broker)
+                to: try StoredSnapshot(at: index, in: directory, of: cluster, membership: membership, broker: broker)
             )
             return .trimmed
         }
@@ -93,24 +93,24 @@ extension DiskWork {
         return .send(.appendEntries(append), to: wanted.peer, epoch: wanted.epoch)
     }
 
-    private func outcome(of error: any Error, isDamage: Bool) -> Outcome {
+    private func outcome(of error: any Error, isCorruption: Bool) -> Outcome {
         let storage = error as? StorageError
         let isFinal = storage?.isFinal ?? true
         switch self {
         // If another leader's entries have replaced them meanwhile, this node no longer leads.
-        case .readEntries(let wanted) where isDamage || storage?.code == .outOfRange:
+        case .readEntries(let wanted) where isCorruption || storage?.code == .outOfRange:
             return .notSent(to: wanted.peer, reason: "\(error)")
         case .readEntries(let wanted): return .failed("entries \(wanted.range) can't be read: \(error)")
         case .readBase: return .failed("the base of the log can't be read: \(error)")
-        case .noteStart(let member, _, let input) where !isFinal:
+        case .persistBoot(let member, _, let input) where !isFinal:
             // The answer counts as lost, and the peer asks again.
-            if case .peerRequest(let request) = input {
+            if case .inboundRPC(let request) = input {
                 request.respond(.unavailable("the latest start of \(member.id) can't be written down: \(error)"))
             }
             return .nothing
-        case .noteStart: return .failed("\(error)")
+        case .persistBoot: return .failed("\(error)")
         case .readKeys(let last):
-            return isDamage
+            return isCorruption
                 ? .keysMissing(through: last) : .failed("the keys up to entry \(last) can't be read: \(error)")
         // The log was trimmed meanwhile, or is damaged and will soon be repaired. The next check will do.
         case .findExcess: return .excess(nil)

@@ -11,7 +11,7 @@ package final class LogApplier: ReplicaComponent {
     package private(set) var broker: Broker
     /// Everything up to here may be applied.
     private(set) var applicable: LogIndex
-    private(set) var checkpoints: CheckpointPace
+    private(set) var checkpoints: CheckpointSchedule
     /// A snapshot from the primary. It replaces the state once the write with this token is durable.
     private var installing: (token: PersistToken, last: LogIndex, broker: Broker)?
     /// Whether the next entry is corrupt.
@@ -23,7 +23,7 @@ package final class LogApplier: ReplicaComponent {
     init(_ broker: Broker, clock: ClockMonitor, keys: KeyTracker, retention: RetentionController) {
         (context, self.broker, self.clock, self.keys, self.retention) = (clock.context, broker, clock, keys, retention)
         (applicable, logStart) = (LogIndex(broker.appliedIndex), context.directory.log.summary.base.index)
-        checkpoints = CheckpointPace(entriesMax: context.settings.paces.checkpointEntriesMax)
+        checkpoints = CheckpointSchedule(entriesMax: context.settings.tuning.checkpointEntriesMax)
         enforceRetention()
         shell.advance(to: broker.appliedIndex, nil)
     }
@@ -42,29 +42,29 @@ package final class LogApplier: ReplicaComponent {
     /// Applies one turn's share, and reports writes that waited for an applied key. Returns false on a fatal error.
     func applyBacklog(unblocked: ([ClientWrite]) -> Void) -> Bool {
         guard hasBacklog else {
-            if checkpoints.hasNews, now.since(lastAppliedAt) >= settings.paces.checkpointQuiet {
+            if checkpoints.hasNews, now.since(lastAppliedAt) >= settings.tuning.checkpointQuiet {
                 saveCheckpoint()
             }
             return true
         }
         lastAppliedAt = now
         let first = LogIndex(broker.appliedIndex + 1)
-        let last = min(applicable, first.advanced(by: settings.paces.appliedPerTurnMax - 1))
+        let last = min(applicable, first.advanced(by: settings.tuning.appliedPerTurnMax - 1))
         var news: [Message]? = shell.wantsMessages ? [] : nil
         do {
             // If an entry can't be applied, those before it still count.
             defer { shell.advance(to: broker.appliedIndex, news) }
             let entries =
                 try node.entries(in: first...last)
-                ?? log.entries(from: first, through: last, bytesMax: settings.paces.appliedBytesPerTurnMax)
+                ?? log.entries(from: first, through: last, bytesMax: settings.tuning.appliedBytesPerTurnMax)
             for entry in entries {
                 if let message = try apply(entry, isWanted: news != nil, unblocked) { news?.append(message) }
                 context.observer?.applied(entry)
             }
             if checkpoints.isDue { saveCheckpoint() }
-        } catch let error as StorageError where error.isDamage {
+        } catch let error as StorageError where error.isCorruption {
             awaitsRepair = true
-            shell.noteDamage()
+            shell.reportCorruption()
         } catch let error as StorageError where error.code == .outOfRange && log.summary.base.index >= first {
             // The log was trimmed meanwhile, because the damaged entries were no longer wanted.
             updateLogStart()
@@ -160,7 +160,7 @@ package final class LogApplier: ReplicaComponent {
         clock.merge(broker.latestStamp)
         enforceRetention()
         shell.advance(to: broker.appliedIndex, nil)
-        context.observer?.wentOn()
+        context.observer?.restoredSnapshot()
     }
 
     /// Notes where the log begins now: this node has trimmed it, or the entries it lost were before the beginning of
@@ -176,8 +176,8 @@ package final class LogApplier: ReplicaComponent {
                 return context.fail("the state that the log goes on from can't be read: \(error)")
             }
         }
-        broker.noteBeginning(after: base.entry.index.rawValue)
-        checkpoints.noteBeginning()
+        broker.recordLogStart(after: base.entry.index.rawValue)
+        checkpoints.recordLogStart()
         if checkpoints.isDue { saveCheckpoint() }
         shell.log(.info, "segments of the log were removed", ["through": "\(base.entry.index)"])
     }

@@ -13,5 +13,5 @@ package struct LogHealth: Hashable, Sendable {
 
     package init() {}
 
-    package var isWhole: Bool { lost.isEmpty }
+    package var isIntact: Bool { lost.isEmpty }
 }

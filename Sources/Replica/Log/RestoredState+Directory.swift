@@ -7,7 +7,9 @@ extension RestoredState {
     /// - Parameters:
     ///   - applied: the last entry that the saved state machine covers.
     ///   - viewed: the last entry in the index of messages. Only applied entries get there, so it is committed.
-    init(directory: DataDirectory, cluster: ClusterID, base: Snapshot?, applied: LogIndex, viewed: LogIndex?) throws {
+    init(directory: DataDirectory, cluster: ClusterID, base: Snapshot?, applied: LogIndex, lastIndexed: LogIndex?)
+        throws
+    {
         if let obstacle = directory.obstacle { throw obstacle }
         let (log, summary) = (directory.log, directory.log.summary)
         self.init(
@@ -24,7 +26,7 @@ extension RestoredState {
             termRuns: summary.termRuns,
             lastIndex: summary.last.index,
             applied: applied,
-            committed: min(viewed ?? .zero, summary.last.index),
+            committed: min(lastIndexed ?? .zero, summary.last.index),
             chains: try log.chains(applied...summary.last.index)
         )
         oddHistory = try directory.oddHistory()

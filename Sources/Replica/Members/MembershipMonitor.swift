@@ -16,7 +16,7 @@ final class MembershipMonitor: ReplicaComponent {
     /// Returns whether it proposed a membership change.
     func check() -> Bool {
         guard node.role == .leader, !requests.isLeaving, now >= nextCheck, node.isLeaderReady else { return false }
-        nextCheck = now + settings.paces.memberLook
+        nextCheck = now + settings.tuning.memberCheck
         guard node.status.membershipIndex <= node.commit else { return false }
         let change = MembershipChange.following(node.membership) { peers.channels[$0.id]?.route.newAddress }
         if case .move(let member, let url) = change { return move(member, to: url) }
@@ -59,11 +59,11 @@ final class MembershipMonitor: ReplicaComponent {
     }
 
     /// Returns whether it proposed a membership change.
-    func receive(_ answer: OwnAddressAnswer, at listed: String) -> Bool {
+    func receive(_ answer: AddressProbeResult, at listed: String) -> Bool {
         switch answer {
         case .thisNode: break
         case .anotherProcess:
-            context.fail(OwnAddressAnswer.runsElsewhere(context.identity.id.rawValue, at: listed))
+            context.fail(AddressProbeResult.runsElsewhere(context.identity.id.rawValue, at: listed))
         case .nobody:
             if node.role == .leader, listed == ownListedAddress { return move(context.identity.id, to: settings.url) }
         }
@@ -76,7 +76,7 @@ final class MembershipMonitor: ReplicaComponent {
     /// which a member still knows that was away, and has moved.
     func forwardAddresses() {
         guard now >= nextCheck, peers.namedAddresses != nil, context.hasLeft else { return }
-        nextCheck = now + settings.paces.memberLook
+        nextCheck = now + settings.tuning.memberCheck
         for voter in node.membership.voters {
             peers.send(.requestVote(.asMember(lastEntry: .zero)), to: voter.id, in: node.epoch)
         }

@@ -6,7 +6,7 @@ package struct PeerChannel {
     package let member: Membership.Member
     package internal(set) var route: PeerRoute
     /// Whether the peer has recorded this node's latest start.
-    var knowsStart = false
+    var knowsBoot = false
     private var append = PeerLane()
     private var control = PeerLane()
 

@@ -55,7 +55,7 @@ package struct PeerRoute: Hashable, Sendable {
     package var current: String { detour ?? listed }
 
     /// Notes an address that the peer named as its own, or that another member passed on.
-    package mutating func hear(_ url: String) { named = url }
+    package mutating func observe(_ url: String) { named = url }
 
     /// The address that the peer named, if it is not the listed one. It is passed on to a primary that does not know
     /// it.

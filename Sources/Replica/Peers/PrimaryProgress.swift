@@ -18,7 +18,7 @@ package struct PrimaryProgress {
     package func goal(under primary: NodeID) -> LogIndex { primary == self.primary ? goal : .zero }
 
     /// Takes in what a primary says it has committed.
-    package mutating func hear(_ commit: LogIndex, from primary: NodeID, now: Instant) {
+    package mutating func observe(_ commit: LogIndex, from primary: NodeID, now: Instant) {
         if primary != self.primary { self = PrimaryProgress() }
         self.primary = primary
         let isBack = goal == .zero || now.since(heardAt) > Self.patience

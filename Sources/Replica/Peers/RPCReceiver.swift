@@ -9,7 +9,7 @@ package final class RPCReceiver: ReplicaComponent {
     private let peers: RPCSender
     private let disk: DiskSpaceMonitor
     private let members: MembershipMonitor
-    private(set) var pending = PendingPeerRequests()
+    private(set) var pending = PendingRPCs()
     /// When this node last heard from a leader.
     package private(set) var leaderHeardAt: Instant?
     package private(set) var primaryProgress = PrimaryProgress()
@@ -18,7 +18,7 @@ package final class RPCReceiver: ReplicaComponent {
         (context, self.clock, self.peers, self.disk, self.members) = (peers.context, clock, peers, disk, members)
     }
 
-    func receive(_ request: PeerRequest, isLogSynced: Bool) {
+    func receive(_ request: InboundRPC, isLogSynced: Bool) {
         let sender = request.from
         let isMember = node.membership.recognises(sender)
         if let url = request.url {
@@ -27,12 +27,13 @@ package final class RPCReceiver: ReplicaComponent {
             // Two removed nodes that list each other would go on for ever.
             if request.addresses == nil || !isMember { members.forwardAddresses() }
         }
-        if isMember, context.isOutdated(request.knownStart, asNotedBy: sender.id) {
+        if isMember, context.isOutdated(request.recordedBoot, asNotedBy: sender.id) {
             return request.respond(.unavailable("this node's data directory is an older copy"))
         }
-        switch peers.hearing(of: sender, request.starts, asking: request.request) {
+        switch peers.admission(of: sender, request.boots, asking: request.request) {
         case .now: accept(request, isLogSynced: isLogSynced)
-        case .onceNoted(let member): shell.begin(.noteStart(member, request.starts, thenHear: .peerRequest(request)))
+        case .afterPersisting(let member):
+            shell.begin(.persistBoot(member, request.boots, thenHandle: .inboundRPC(request)))
         case .notIntroduced:
             request.respond(.unavailable("the primary has not heard of this start of \(sender.id) yet"))
         case .besideAnother:
@@ -44,19 +45,19 @@ package final class RPCReceiver: ReplicaComponent {
         }
     }
 
-    private func accept(_ request: PeerRequest, isLogSynced: Bool) {
-        context.observer?.hears(request.from, request.starts, isAnswer: false)
-        peers.noteHeard(request.from.id, hlc: request.hlc)
+    private func accept(_ request: InboundRPC, isLogSynced: Bool) {
+        context.observer?.accepts(request.from, request.boots, isReply: false)
+        peers.recordContact(request.from.id, hlc: request.hlc)
         if let note = request.clock, node.membership.recognises(request.from) {
             clock.record(note, from: request.from.id)
         }
         // Before the node hears it, so that it does not seem to have caught up with a primary that is news to it. A
         // node that joins does not know the members yet.
         if let commit = request.request.leaderCommit {
-            primaryProgress.hear(commit, from: request.from.id, now: now)
+            primaryProgress.observe(commit, from: request.from.id, now: now)
         }
         if let reason = reasonToRefuse(request.request, isLogSynced) { return request.respond(.unavailable(reason)) }
-        let token = pending.wait(for: request, knowsStart: request.knownStart == context.starts.latest)
+        let token = pending.wait(for: request, knowsBoot: request.recordedBoot == context.boots.latest)
         context.step(.request(request.request, from: request.from, epoch: request.epoch, token: token))
         if node.leader == request.from.id { leaderHeardAt = now }
     }
@@ -70,8 +71,8 @@ package final class RPCReceiver: ReplicaComponent {
             let messages = append.entries.filter { $0.kind == .command }
             let bytes = messages.reduce(0) { $0 + $1.payload.count + Entry.overhead }
             // A write under way takes room that is not counted yet.
-            let isRoomKnown = disk.room.acceptsProposals || isLogSynced
-            return bytes == 0 || isRoomKnown && disk.room.fits(bytes) ? nil : "the disk of this node is full"
+            let isSpaceKnown = disk.diskSpace.acceptsProposals || isLogSynced
+            return bytes == 0 || isSpaceKnown && disk.diskSpace.fits(bytes) ? nil : "the disk of this node is full"
         case .installSnapshot(let install):
             // Checked before the snapshot replaces this node's log, not after.
             do {
@@ -90,14 +91,14 @@ package final class RPCReceiver: ReplicaComponent {
 
     func send(_ reply: RPCReply, _ token: ReplyToken, in epoch: Epoch) {
         guard let waiting = pending.take(token) else { return }
-        var answer = answer(to: waiting.request.from, .reply(reply), epoch, knowsStart: waiting.knowsStart)
-        if waiting.request.clock != nil { answer.addresses = peers.namedAddresses }
-        waiting.request.respond(.answer(answer))
+        var outbound = makeReply(to: waiting.request.from, .reply(reply), epoch, knowsBoot: waiting.knowsBoot)
+        if waiting.request.clock != nil { outbound.addresses = peers.namedAddresses }
+        waiting.request.respond(.answer(outbound))
     }
 
     /// Tells the sender that another process is the node it claims to be, so that it ends.
-    private func refuse(_ request: PeerRequest, _ content: AnswerToPeer.Content) {
-        request.respond(.answer(answer(to: request.from, content, node.epoch, knowsStart: false)))
+    private func refuse(_ request: InboundRPC, _ content: OutboundReply.Content) {
+        request.respond(.answer(makeReply(to: request.from, content, node.epoch, knowsBoot: false)))
     }
 
     /// Answers a request that the node ignored: its sender is unknown, or in another epoch.
@@ -114,24 +115,24 @@ package final class RPCReceiver: ReplicaComponent {
         guard isRemoved || request.epoch != node.epoch else {
             return request.respond(.foreign("the sender is not a member of this cluster as it is known here"))
         }
-        let content: AnswerToPeer.Content = isRemoved ? .removed : .otherEpoch
-        request.respond(.answer(answer(to: request.from, content, node.epoch, knowsStart: waiting.knowsStart)))
+        let content: OutboundReply.Content = isRemoved ? .removed : .otherEpoch
+        request.respond(.answer(makeReply(to: request.from, content, node.epoch, knowsBoot: waiting.knowsBoot)))
     }
 
-    private func answer(
+    private func makeReply(
         to peer: MemberIdentity,
-        _ content: AnswerToPeer.Content,
+        _ content: OutboundReply.Content,
         _ epoch: Epoch,
-        knowsStart: Bool
-    ) -> AnswerToPeer {
-        AnswerToPeer(
+        knowsBoot: Bool
+    ) -> OutboundReply {
+        OutboundReply(
             content: content,
             epoch: epoch,
             hlc: clock.state.latest,
-            known: context.directory.knownStart(of: peer),
-            knowsStart: knowsStart,
-            diskFull: !disk.room.acceptsProposals,
-            roomBytes: disk.room.proposalBytes
+            known: context.directory.recordedBoot(of: peer),
+            knowsBoot: knowsBoot,
+            diskFull: !disk.diskSpace.acceptsProposals,
+            roomBytes: disk.diskSpace.proposalBytes
         )
     }
 }

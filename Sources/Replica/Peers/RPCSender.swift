@@ -10,7 +10,7 @@ package final class RPCSender: ReplicaComponent {
     package private(set) var reachability = Reachability()
     /// The newest format that each peer can read, as reported under the current leader.
     package private(set) var formats: [NodeID: Format] = [:]
-    private(set) var replicationTimes = DurationCounts()
+    private(set) var replicationTimes = LatencyHistogram()
     private var lastMessage: UInt64 = 0
     /// Since when peers have reported that another process runs as this node.
     private var duplicateSince: Instant?
@@ -34,7 +34,7 @@ package final class RPCSender: ReplicaComponent {
         guard let receiver = channels[peer]?.member.identity else { return }
         context.observer?.sends(request, to: peer, in: epoch, isFromDisk: isFromDisk)
         lastMessage += 1
-        let message = PeerMessage(
+        let message = OutboundRPC(
             number: lastMessage,
             receiver: receiver,
             request: request,
@@ -46,44 +46,44 @@ package final class RPCSender: ReplicaComponent {
         let lane = request.lane
         // An append ends only by its own timeouts. A lost heartbeat must not hold up the next one.
         let patience = lane == .control ? settings.raft.heartbeatInterval : nil
-        let mayGo = channels[peer]?[lane]
-            .mayGo(message, now: now, underWayMax: underWayMax(lane), patience: patience)
-        if mayGo == true { transmit(message) }
+        let maySend = channels[peer]?[lane]
+            .maySend(message, now: now, inFlightMax: inFlightMax(lane), patience: patience)
+        if maySend == true { transmit(message) }
     }
 
-    private func underWayMax(_ lane: RPCRequest.Lane) -> Int {
+    private func inFlightMax(_ lane: RPCRequest.Lane) -> Int {
         lane == .append ? settings.raft.appendsInFlightMax : 1
     }
 
-    private func transmit(_ message: PeerMessage) {
+    private func transmit(_ message: OutboundRPC) {
         var message = message
         let peer = message.receiver.id
         message.url = channels[peer]?.route.next(now: now) ?? ""
         if message.request.lane == .control { message.clock = clock.takeNote(for: peer) }
         if context.hasLeft { message.addresses = namedAddresses }
-        message.known = context.directory.knownStart(of: message.receiver)
-        message.knowsStart = channels[peer]?.knowsStart ?? false
+        message.known = context.directory.recordedBoot(of: message.receiver)
+        message.knowsBoot = channels[peer]?.knowsBoot ?? false
         message.takesBytes = formats[peer].map { $0 >= .second } ?? false
         shell.send(message)
     }
 
     // MARK: Results
 
-    func receive(_ report: PeerReport) {
+    func receive(_ report: RPCCompletion) {
         // Nil if the request was given up, or went to an earlier member with this name or address: then it says nothing
         // about the way to the peer.
         let time = channels[report.peer]?[report.lane].age(of: report.number, now: now)
         let next = channels[report.peer]?[report.lane]
-            .finish(report.number, now: now, underWayMax: underWayMax(report.lane))
+            .finish(report.number, now: now, inFlightMax: inFlightMax(report.lane))
         if let next { transmit(next) }
         if let time, report.isAnswered {
             channels[report.peer]?.route.answered(at: report.url)
-            channels[report.peer]?.knowsStart = report.knowsStart
+            channels[report.peer]?.knowsBoot = report.knowsBoot
             if report.lane == .append { replicationTimes.add(time) }
         }
         let (peer, lane) = (report.peer, report.lane)
         switch report.outcome {
-        case .answered(let answer): return receive(answer)
+        case .answered(let inbound): return receive(inbound)
         case .otherEpoch(let epoch, let sender): context.step(.otherEpoch(epoch, from: sender))
         case .removed(let member): context.step(.removed(by: member))
         case .outdated(let start, let sender):
@@ -91,68 +91,68 @@ package final class RPCSender: ReplicaComponent {
         case .besideAnother(let sender):
             if node.membership.recognises(sender) { recordDuplicateProcess(sender.id) }
         case .undelivered(let reason):
-            if time != nil { _ = noteFailure(report, reason) }
-            reachability.noteUnanswered(peer, now: now)
+            if time != nil { _ = recordFailure(report, reason) }
+            reachability.recordUnanswered(peer, now: now)
         case .notReady(let reason):
-            if time != nil { _ = noteFailure(report, reason) }
-            reachability.noteNotReady(peer)
+            if time != nil { _ = recordFailure(report, reason) }
+            reachability.recordNotReady(peer)
         case .refused(let reason):
-            let wasThere = time != nil && noteFailure(report, reason)
+            let wasThere = time != nil && recordFailure(report, reason)
             context.step(.undelivered(to: peer, lane: lane))
-            return wasThere ? noteRefused(peer) : reachability.noteUnanswered(peer, now: now)
+            return wasThere ? recordRefused(peer) : reachability.recordUnanswered(peer, now: now)
         }
         context.step(.undelivered(to: peer, lane: lane))
     }
 
     /// - Returns: whether the peer was last found at this address.
-    private func noteFailure(_ report: PeerReport, _ reason: String) -> Bool {
+    private func recordFailure(_ report: RPCCompletion, _ reason: String) -> Bool {
         shell.log(.debug, "a request to a member was not delivered", ["peer": "\(report.peer)", "reason": "\(reason)"])
         return channels[report.peer]?.route.failed(at: report.url, reason, now: now) ?? false
     }
 
-    func noteRefused(_ peer: NodeID) {
+    func recordRefused(_ peer: NodeID) {
         guard channels[peer] != nil else { return }
-        reachability.noteRefused(peer, now: now)
+        reachability.recordRefused(peer, now: now)
         context.step(.refused(peer))
     }
 
-    func receive(_ answer: AnswerFromPeer) {
-        switch hearing(of: answer.from, answer.starts, asking: nil) {
-        case .now: accept(answer)
-        case .onceNoted(let member):
+    func receive(_ inbound: InboundReply) {
+        switch admission(of: inbound.from, inbound.boots, asking: nil) {
+        case .now: accept(inbound)
+        case .afterPersisting(let member):
             // It may be an older copy. Nobody tells a removed node which start is the latest.
             guard !context.hasLeft else { return }
-            shell.begin(.noteStart(member, answer.starts, thenHear: .peerAnswer(answer)))
+            shell.begin(.persistBoot(member, inbound.boots, thenHandle: .inboundReply(inbound)))
         case .notIntroduced, .besideAnother: break
         case .never(let start):
             shell.log(
                 .error,
                 "a member runs on an older copy of its data: its answer does not count",
-                ["member": "\(answer.from.id)", "start": "\(answer.starts.count)", "not": "\(start.count)"]
+                ["member": "\(inbound.from.id)", "start": "\(inbound.boots.count)", "not": "\(start.count)"]
             )
         }
     }
 
-    private func accept(_ answer: AnswerFromPeer) {
-        let peer = answer.from.id
-        context.observer?.hears(answer.from, answer.starts, isAnswer: true)
+    private func accept(_ inbound: InboundReply) {
+        let peer = inbound.from.id
+        context.observer?.accepts(inbound.from, inbound.boots, isReply: true)
         duplicateSince = nil
-        formats[peer] = answer.reads
-        learnAddresses(answer.addresses)
-        if let exchange = answer.exchange { clock.record(exchange, with: peer) }
-        noteHeard(peer, hlc: answer.hlc)
-        reachability.noteDisk(of: peer, isFull: answer.diskFull, roomBytes: answer.roomBytes)
-        context.step(.reply(answer.reply, from: answer.from, epoch: answer.epoch))
+        formats[peer] = inbound.reads
+        learnAddresses(inbound.addresses)
+        if let exchange = inbound.exchange { clock.record(exchange, with: peer) }
+        recordContact(peer, hlc: inbound.hlc)
+        reachability.recordDisk(of: peer, isFull: inbound.diskFull, roomBytes: inbound.roomBytes)
+        context.step(.reply(inbound.reply, from: inbound.from, epoch: inbound.epoch))
     }
 
     /// - Parameter request: nil for an answer.
-    func hearing(of sender: MemberIdentity, _ starts: StartHistory, asking request: RPCRequest?) -> Hearing {
+    func admission(of sender: MemberIdentity, _ boots: BootHistory, asking request: RPCRequest?) -> PeerAdmission {
         let silenceMax = settings.raft.electionTimeout + node.pause
-        return context.directory.hearing(
+        return context.directory.admission(
             of: sender,
-            starts,
+            boots,
             asking: request,
-            HearingContext(
+            AdmissionContext(
                 own: context.identity.id,
                 membership: node.membership,
                 leader: node.leader,
@@ -164,31 +164,32 @@ package final class RPCSender: ReplicaComponent {
     /// Fails the replica if peers keep reporting another process of this node. After a restart, they soon stop.
     private func recordDuplicateProcess(_ peer: NodeID) {
         guard let since = duplicateSince else { return duplicateSince = now }
-        guard now >= since + settings.paces.besideAnotherMax, context.failure == nil else { return }
+        guard now >= since + settings.tuning.duplicateProcessMax, context.failure == nil else { return }
         context.fail(
-            "node \(context.identity.id) already runs elsewhere, on the same data or the original of this copy: \(peer) hears "
-                + "it all the time. Stop this one or that one, never run both. To make another node of a copy is not "
-                + "possible: start it with an empty directory, an --id of its own and --join URL."
+            "node \(context.identity.id) already runs elsewhere, on the same data or the original of this "
+                + "copy: \(peer) hears it all the time. Stop this one or that one, never run both. To make "
+                + "another node of a copy is not possible: start it with an empty directory, an --id of its "
+                + "own and --join URL."
         )
         context.observer?.foundOutdated()
     }
 
     // MARK: Peer state
 
-    func noteHeard(_ peer: NodeID, hlc: HybridTimestamp) {
-        reachability.noteHeard(peer, now: now)
+    func recordContact(_ peer: NodeID, hlc: HybridTimestamp) {
+        reachability.recordContact(peer, now: now)
         clock.merge(fromPeer: hlc)
     }
 
     func leaderChanged(from previous: NodeID?) {
-        if node.leader == nil { reachability.noteLeaderLost(previous) }
+        if node.leader == nil { reachability.recordLeaderLost(previous) }
         formats = [:]
     }
 
-    func learnAddress(_ url: String, of peer: NodeID) { channels[peer]?.route.hear(url) }
+    func learnAddress(_ url: String, of peer: NodeID) { channels[peer]?.route.observe(url) }
 
     func learnAddresses(_ addresses: [String: String]?) {
-        for (id, url) in addresses ?? [:] { channels[NodeID(id)]?.route.hear(url) }
+        for (id, url) in addresses ?? [:] { channels[NodeID(id)]?.route.observe(url) }
     }
 
     /// The addresses that members named, if they differ from the listed ones; nil if all agree.

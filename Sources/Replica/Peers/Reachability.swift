@@ -15,15 +15,15 @@ package struct Reachability {
     /// A peer that was silent for longer counts as gone. No election waits this long for an answer.
     static let silenceMax = Duration.seconds(1)
 
-    mutating func noteRefused(_ peer: NodeID, now: Instant) { refusedAt[peer] = now }
+    mutating func recordRefused(_ peer: NodeID, now: Instant) { refusedAt[peer] = now }
 
     /// Forgets the silence of the other peers: a follower asks only its leader, so what it knows of them is old, and
     /// they may have been starting.
-    mutating func noteLeaderLost(_ leader: NodeID?) {
+    mutating func recordLeaderLost(_ leader: NodeID?) {
         refusedAt = refusedAt.filter { $0.key == leader }
     }
 
-    mutating func noteUnanswered(_ peer: NodeID, now: Instant) {
+    mutating func recordUnanswered(_ peer: NodeID, now: Instant) {
         // While another node leads, this one asks the peer nothing, so an old silence proves nothing.
         guard let known = silence[peer], now.since(known.last) < Self.silenceMax else {
             return silence[peer] = (now, now)
@@ -32,18 +32,18 @@ package struct Reachability {
     }
 
     /// The peer is there, and may vote soon.
-    mutating func noteNotReady(_ peer: NodeID) {
+    mutating func recordNotReady(_ peer: NodeID) {
         refusedAt[peer] = nil
         silence[peer] = nil
     }
 
-    mutating func noteHeard(_ peer: NodeID, now: Instant) {
+    mutating func recordContact(_ peer: NodeID, now: Instant) {
         refusedAt[peer] = nil
         silence[peer] = nil
         heardAt[peer] = now
     }
 
-    mutating func noteDisk(of peer: NodeID, isFull: Bool, roomBytes bytes: Int = .max) {
+    mutating func recordDisk(of peer: NodeID, isFull: Bool, roomBytes bytes: Int = .max) {
         roomBytes[peer] = bytes
         if isFull { diskFull.insert(peer) } else { diskFull.remove(peer) }
     }
@@ -67,13 +67,13 @@ package struct Reachability {
     }
 
     /// Whether the peer last said that its disk has no room for this many bytes.
-    func lacksRoom(_ peer: NodeID, for bytes: Int) -> Bool {
+    func lacksSpace(_ peer: NodeID, for bytes: Int) -> Bool {
         diskFull.contains(peer) || bytes > roomBytes[peer] ?? .max
     }
 
     /// Whether the peer was heard lately, and its disk has room for this many bytes.
-    func hasRoom(_ peer: NodeID, for bytes: Int, heardWithin time: Duration, now: Instant) -> Bool {
+    func hasSpace(_ peer: NodeID, for bytes: Int, heardWithin time: Duration, now: Instant) -> Bool {
         guard let heard = heardAt[peer] else { return false }
-        return now.since(heard) < time && !lacksRoom(peer, for: bytes)
+        return now.since(heard) < time && !lacksSpace(peer, for: bytes)
     }
 }

@@ -2,7 +2,7 @@ package import Messaging
 package import Raft
 package import Storage
 
-extension BaseState {
+extension StoredSnapshot {
     /// The state after an entry before the last applied one, for a log that is to begin there. Reads the log.
     ///
     /// - Parameters:
@@ -40,7 +40,7 @@ extension BaseState {
         )
     }
 
-    private static func broker(at base: BaseState?) throws(StorageError) -> Broker {
+    private static func broker(at base: StoredSnapshot?) throws(StorageError) -> Broker {
         do throws(CommandCodingError) {
             return try base.map { base throws(CommandCodingError) in try Broker(base: base.state) } ?? Broker()
         } catch {

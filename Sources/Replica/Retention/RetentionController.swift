@@ -6,7 +6,7 @@ import Storage
 final class RetentionController: ReplicaComponent {
     let context: ReplicaContext
     private let clock: ClockMonitor
-    private(set) var schedule = RetentionPace()
+    private(set) var schedule = RetentionSchedule()
     /// The last entry whose deletion this node has proposed.
     private(set) var proposed: UInt64 = 0
     /// The cluster policy that was last logged as differing from this node's options.
@@ -14,8 +14,8 @@ final class RetentionController: ReplicaComponent {
 
     init(_ context: ReplicaContext, clock: ClockMonitor) { (self.context, self.clock) = (context, clock) }
 
-    func directiveApplied() { schedule.noteForgotten(now: now) }
-    func logTrimmed() { schedule.noteTrimmed(storedBytes: log.storedBytes) }
+    func directiveApplied() { schedule.recordForgotten(now: now) }
+    func logTrimmed() { schedule.recordTrimmed(storedBytes: log.storedBytes) }
 
     func propose(_ directive: Directive, for ticket: Ticket) {
         context.step(.propose(Proposal(ticket: ticket, payloads: [directive.payload], kind: .directive)))
@@ -26,7 +26,7 @@ final class RetentionController: ReplicaComponent {
         let mayPropose = node.isLeaderReady && node.membership.format >= .second
         let isDue = schedule.isDue(
             now: now,
-            pause: settings.paces.retentionLook,
+            pause: settings.tuning.retentionCheck,
             isLeading: mayPropose,
             bytesMax: broker.retention?.maxBytes,
             storedBytes: { log.storedBytes }
@@ -39,16 +39,16 @@ final class RetentionController: ReplicaComponent {
             propose(.retain(policy), for: ReplicaContext.ownTicket)
             return true
         }
-        schedule.isLooking = true
+        schedule.isChecking = true
         let time = clock.state.wallClock.isAgreed && clock.state.isConfirmed ? clock.state.age : nil
-        let look = RetentionLook(
+        let check = RetentionCheck(
             log: log,
             broker: broker,
             policy: broker.retention ?? RetentionPolicy(),
             now: time.map { Timestamp(millisecondsSinceEpoch: $0) },
-            expiredStay: settings.paces.expiredStay
+            expiredStay: settings.tuning.expiredStay
         )
-        shell.begin(.findExcess(look))
+        shell.begin(.findExcess(check))
         return false
     }
 
@@ -60,15 +60,15 @@ final class RetentionController: ReplicaComponent {
     private func hasAppliedEverything(_ broker: Broker) -> Bool { broker.appliedIndex >= node.commit.rawValue }
 
     func forget(through last: UInt64?, _ broker: Broker) {
-        schedule.isLooking = false
+        schedule.isChecking = false
         guard node.role == .leader, let last, last > max(broker.keptAfter, proposed) else { return }
         proposed = last
         propose(.forget(through: last), for: ReplicaContext.ownTicket)
     }
 
     /// What this node proposed by itself may have been refused. Then it is proposed again after the next check.
-    func proposalSettled(_ settlement: Settlement) {
-        switch settlement {
+    func proposalSettled(_ requestResult: RequestResult) {
+        switch requestResult {
         case .rejected(ReplicaContext.ownTicket, _), .overwritten(ReplicaContext.ownTicket): proposed = 0
         default: break
         }

@@ -16,8 +16,8 @@ extension SimulatedReplica {
             call.isLast = isLast
             let last = node.status.last
             changes.append(call)
-            let (answers, number) = (answers, changes.count - 1)
-            core.take(.change(change) { answers.give(.change(number, $0)) })
+            let (completions, number) = (completions, changes.count - 1)
+            core.handle(.change(change) { completions.enqueue(.change(number, $0)) })
             if node.status.last > last { call.entry = node.status.last }
         }
     }
@@ -46,8 +46,8 @@ extension SimulatedReplica {
 
     func transfer(to target: NodeID?) {
         openTransfers += 1
-        let (answers, term) = (answers, node.term)
-        core.take(.transfer(to: target) { answers.give(.transfer(askedIn: term, $0)) })
+        let (completions, term) = (completions, node.term)
+        core.handle(.transfer(to: target) { completions.enqueue(.transfer(askedIn: term, $0)) })
     }
 
     func promote(_ promotion: SimulatedPromotion) {
@@ -55,8 +55,8 @@ extension SimulatedReplica {
         promotions.append(promotion)
         let last = node.status.last
         let asked = Promotion(epoch: promotion.epoch, id: promotion.id, acceptsLoss: promotion.certain != nil)
-        let (answers, number) = (answers, promotions.count - 1)
-        core.take(.promote(asked) { answers.give(.promotion(number, $0)) })
+        let (completions, number) = (completions, promotions.count - 1)
+        core.handle(.promote(asked) { completions.enqueue(.promotion(number, $0)) })
         if node.status.last > last { promotion.entry = node.status.last }
     }
 

@@ -26,37 +26,41 @@ extension World {
     }
 
     private func begin(_ goal: MemberGoal, joiner: Int? = nil) {
-        let number = errands.count
+        let number = adminTasks.count
         let random = seeds.random(.administration, number)
-        errands.append(Errand(number: number, goal: goal, joiner: joiner, target: 0, random: random))
-        schedule(.errand(number), in: .zero)
+        adminTasks.append(AdminTask(number: number, goal: goal, joiner: joiner, target: 0, random: random))
+        schedule(.adminTask(number), in: .zero)
     }
 
     private static var pause: Duration { .milliseconds(20) }
 
     func pursue(_ number: Int) {
-        let errand = errands[number]
-        guard !errand.isOver else { return }
-        if let joiner = errand.joiner.map({ machines[$0] }) {
+        let adminTask = adminTasks[number]
+        guard !adminTask.isOver else { return }
+        if let joiner = adminTask.joiner.map({ machines[$0] }) {
             let isRunning = (joiner.joining != nil || joiner.replica != nil) && !joiner.isPaused
-            guard isRunning else { return schedule(.errand(number), in: Self.pause) }
+            guard isRunning else { return schedule(.adminTask(number), in: Self.pause) }
         }
-        errand.attempts += 1
+        adminTask.attempts += 1
         // An operator gives up in the end. A joining node asks as long as it runs.
-        guard errand.joiner != nil || errand.attempts < Errand.attemptsMax else { return errand.isOver = true }
-        let isNew = errand.joiner.map { machines[$0].joining != nil || errand.isNewAgain } ?? false
-        let goal = isNew ? errand.goal.asNew : errand.goal
-        let call = AdministrationCall(errand: number, machine: errand.target, goal: goal, isNew: isNew)
-        schedule(.administrationArrives(call), in: administrationDelay(errand))
+        guard adminTask.joiner != nil || adminTask.attempts < AdminTask.attemptsMax else {
+            return adminTask.isOver = true
+        }
+        let isNew = adminTask.joiner.map { machines[$0].joining != nil || adminTask.isNewAgain } ?? false
+        let goal = isNew ? adminTask.goal.asNew : adminTask.goal
+        let call = AdministrationCall(adminTask: number, machine: adminTask.target, goal: goal, isNew: isNew)
+        schedule(.administrationArrives(call), in: administrationDelay(adminTask))
         schedule(.administrationExpires(call), in: .microseconds(knobs.requestTimeout))
     }
 
-    private func administrationDelay(_ errand: Errand) -> Duration { .microseconds(errand.random.next(in: 50...300)) }
+    private func administrationDelay(_ adminTask: AdminTask) -> Duration {
+        .microseconds(adminTask.random.next(in: 50...300))
+    }
 
     /// A random machine; once the faults have ended, one of those that work.
-    private func anyMachine(_ errand: Errand) -> Int {
+    private func anyMachine(_ adminTask: AdminTask) -> Int {
         let choice = machines.filter { $0.isTakenIn && !$0.isWiped && !$0.isForCopies }.map(\.number)
-        return errand.random.pick(probe.map { probe in choice.filter(probe.core.contains) } ?? choice)
+        return adminTask.random.pick(probe.map { probe in choice.filter(probe.core.contains) } ?? choice)
     }
 
     func arrive(_ call: AdministrationCall) {
@@ -70,41 +74,41 @@ extension World {
     }
 
     func answer(_ call: AdministrationCall, _ outcome: AdministrationOutcome) {
-        schedule(.administrationAnswered(call, outcome), in: administrationDelay(errands[call.errand]))
+        schedule(.administrationAnswered(call, outcome), in: administrationDelay(adminTasks[call.adminTask]))
     }
 
     func answered(_ call: AdministrationCall, _ outcome: AdministrationOutcome) {
-        let errand = errands[call.errand]
-        guard !call.isOver, !errand.isOver else { return }
+        let adminTask = adminTasks[call.adminTask]
+        guard !call.isOver, !adminTask.isOver else { return }
         call.isOver = true
         hash.mix(7)
         hash.mix(call.entry?.index.rawValue ?? 0)
-        trace("errand \(errand.number), \(errand.goal): \(outcome)")
+        trace("errand \(adminTask.number), \(adminTask.goal): \(outcome)")
         switch outcome {
         case .changed(let isLast):
             statistics.membershipChanges += 1
-            makeProgress(errand, call, isLast: isLast)
-        case .done: makeProgress(errand, call, isLast: true)
+            makeProgress(adminTask, call, isLast: isLast)
+        case .done: makeProgress(adminTask, call, isLast: true)
         case .refused(let isFinal):
             // A node that is not admitted continues to ask. One that is a member stays what it is.
             guard isFinal, !call.isNew else { break }
-            if mayBeUnknown(errand) { errand.isNewAgain = true } else { errand.isOver = true }
+            if mayBeUnknown(adminTask) { adminTask.isNewAgain = true } else { adminTask.isOver = true }
         case .notAccepted(let primary):
-            errand.target = primary ?? anyMachine(errand)
-            takePart(errand, call)
+            adminTask.target = primary ?? anyMachine(adminTask)
+            takePart(adminTask, call)
         }
-        schedule(.errand(errand.number), in: Self.pause)
+        schedule(.adminTask(adminTask.number), in: Self.pause)
     }
 
-    private func makeProgress(_ errand: Errand, _ call: AdministrationCall, isLast: Bool) {
-        if call.isNew, !errand.isNewAgain, let joiner = errand.joiner.map({ machines[$0] }) {
+    private func makeProgress(_ adminTask: AdminTask, _ call: AdministrationCall, isLast: Bool) {
+        if call.isNew, !adminTask.isNewAgain, let joiner = adminTask.joiner.map({ machines[$0] }) {
             // The process has ended meanwhile, and the next one asks again.
             guard joiner.joining != nil, !joiner.isPaused else { return }
             takeIn(joiner)
         }
-        errand.isNewAgain = false
-        errand.isOver = isLast && call.goal == errand.goal
-        guard isLast, case .gone(let identity) = errand.goal, errand.random.next(below: 2) == 0 else { return }
+        adminTask.isNewAgain = false
+        adminTask.isOver = isLast && call.goal == adminTask.goal
+        guard isLast, case .gone(let identity) = adminTask.goal, adminTask.random.next(below: 2) == 0 else { return }
         // Some operators stop a node after removing it.
         guard let machine = machines.first(where: { $0.identity == identity }) else { return }
         resume(machine)
@@ -114,10 +118,10 @@ extension World {
     func expire(_ call: AdministrationCall) {
         guard !call.isOver else { return }
         call.isOver = true
-        let errand = errands[call.errand]
-        errand.target = anyMachine(errand)
-        takePart(errand, call)
-        schedule(.errand(errand.number), in: .zero)
+        let adminTask = adminTasks[call.adminTask]
+        adminTask.target = anyMachine(adminTask)
+        takePart(adminTask, call)
+        schedule(.adminTask(adminTask.number), in: .zero)
     }
 
     // MARK: New nodes
@@ -130,8 +134,9 @@ extension World {
     }
 
     /// Takes in a node that its cluster addresses, although no primary has told it so.
-    private func takePart(_ errand: Errand, _ call: AdministrationCall) {
-        guard call.isNew, let joiner = errand.joiner.map({ machines[$0] }), joiner.isAddressed, joiner.joining != nil,
+    private func takePart(_ adminTask: AdminTask, _ call: AdministrationCall) {
+        guard call.isNew, let joiner = adminTask.joiner.map({ machines[$0] }), joiner.isAddressed,
+            joiner.joining != nil,
             !joiner.isPaused
         else { return }
         takeIn(joiner)
@@ -139,8 +144,8 @@ extension World {
 
     /// Whether the change that added a joining node may never have been committed. A node that was removed does not add
     /// itself again.
-    private func mayBeUnknown(_ errand: Errand) -> Bool {
-        guard let joiner = errand.joiner.map({ machines[$0] }), let directory = joiner.keeper?.directory else {
+    private func mayBeUnknown(_ adminTask: AdminTask) -> Bool {
+        guard let joiner = adminTask.joiner.map({ machines[$0] }), let directory = joiner.scrubber?.directory else {
             return false
         }
         return (try? directory.hasHad(joiner.identity)) == false
@@ -151,9 +156,9 @@ extension World {
         guard let directory = machine.joining else { return }
         _ = machine.clock.read(at: now)
         do throws(StorageError) {
-            try directory.adopt(cluster: cluster, formation: nil)
+            try directory.adopt(cluster: cluster, bootstrap: nil)
             machine.joining = nil
-            if beginKeeping(machine, directory) { try begin(machine, directory) }
+            if startScrubbing(machine, directory) { try begin(machine, directory) }
         } catch {
             startFailed(machine, error)
         }

@@ -6,7 +6,7 @@ final class SimulatedPromotion {
     /// The epoch that the operator saw.
     let epoch: UInt64
     let id: UInt64
-    let care: PromotionCare
+    let care: PromotionPolicy
     var attempts = 0
     /// Up to here nothing is lost, as the node said, and the operator accepts that the rest may be. Nil: the node said
     /// that nothing is lost.
@@ -16,7 +16,7 @@ final class SimulatedPromotion {
 
     static let attemptsMax = 100
 
-    init(machine: Int, epoch: UInt64, id: UInt64, care: PromotionCare) {
+    init(machine: Int, epoch: UInt64, id: UInt64, care: PromotionPolicy) {
         self.machine = machine
         self.epoch = epoch
         self.id = id
@@ -26,7 +26,7 @@ final class SimulatedPromotion {
 
 // Lost quorums: an operator checks one node, and lets it go on alone if it has everything, or if the loss is accepted.
 extension World {
-    func beginPromotion(of machine: Machine, _ care: PromotionCare) {
+    func beginPromotion(of machine: Machine, _ care: PromotionPolicy) {
         guard let epoch = machine.replica?.node.epoch.number else { return }
         let id = seeds.value(.administration, machine.number, Int(now.nanoseconds / 1000))
         pursue(SimulatedPromotion(machine: machine.number, epoch: epoch, id: id, care: care))
@@ -37,7 +37,7 @@ extension World {
     func mayPromote(_ promotion: SimulatedPromotion) -> Bool {
         let identity = machines[promotion.machine].identity
         return (promotion.care == .unaware || promotion.epoch >= oracle.newestEpoch)
-            && !errands.contains { $0.goal == .gone(identity) }
+            && !adminTasks.contains { $0.goal == .gone(identity) }
     }
 
     func pursue(_ promotion: SimulatedPromotion) {

@@ -72,7 +72,7 @@ package struct HistoryChecker {
             if messages.count > count {
                 return [violation(.unknownMessageTwice, "operation \(number) is at \(messages.map(\.id))")]
             }
-            return isWhole(messages, count: count) ? [] : [torn(number, messages)]
+            return isIntact(messages, count: count) ? [] : [torn(number, messages)]
         }
     }
 
@@ -89,7 +89,7 @@ package struct HistoryChecker {
         if found.count > ids.count {
             return [violation(.messageTwice, "operation \(number) was given \(ids) and is at \(found)")]
         }
-        guard isWhole(messages, count: ids.count) else { return [torn(number, messages)] }
+        guard isIntact(messages, count: ids.count) else { return [torn(number, messages)] }
         if found != Array(ids) {
             return [violation(.acknowledgedMessageMoved, "operation \(number) was given \(ids) and is at \(found)")]
         }
@@ -100,7 +100,7 @@ package struct HistoryChecker {
     }
 
     /// Whether a batch is complete and contiguous.
-    private func isWhole(_ messages: [RecordedMessage], count: Int) -> Bool {
+    private func isIntact(_ messages: [RecordedMessage], count: Int) -> Bool {
         messages.count == count
             && messages.enumerated().allSatisfy { $1.place == $0 && $1.id == messages[0].id + UInt64($0) }
     }

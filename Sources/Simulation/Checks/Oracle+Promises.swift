@@ -58,16 +58,16 @@ extension Oracle {
         }
     }
 
-    func sending(_ reply: RPCReply, to parcel: Parcel, by replica: SimulatedReplica) {
+    func sending(_ reply: RPCReply, to packet: Packet, by replica: SimulatedReplica) {
         let record = records[replica.machine.number]
         let id = replica.machine.id
-        switch (reply, parcel.request) {
+        switch (reply, packet.request) {
         case (.requestVote(let reply), .requestVote(let request)):
             guard reply.granted, !reply.isPreVote else {
                 return checkTerm(reply.isPreVote ? .zero : reply.term, record, id)
             }
-            let candidate = parcel.sender.id
-            noteVote(of: replica, for: candidate, in: request.term)
+            let candidate = packet.sender.id
+            recordVote(of: replica, for: candidate, in: request.term)
             let disk = record.storedHardState
             if disk.term < request.term || (disk.term == request.term && disk.vote != candidate) {
                 violation(.promisedBeforeDisk, "\(id) votes for \(candidate) in \(request.term) with \(disk) on disk")
@@ -94,11 +94,11 @@ extension Oracle {
         case (.heartbeat, .heartbeat), (.timeoutNow, .timeoutNow), (.readIndex, .readIndex):
             checkTerm(reply.term, record, id)
         default:
-            violation(.promisedBeforeDisk, "\(id) answers \(parcel.request) with \(reply)")
+            violation(.promisedBeforeDisk, "\(id) answers \(packet.request) with \(reply)")
         }
     }
 
-    private func checkTerm(_ term: Term, _ record: Record, _ id: NodeID) {
+    private func checkTerm(_ term: Term, _ record: MachineRecord, _ id: NodeID) {
         if term > record.storedHardState.term {
             violation(.promisedBeforeDisk, "\(id) speaks of term \(term) with \(record.storedHardState) on disk")
         }

@@ -20,7 +20,7 @@ extension Oracle {
         records[number].written.apply(persist)
         records[number].unsynced.append(persist)
         for entry in persist.entries {
-            noteEntry(entry.id, entry.chain)
+            recordEntry(entry.id, entry.chain)
             if let membership = entry.decodedMembership { note(membership, entry.id, by: replica) }
         }
         if replica.machine.kind == .witness { checkWritten(persist, byWitness: replica) }
@@ -33,7 +33,7 @@ extension Oracle {
 
     /// §5.3, Log Matching: the same index and term is the same entry, after the same entries. The chain value names the
     /// whole history.
-    private func noteEntry(_ id: EntryID, _ chain: ChainValue) {
+    private func recordEntry(_ id: EntryID, _ chain: ChainValue) {
         if let known = chains[id] {
             if known != chain { violation(.logMatching, "two histories end in entry \(id): \(known) and \(chain)") }
         } else {
@@ -42,7 +42,7 @@ extension Oracle {
     }
 
     /// §5.2: "Each server will vote for at most one candidate in a given term".
-    func noteVote(of replica: SimulatedReplica, for candidate: NodeID, in term: Term) {
+    func recordVote(of replica: SimulatedReplica, for candidate: NodeID, in term: Term) {
         let vote = Vote(voter: replica.machine.number, term: term)
         if let known = votes[vote], known != candidate {
             violation(.oneVoteATerm, "\(replica.machine.id) votes for \(known) and \(candidate) in term \(term)")
@@ -70,7 +70,7 @@ extension Oracle {
     }
 
     /// The log on disk begins after this base.
-    func trimmed(_ base: BaseState, by replica: SimulatedReplica) {
+    func trimmed(_ base: StoredSnapshot, by replica: SimulatedReplica) {
         let number = replica.machine.number
         if base.entry.index > records[number].handedOut {
             violation(.durableThingsLost, "\(replica.machine.id) folds away \(base.entry), which it has not applied")
@@ -80,7 +80,7 @@ extension Oracle {
     }
 
     /// A log begins where another member's does, because it lost earlier entries.
-    func wentOn(from base: BaseState, _ machine: Machine) {
+    func restoredSnapshot(from base: StoredSnapshot, _ machine: Machine) {
         if committed.entry(at: base.entry.index).map({ $0 == (base.entry, base.chain) }) != true {
             violation(.appliedDifferently, "\(machine.id) goes on from \(base.entry), never committed")
         }
@@ -96,7 +96,7 @@ extension Oracle {
             records[number].stored.apply(persist)
             if let hardState = persist.hardState {
                 records[number].storedHardState = hardState
-                if let vote = hardState.vote { noteVote(of: replica, for: vote, in: hardState.term) }
+                if let vote = hardState.vote { recordVote(of: replica, for: vote, in: hardState.term) }
             }
         }
         records[number].unsynced.removeFirst(batch.count)
@@ -124,7 +124,7 @@ extension Oracle {
         let found: ShadowLog
         do throws(StorageError) {
             found = try ShadowLog(directory)
-        } catch  where error.isDamage {
+        } catch  where error.isCorruption {
             throw error
         } catch {
             return violation(.nodeCannotStart, "\(machine.id) can't read its log: \(error)")
@@ -146,7 +146,7 @@ extension Oracle {
         if machine.boot > 1, !states.contains(hardState) {
             violation(.durableThingsLost, "\(machine.id) had \(record.storedHardState) on disk and finds \(hardState)")
         }
-        if let (id, chain) = found.entry(at: found.last) { noteEntry(id, chain) }
+        if let (id, chain) = found.entry(at: found.last) { recordEntry(id, chain) }
         cameBack(with: found.baseEntry)
         records[machine.number].stored = found
         records[machine.number].handedOut = max(found.base, directory.recovered.checkpoint?.entry.index ?? .zero)

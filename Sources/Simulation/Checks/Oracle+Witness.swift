@@ -1,6 +1,6 @@
 import Raft
 
-// The five rules of a pair with a witness (`BackupStanding`), judged by the contents of the disks and by what the
+// The five rules of a pair with a witness (`BackupSyncState`), judged by the contents of the disks and by what the
 // leader was told. Raft is safe without them. They keep a voter electable, and make sure that copies are where they are
 // said to be.
 extension Oracle {
@@ -10,8 +10,8 @@ extension Oracle {
         var backup: Int
         var witness: Int
         /// The backup as the leader sees it.
-        var seen: Status.Peer
-        var status: Status
+        var seen: RaftStatus.Peer
+        var status: RaftStatus
     }
 
     private func pair(ledBy replica: SimulatedReplica) -> Pair? {
@@ -115,7 +115,7 @@ extension Oracle {
         guard let pair = pair(ledBy: replica) else { return pairs[number] = nil }
         var watch =
             pairs[number].flatMap { $0.term == pair.status.term ? $0 : nil }
-            ?? PairWatch(term: pair.status.term, start: pair.status.last.index, began: replica.now)
+            ?? PairTracker(term: pair.status.term, start: pair.status.last.index, began: replica.now)
         watch.note(pair.seen, last: pair.status.last.index, now: replica.now)
         let wasDegraded = watch.isDegraded
         watch.isDegraded = pair.status.isDegraded

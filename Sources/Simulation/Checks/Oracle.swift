@@ -20,7 +20,7 @@ final class Oracle {
     /// The lines that fork from this one.
     var children: [Oracle] = []
     let machines: [Machine]
-    var records: [Record]
+    var records: [MachineRecord]
     /// The leader of each term.
     var leaders: [Term: Int] = [:]
     /// Every vote, by term and voter.
@@ -40,7 +40,7 @@ final class Oracle {
     var states: [[UInt8]] = []
     var history = History()
     /// The leaders of a pair with a witness, by their machines.
-    var pairs: [Int: PairWatch] = [:]
+    var pairs: [Int: PairTracker] = [:]
     /// The times without a commit, if somebody asks for them.
     var pauses: CommitPauses?
 
@@ -50,11 +50,11 @@ final class Oracle {
     }
 
     /// - Parameter founding: the membership in the first entry of every log.
-    init(machines: [Machine], founding: Membership) {
+    init(machines: [Machine], bootstrapRecord: Membership) {
         (number, epoch, parent, survivor, certain) = (0, .initial, nil, nil, nil)
         self.machines = machines
-        memberships[EntryID(term: 1, index: 1)] = founding
-        records = machines.map { _ in Record() }
+        memberships[EntryID(term: 1, index: 1)] = bootstrapRecord
+        records = machines.map { _ in MachineRecord() }
     }
 
     /// The line of a node that goes on alone. It has whatever that node's log has.
@@ -80,7 +80,7 @@ final class Oracle {
         violations.append(Violation(rule, at: now, explanation))
     }
 
-    func halted(_ fault: Raft.Fault) {
+    func halted(_ fault: RaftFault) {
         violation(.nodeHalts, fault.description)
     }
 
@@ -125,20 +125,20 @@ final class Oracle {
         }
         leaders[term] = number
         // Done before a change in the same turn makes other members a quorum.
-        noteCommit(by: replica)
+        recordCommit(by: replica)
     }
 
     /// Everything that the node wants written was handed out.
     func turnEnded(of replica: SimulatedReplica) {
         let number = replica.machine.number
         let (role, term) = (replica.node.role, replica.node.term)
-        noteCommit(by: replica)
+        recordCommit(by: replica)
         judgePair(of: replica)
         checkMembership(of: replica)
         defer { records[number].role = role }
         guard role == .leader, records[number].role != .leader else { return }
         replica.world.statistics.elections += 1
-        replica.world.noteElection()
+        replica.world.recordElection()
         if replica.world.isNeedless(electionOf: replica) { replica.world.statistics.needlessElections += 1 }
         replica.world.trace("\(replica.machine.id) leads in term \(term)")
         checkElection(of: replica)
@@ -156,7 +156,7 @@ final class Oracle {
     // MARK: Commit
 
     /// All nodes commit the same entries, which are on the disks of a quorum.
-    func noteCommit(by replica: SimulatedReplica) {
+    func recordCommit(by replica: SimulatedReplica) {
         let commit = replica.node.commit
         let record = records[replica.machine.number]
         if commit > record.commit {

@@ -4,14 +4,14 @@ import Raft
 struct Link {
     /// Requests without an answer, oldest first.
     struct UnderWay {
-        var parcels: [(parcel: Parcel, sent: Instant)] = []
+        var packets: [(packet: Packet, sent: Instant)] = []
         /// The next timeout on the agenda.
         var timeout: Instant?
 
         /// Returns true if the parcel was under way.
-        mutating func finish(_ parcel: Parcel) -> Bool {
-            guard let place = parcels.firstIndex(where: { $0.parcel === parcel }) else { return false }
-            parcels.remove(at: place)
+        mutating func finish(_ packet: Packet) -> Bool {
+            guard let place = packets.firstIndex(where: { $0.packet === packet }) else { return false }
+            packets.remove(at: place)
             return true
         }
     }

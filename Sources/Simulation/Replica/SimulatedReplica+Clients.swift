@@ -8,21 +8,21 @@ extension SimulatedReplica {
     func serve(_ call: ClientCall) {
         openCalls[call.number] = call
         let holdUntil = now + .microseconds(world.knobs.hold)
-        let (answers, number) = (answers, call.number)
+        let (completions, number) = (completions, call.number)
         switch call.request {
         case .send(let drafts, let key, let copies):
             let known = node.membership.format >= .second ? drafts : drafts.map(\.forGood)
             let payloads = Command.unstampedPayloads(of: known, key: key)
             let write = ClientWrite(payloads: payloads, key: key, copies: copies, holdUntil: holdUntil) { outcome in
-                answers.give(.write(number, outcome))
+                completions.enqueue(.write(number, outcome))
             }
-            core.take(.write(write))
+            core.handle(.write(write))
         case .read(.linearizable):
-            core.take(.read(ClientRead(holdUntil: holdUntil) { answers.give(.read(number, $0)) }))
-        case .read(.stale): answerRead(call)
+            core.handle(.read(ClientRead(holdUntil: holdUntil) { completions.enqueue(.read(number, $0)) }))
+        case .read(.stale): completeRead(call)
         case .read(.after(let id)):
-            let waiter = AppliedWaiter(index: id, until: holdUntil) { answers.give(.applied(number, $0)) }
-            core.take(.whenApplied(waiter))
+            let waiter = AppliedWaiter(index: id, until: holdUntil) { completions.enqueue(.applied(number, $0)) }
+            core.handle(.whenApplied(waiter))
         }
     }
 
@@ -48,13 +48,13 @@ extension SimulatedReplica {
 
     func answer(to call: ClientCall, _ outcome: ReadOutcome) {
         switch outcome {
-        case .readable: answerRead(call)
+        case .readable: completeRead(call)
         case .notAccepted(let reason): answer(call, .notAccepted(primary: machineNumber(of: reason)))
         }
     }
 
     func answer(to call: ClientCall, isApplied: Bool) {
-        if isApplied { answerRead(call) } else { answer(call, .notAccepted(primary: nil)) }
+        if isApplied { completeRead(call) } else { answer(call, .notAccepted(primary: nil)) }
     }
 
     /// The machine to ask instead, if the node names one.
@@ -74,7 +74,7 @@ extension SimulatedReplica {
     }
 
     /// Answers with the newest messages that this node has applied, read from the log like a client's page.
-    private func answerRead(_ call: ClientCall) {
+    private func completeRead(_ call: ClientCall) {
         let through = broker.appliedIndex
         let base = max(directory.log.summary.base.index.rawValue, broker.keptAfter)
         let after = max(max(through, Self.pageEntries) - Self.pageEntries, min(base, through))
@@ -91,8 +91,8 @@ extension SimulatedReplica {
             oracle.readBack(entries, by: self)
             let messages = entries.compactMap(RecordedMessage.init)
             answer(call, .read(ReadResult(after: after, through: through, messages: messages)))
-        } catch  where error.isDamage {
-            shell.noteDamage()
+        } catch  where error.isCorruption {
+            shell.reportCorruption()
             answer(call, .notAccepted(primary: nil))
         } catch {
             receive(.replica(.failed("entries up to \(through) can't be read: \(error)")))

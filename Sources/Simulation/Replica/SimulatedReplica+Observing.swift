@@ -5,18 +5,18 @@ import Storage
 
 // Reports everything that a process does to its oracle.
 extension SimulatedReplica: ReplicaObserver {
-    func stepped(with event: Event, from role: RaftElection.Role) {
+    func stepped(with event: RaftEvent, from role: RaftElection.Role) {
         world.statistics.steps += 1
-        if case .transferLeadership = event { world.noteHandOver() }
+        if case .transferLeadership = event { world.recordTransfer() }
         world.follow(self)
         oracle.stepped(self)
         if role == .follower, node.role != .follower { oracle.campaigned(self) }
     }
 
-    func willObey(_ ready: Ready) {
+    func willProcess(_ ready: Ready) {
         // Reported first, because the announcements refer to these entries.
         if let persist = ready.persist { oracle.handedOut(persist, by: self) }
-        oracle.noteCommit(by: self)
+        oracle.recordCommit(by: self)
         let line = world.oracle(of: machine, in: node.epoch)
         for case .requestFromLog(_, _, let through, let peer) in ready.announcements {
             if isWitness(peer) { line.sendingToWitness(through: through, by: self) }
@@ -37,8 +37,8 @@ extension SimulatedReplica: ReplicaObserver {
 
     func applied(_ entry: Entry) { oracle.applied(entry, by: self) }
 
-    func hears(_ sender: MemberIdentity, _ starts: StartHistory, isAnswer: Bool) {
-        world.oracle.heard(sender, starts, by: self, isAnswer: isAnswer)
+    func accepts(_ sender: MemberIdentity, _ boots: BootHistory, isReply: Bool) {
+        world.oracle.heard(sender, boots, by: self, isReply: isReply)
     }
 
     func foundOutdated() {
@@ -46,7 +46,7 @@ extension SimulatedReplica: ReplicaObserver {
         oracle.foundForgetful(self)
     }
 
-    func wentOn() {
+    func restoredSnapshot() {
         lastTrim = broker.appliedIndex
         oracle.adopted(by: self)
     }

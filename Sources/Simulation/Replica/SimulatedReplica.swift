@@ -30,11 +30,11 @@ final class SimulatedReplica {
     /// The last entry that was trimmed, or is about to be.
     var lastTrim: UInt64
 
-    let answers = Answers()
+    let completions = CompletionQueue()
     /// Calls that wait for an answer, by their numbers.
     var openCalls: [UInt64: ClientCall] = [:]
-    private var openParcels: [UInt64: (parcel: Parcel, received: Int64)] = [:]
-    private var parcelsHeard: UInt64 = 0
+    private var openPackets: [UInt64: (packet: Packet, received: Int64)] = [:]
+    private var packetsReceived: UInt64 = 0
     var changes: [AdministrationCall] = []
     var promotions: [SimulatedPromotion] = []
     /// How many hand-overs of operators have no answer yet.
@@ -52,7 +52,7 @@ final class SimulatedReplica {
                 cluster: world.cluster,
                 identity: machine.identity,
                 directory: directory,
-                viewed: nil,
+                lastIndexed: nil,
                 health: LogHealth(),
                 shell: shell,
                 now: machine.clock.read(at: world.now),
@@ -98,7 +98,7 @@ final class SimulatedReplica {
         if let wakeAt, wakeAt <= deadline { return }
         wakeAt = deadline
         let time = machine.clock.worldTime(of: deadline, notBefore: world.now)
-        world.agenda.add(.wake(machine: machine.number, boot: boot), at: time)
+        world.eventQueue.add(.wake(machine: machine.number, boot: boot), at: time)
     }
 
     func turn() {
@@ -127,7 +127,7 @@ final class SimulatedReplica {
 
     private func handle(_ input: Input) {
         switch input {
-        case .replica(let input): core.take(input)
+        case .replica(let input): core.handle(input)
         case .call(let call): serve(call)
         case .transfer(let target): transfer(to: target)
         case .administration(let call): administer(call)
@@ -138,14 +138,14 @@ final class SimulatedReplica {
     /// Prepares the answer to a parcel, which is sent each time the parcel comes.
     ///
     /// - Parameter received: when it came, by this machine's wall clock.
-    func expectAnswer(to parcel: Parcel, received: Int64) -> @Sendable (PeerReply) -> Void {
-        parcelsHeard += 1
-        openParcels[parcelsHeard] = (parcel, received)
-        return { [answers, parcelsHeard] in answers.give(.peer(parcelsHeard, $0)) }
+    func expectReply(to packet: Packet, received: Int64) -> @Sendable (RPCDisposition) -> Void {
+        packetsReceived += 1
+        openPackets[packetsReceived] = (packet, received)
+        return { [completions, packetsReceived] in completions.enqueue(.peer(packetsReceived, $0)) }
     }
 
     private func deliver() {
-        for given in answers.takeAll() {
+        for given in completions.takeAll() {
             switch given {
             case .write(let number, let outcome): openCalls[number].map { answer(to: $0, outcome) }
             case .read(let number, let outcome): openCalls[number].map { answer(to: $0, outcome) }
@@ -156,8 +156,8 @@ final class SimulatedReplica {
                 oracle.transferred(outcome, askedIn: term, by: self)
             case .promotion(let number, let outcome): conclude(promotions[number], outcome)
             case .peer(let number, let reply):
-                guard let (parcel, received) = openParcels.removeValue(forKey: number) else { continue }
-                world.respond(reply, to: parcel, by: self, received: received)
+                guard let (packet, received) = openPackets.removeValue(forKey: number) else { continue }
+                world.respond(reply, to: packet, by: self, received: received)
             }
         }
     }
@@ -170,7 +170,7 @@ final class SimulatedReplica {
         else { return }
         lastTrim = broker.appliedIndex
         let membership = MembershipCoding.encode(node.membership(at: id.index), cluster: world.cluster)
-        shell.trim(to: BaseState(entry: id, chain: chain, membership: membership, state: broker.encodedAsBase))
+        shell.trim(to: StoredSnapshot(entry: id, chain: chain, membership: membership, state: broker.encodedAsBase))
     }
 }
 
@@ -185,12 +185,12 @@ extension ReplicaSettings {
             seed: world.seeds.value(.node, machine.number, machine.boot)
         )
         // Small enough that a turn sometimes can't apply everything.
-        paces.appliedPerTurnMax = 64
-        paces.checkpointEntriesMax = knobs.checkpointAfter
-        paces.clockHandOver = .seconds(1)
-        if knobs.keepMessages > 0 { paces.retentionLook = .milliseconds(50) }
-        paces.expiredStay = .zero
+        tuning.appliedPerTurnMax = 64
+        tuning.checkpointEntriesMax = knobs.checkpointAfter
+        tuning.clockTransfer = .seconds(1)
+        if knobs.keepMessages > 0 { tuning.retentionCheck = .milliseconds(50) }
+        tuning.expiredStay = .zero
         // A former process's messages may be repeated late. A real connection keeps nothing back for so long.
-        if world.scenario.knobs.echoPermille > 0 { paces.besideAnotherMax += .microseconds(knobs.echoMax) }
+        if world.scenario.knobs.echoPermille > 0 { tuning.duplicateProcessMax += .microseconds(knobs.echoMax) }
     }
 }

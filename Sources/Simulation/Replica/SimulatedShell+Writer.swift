@@ -13,7 +13,7 @@ struct SimulatedWriter {
         /// A batch is being written.
         case writing
         /// The disk is full, and the write is tried again later.
-        case waitingForRoom
+        case waitingForSpace
     }
 
     var phase = Phase.idle
@@ -22,9 +22,9 @@ struct SimulatedWriter {
     /// Writes that were taken and are not on disk yet.
     var batch: [Persist] = []
     /// The base from which the log is to continue.
-    var base: BaseState?
+    var base: StoredSnapshot?
     /// The room that was last reported.
-    var told: Room?
+    var told: DiskSpace?
     var sealAt: Instant?
     /// The number of the event on the agenda that counts; nil if none does.
     var call: Int?
@@ -45,7 +45,7 @@ extension SimulatedShell {
         if writer.phase == .idle { beginWriting() }
     }
 
-    func trim(to base: BaseState) {
+    func trim(to base: StoredSnapshot) {
         writer.base = base
         if writer.phase == .idle { beginWriting() }
     }
@@ -60,7 +60,10 @@ extension SimulatedShell {
     private func scheduleWriter(at time: Instant) {
         writer.lastCall += 1
         writer.call = writer.lastCall
-        world.agenda.add(.writer(machine: machine.number, boot: boot, call: writer.lastCall), at: max(world.now, time))
+        world.eventQueue.add(
+            .writer(machine: machine.number, boot: boot, call: writer.lastCall),
+            at: max(world.now, time)
+        )
     }
 
     func writerRuns(_ call: Int) {
@@ -78,14 +81,14 @@ extension SimulatedShell {
                 try directory.seal()
             }
         } catch  where error.isShortage {
-            noteFull()
+            recordFull()
         } catch {
             return writerFailed(error)
         }
-        reportRoom()
+        reportSpace()
         // Checking the room may have made a segment.
         if machine.disk.isDead { return world.trapped(machine) }
-        goOn()
+        proceed()
     }
 
     /// Notes that the disk works again.
@@ -116,13 +119,13 @@ extension SimulatedShell {
         writer.base = nil
     }
 
-    private func noteFull() {
-        if writer.phase == .writing { writer.phase = .waitingForRoom }
+    private func recordFull() {
+        if writer.phase == .writing { writer.phase = .waitingForSpace }
         guard writer.told?.acceptsProposals != false else { return }
-        var room = directory.room
-        room.acceptsProposals = false
-        writer.told = room
-        receive(.room(room))
+        var diskSpace = directory.diskSpace
+        diskSpace.acceptsProposals = false
+        writer.told = diskSpace
+        receive(.diskSpace(diskSpace))
     }
 
     private func writerFailed(_ error: StorageError) {
@@ -130,17 +133,17 @@ extension SimulatedShell {
         receive(.failed(error.description))
     }
 
-    private func reportRoom() {
-        guard writer.phase != .waitingForRoom else { return }
-        let room = directory.room
-        guard room.isNews(after: writer.told) else { return }
-        writer.told = room
-        receive(.room(room))
+    private func reportSpace() {
+        guard writer.phase != .waitingForSpace else { return }
+        let diskSpace = directory.diskSpace
+        guard diskSpace.isNews(after: writer.told) else { return }
+        writer.told = diskSpace
+        receive(.diskSpace(diskSpace))
     }
 
-    private func goOn() {
+    private func proceed() {
         switch writer.phase {
-        case .waitingForRoom:
+        case .waitingForSpace:
             writer.batch += writer.queue
             writer.queue = []
             scheduleWriter(at: world.now + SimulatedWriter.retryDelay)

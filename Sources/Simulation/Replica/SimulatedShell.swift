@@ -24,11 +24,11 @@ final class SimulatedShell: ReplicaShell {
 
     func receive(_ input: ReplicaInput) { replica?.receive(.replica(input)) }
 
-    func send(_ message: PeerMessage) {
+    func send(_ message: OutboundRPC) {
         if let replica { world.send(message, from: replica) }
     }
 
-    func noteDamage() { machine.keeper?.wake() }
+    func reportCorruption() { machine.scrubber?.wake() }
 
     func ask(whoIsAt url: String) {
         world.schedule(.addressAsked(machine: machine.number, boot: boot, url), in: .microseconds(world.knobs.delayMax))
@@ -66,13 +66,13 @@ final class SimulatedShell: ReplicaShell {
 
     func finish(_ work: DiskWork) {
         guard !machine.isDiskHung else {
-            let again = Happening.diskWork(machine: machine.number, boot: boot, work)
+            let again = SimulationEvent.diskWork(machine: machine.number, boot: boot, work)
             return world.schedule(again, in: SimulatedWriter.retryDelay)
         }
         // Updates the clock that the storage code reads.
         _ = machine.clock.read(at: world.now)
         let beginning = directory.log.summary.base
-        let outcome = work.run(in: directory, noteDamage: noteDamage)
+        let outcome = work.run(in: directory, reportCorruption: reportCorruption)
         if machine.disk.isDead { return world.trapped(machine) }
         if let replica { judge(work, outcome, by: replica, beginning) }
         receive(.diskWork(outcome))
@@ -87,8 +87,8 @@ final class SimulatedShell: ReplicaShell {
         switch (work, outcome) {
         case (.readEntries(let wanted), .send(.appendEntries(let append), _, _)):
             world.oracle(of: machine, in: wanted.epoch).readBack(append.entries, by: replica)
-        case (.noteStart(let member, _, _), .hear):
-            machine.knownStarts[member.id] = directory.knownStart(of: member.identity)
+        case (.persistBoot(let member, _, _), .deferredInput):
+            machine.recordedBoots[member.id] = directory.recordedBoot(of: member.identity)
         case (.trim, .trimmed):
             if let base = directory.base, base.entry != beginning { replica.oracle.trimmed(base, by: replica) }
         default: break

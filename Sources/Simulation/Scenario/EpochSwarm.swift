@@ -24,7 +24,7 @@ struct EpochSwarm {
 
     /// These scenarios have no changes of members and no lost disks, which operators could not judge there.
     private mutating func make(
-        room: Int,
+        headroom: Int,
         _ knobs: inout Knobs,
         _ faults: inout [TimedFault]
     ) -> (start: Int, end: Int) {
@@ -39,14 +39,14 @@ struct EpochSwarm {
         knobs.scrub = 0
         let start = random.next(in: 200_000...knobs.duration)
         // A node can be promoted once it has heard no leader for five timeouts.
-        let end = start + knobs.electionTimeout * random.next(in: 7...room)
+        let end = start + knobs.electionTimeout * random.next(in: 7...headroom)
         knobs.duration = max(knobs.duration, end + random.pick([0, 500_000, 1_500_000]))
         return (start, end)
     }
 
     /// Too few nodes are left: the others are wiped, are away for a while, or continue on the other side of a cut.
     private mutating func promoteWithLoss(_ knobs: inout Knobs, _ faults: inout [TimedFault]) {
-        let (start, end) = make(room: 16, &knobs, &faults)
+        let (start, end) = make(headroom: 16, &knobs, &faults)
         let survivor = random.pick(topology.ids)
         let others = topology.ids.filter { $0 != survivor }
         let isCut = random.next(below: 4) == 0
@@ -56,10 +56,10 @@ struct EpochSwarm {
             if isCut {
                 for (from, to) in [(survivor, other), (other, survivor)] {
                     faults.append(TimedFault(at: start, .cut(from, to)))
-                    faults.append(TimedFault(at: end, .mend(from, to)))
+                    faults.append(TimedFault(at: end, .restoreLink(from, to)))
                 }
             } else {
-                let power = random.pick([nil, .lost, .kept, .drawn] as [UnsyncedFate?])
+                let power = random.pick([nil, .lost, .kept, .drawn] as [PowerLossEffect?])
                 faults.append(TimedFault(at: away, .crash(other, power: power, operations: random.next(in: 0...8))))
                 let back = isWiped ? InjectedFault.wipe(other) : .start(other)
                 faults.append(TimedFault(at: isWiped ? away + 1 : end + random.next(in: 0...300_000), back))
@@ -70,10 +70,10 @@ struct EpochSwarm {
 
     /// The two nodes of a pair can't hear each other, and each has an operator who knows only that one.
     private mutating func promoteApart(_ knobs: inout Knobs, _ faults: inout [TimedFault]) {
-        let (start, end) = make(room: 20, &knobs, &faults)
+        let (start, end) = make(headroom: 20, &knobs, &faults)
         for (from, to) in [("a", "b"), ("b", "a")] as [(NodeID, NodeID)] {
             faults.append(TimedFault(at: start, .cut(from, to)))
-            faults.append(TimedFault(at: end, .mend(from, to)))
+            faults.append(TimedFault(at: end, .restoreLink(from, to)))
             faults.append(TimedFault(at: start + random.next(in: 0...400_000), .promote(from, .unaware)))
         }
     }

@@ -9,7 +9,7 @@ extension InjectedFault {
         let rest = Array(words.dropFirst())
         switch (verb, rest.count) {
         case ("cut", 2): self = .cut(NodeID(rest[0]), NodeID(rest[1]))
-        case ("mend", 2): self = .mend(NodeID(rest[0]), NodeID(rest[1]))
+        case ("mend", 2): self = .restoreLink(NodeID(rest[0]), NodeID(rest[1]))
         case ("swap", 2): self = .swap(NodeID(rest[0]), NodeID(rest[1]))
         case ("transfer", 1): self = .transfer(rest[0] == "any" ? nil : NodeID(rest[0]))
         case ("set", 2):
@@ -20,7 +20,7 @@ extension InjectedFault {
             guard let kind = Self.kinds.first(where: { $0.name == rest[2] })?.kind else { return nil }
             self = .membership(.join(NodeID(rest[0]), as: NodeID(rest[1]), kind))
         case ("promote", 2):
-            guard let care = PromotionCare(rawValue: rest[1]) else { return nil }
+            guard let care = PromotionPolicy(rawValue: rest[1]) else { return nil }
             self = .promote(NodeID(rest[0]), care)
         case ("install", 2):
             guard let format = UInt8(rest[1]).flatMap(Format.init) else { return nil }
@@ -81,7 +81,7 @@ extension InjectedFault {
         case .pause(let id): ["pause", id.rawValue]
         case .resume(let id): ["resume", id.rawValue]
         case .cut(let from, let to): ["cut", from.rawValue, to.rawValue]
-        case .mend(let from, let to): ["mend", from.rawValue, to.rawValue]
+        case .restoreLink(let from, let to): ["mend", from.rawValue, to.rawValue]
         case .set(let setting, let value): ["set", setting.rawValue, "\(value)"]
         case .slowDisk(let id, let number): ["slow", id.rawValue, "\(number)"]
         case .hangDisk(let id): ["hang", id.rawValue]
@@ -114,15 +114,15 @@ extension InjectedFault {
     ]
 
     /// What happens to unsynced writes; `process` if the machine continues.
-    private static let powers: [(name: String, power: UnsyncedFate?)] = [
+    private static let powers: [(name: String, power: PowerLossEffect?)] = [
         ("process", nil), ("lost", .lost), ("kept", .kept), ("drawn", .drawn),
     ]
 
-    private static func power(named name: String) -> UnsyncedFate?? {
+    private static func power(named name: String) -> PowerLossEffect?? {
         powers.first { $0.name == name }.map(\.power)
     }
 
-    private static func name(of power: UnsyncedFate?) -> String {
+    private static func name(of power: PowerLossEffect?) -> String {
         powers.first { $0.power == power }?.name ?? "process"
     }
 }

@@ -5,17 +5,17 @@ package import SimulatedDisk
 package enum InjectedFault: Hashable, Sendable {
     /// The process ends, as by `kill -9`. With `power` the whole machine does, and unsynced writes may be lost. The
     /// current write completes this many of its disk operations.
-    case crash(NodeID, power: UnsyncedFate?, operations: Int)
+    case crash(NodeID, power: PowerLossEffect?, operations: Int)
     /// The same, in the disk operation with this number from now on, whatever it belongs to. The process starts again
     /// by itself.
-    case trap(NodeID, power: UnsyncedFate?, operation: Int)
+    case trap(NodeID, power: PowerLossEffect?, operation: Int)
     case start(NodeID)
     /// The process stops running, as by `SIGSTOP`.
     case pause(NodeID)
     case resume(NodeID)
     /// Nothing gets from the first to the second node.
     case cut(NodeID, NodeID)
-    case mend(NodeID, NodeID)
+    case restoreLink(NodeID, NodeID)
     /// Changes one of the knobs of the network or the disks for a while.
     case set(Setting, Int)
     /// Each write takes this much longer, in microseconds.
@@ -53,7 +53,7 @@ package enum InjectedFault: Hashable, Sendable {
         case log, vote, base, derived
     }
     /// An operator asks this node to go on alone, until it does or must not.
-    case promote(NodeID, PromotionCare = .full)
+    case promote(NodeID, PromotionPolicy = .full)
     /// The process is started again at another address, or two processes at each other's.
     case move(NodeID)
     case swap(NodeID, NodeID)
@@ -73,8 +73,8 @@ package enum InjectedFault: Hashable, Sendable {
     }
 }
 
-/// How careful an operator is who promotes a node.
-package enum PromotionCare: String, Hashable, Sendable {
+/// The precautions that a simulated operator takes before a forced promotion.
+package enum PromotionPolicy: String, Hashable, Sendable {
     /// Never promotes a node beside another promoted one, and accepts no loss.
     case full
     /// Accepts the loss of entries that the node does not know to be committed.
@@ -147,7 +147,7 @@ extension InjectedFault {
         case .move, .swap: .move
         case .copy: .copy
         case .install: .release
-        case .start, .resume, .mend, .easeDisk, .backUp: nil
+        case .start, .resume, .restoreLink, .easeDisk, .backUp: nil
         }
     }
 
@@ -160,7 +160,7 @@ extension InjectedFault {
             .flip(let id, _, _), .promote(let id, _),
             .backUp(let id), .restore(let id), .move(let id), .copy(let id), .install(let id, _):
             [id]
-        case .cut(let from, let to), .mend(let from, let to), .swap(let from, let to): [from, to]
+        case .cut(let from, let to), .restoreLink(let from, let to), .swap(let from, let to): [from, to]
         case .transfer(let id): id.map { [$0] } ?? []
         case .membership(.join(let id, _, _)): [id]
         case .membership(.remove), .membership(.demote), .set: []

@@ -49,12 +49,12 @@ struct MemberSwarm {
         let start = time + random.next(in: 1000...500_000)
         let end = start + random.next(in: 1000...500_000)
         let other = random.pick(topology.ids)
-        let power = random.pick([nil, .lost, .kept, .drawn] as [UnsyncedFate?])
+        let power = random.pick([nil, .lost, .kept, .drawn] as [PowerLossEffect?])
         let drawn: [(InjectedFault, InjectedFault)] = [
             (.crash(spare, power: power, operations: random.next(in: 0...8)), .start(spare)),
             (.pause(spare), .resume(spare)),
-            (.cut(spare, other), .mend(spare, other)),
-            (.cut(other, spare), .mend(other, spare)),
+            (.cut(spare, other), .restoreLink(spare, other)),
+            (.cut(other, spare), .restoreLink(other, spare)),
             (.slowDisk(spare, random.next(in: 1000...100_000)), .easeDisk(spare)),
         ]
         let (fault, cure) = random.pick(drawn)

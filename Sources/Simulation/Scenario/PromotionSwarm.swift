@@ -29,11 +29,14 @@ struct PromotionSwarm {
     }
 
     private mutating func loss(of lost: NodeID, _ survivor: NodeID, _ start: Int, _ end: Int) -> [TimedFault] {
-        let power = random.pick([nil, .lost, .kept, .drawn] as [UnsyncedFate?])
+        let power = random.pick([nil, .lost, .kept, .drawn] as [PowerLossEffect?])
         let drawn: [[(InjectedFault, InjectedFault)]] = [
             [(.crash(lost, power: power, operations: random.next(in: 0...8)), .start(lost))],
             [(.pause(lost), .resume(lost))],
-            [(.cut(survivor, lost), .mend(survivor, lost)), (.cut(lost, survivor), .mend(lost, survivor))],
+            [
+                (.cut(survivor, lost), .restoreLink(survivor, lost)),
+                (.cut(lost, survivor), .restoreLink(lost, survivor)),
+            ],
         ]
         return random.pick(drawn).flatMap { [TimedFault(at: start, $0.0), TimedFault(at: end, $0.1)] }
     }

@@ -161,7 +161,7 @@ package struct Swarm {
         case .crash: return during(time, end, .crash(id, power: nil, operations: random.next(in: 0...8)), .start(id))
         case .powerCut: return drawPowerCut(time, end, id)
         case .trap:
-            let power = random.pick([nil, .lost, .kept, .drawn] as [UnsyncedFate?])
+            let power = random.pick([nil, .lost, .kept, .drawn] as [PowerLossEffect?])
             return [TimedFault(at: time, .trap(id, power: power, operation: random.next(in: 1...30)))]
         case .pause: return during(time, end, .pause(id), .resume(id))
         case .cut: return drawCut(time, end)
@@ -226,7 +226,7 @@ package struct Swarm {
 
     /// One machine loses power, or all do at once.
     private mutating func drawPowerCut(_ time: Int, _ end: Int, _ id: NodeID) -> [TimedFault] {
-        let fate = random.pick([UnsyncedFate.lost, .kept, .drawn, .drawn])
+        let fate = random.pick([PowerLossEffect.lost, .kept, .drawn, .drawn])
         let struck = random.next(below: 4) == 0 ? topology.ids : [id]
         return struck.flatMap { id in
             let later = end + random.next(in: 0...50_000)
@@ -251,6 +251,6 @@ package struct Swarm {
             ways = ids.flatMap { from in ids.filter { $0 != from }.map { (from, $0) } }
                 .filter { _ in random.next(below: 3) == 0 }
         }
-        return ways.flatMap { from, to in during(time, end, .cut(from, to), .mend(from, to)) }
+        return ways.flatMap { from, to in during(time, end, .cut(from, to), .restoreLink(from, to)) }
     }
 }

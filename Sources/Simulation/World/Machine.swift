@@ -12,7 +12,7 @@ final class Machine {
     /// The wanted kind of its node. A witness stays one for ever.
     var kind: Membership.Member.Kind
     /// Whether it belongs to the membership that the cluster was formed with.
-    let isFounder: Bool
+    let isInitialMember: Bool
     var incarnation: Incarnation
     /// The address where others reach it, and how often it has changed.
     var address: String
@@ -29,9 +29,9 @@ final class Machine {
     var boot = 0
     var replica: SimulatedReplica?
     /// Exists from when a process has opened the directory until its end.
-    var keeper: SimulatedKeeper?
+    var scrubber: SimulatedScrubber?
     /// When a bit of its log last flipped; nil while the whole log is known to be good.
-    var damagedAt: Instant?
+    var corruptAt: Instant?
     /// The bytes of each segment that a later batch vouches for.
     var vouched: [String: Int] = [:]
     /// Set while the process asks to join the cluster.
@@ -46,7 +46,7 @@ final class Machine {
     var isOff = false
     var isPaused = false
     /// Events for the process while it was paused.
-    var deferred: [Happening] = []
+    var deferred: [SimulationEvent] = []
     /// Whether its disk was lost, so that it is no longer a member.
     var isWiped = false
 
@@ -55,7 +55,7 @@ final class Machine {
     /// A copy of the directory, and its starts until then.
     struct Backup {
         var disk: FaultyDisk
-        var starts: StartHistory
+        var boots: BootHistory
     }
 
     var backup: Backup?
@@ -66,9 +66,9 @@ final class Machine {
     /// Whether it was told so.
     var isTold = false
     /// The starts on its directory.
-    var starts = StartHistory(count: 0)
+    var boots = BootHistory(count: 0)
     /// The starts of other nodes that it has recorded.
-    var knownStarts: [NodeID: KnownStart] = [:]
+    var recordedBoots: [NodeID: KnownBoot] = [:]
 
     /// Whether its disk is not the one with which it made promises.
     var isLost: Bool { isWiped || isOutdated }
@@ -81,7 +81,7 @@ final class Machine {
     var diskRandom: SplitMix64
     var turnRandom: SplitMix64
     /// What the next crash within an operation does to unsynced writes; nil if only the process ends.
-    var trapPower: UnsyncedFate?
+    var trapPower: PowerLossEffect?
 
     /// - Parameter kind: nil for a machine that is not a member at first.
     init(number: Int, name: NodeID, kind: Membership.Member.Kind?, seeds: Seeds) {
@@ -89,11 +89,11 @@ final class Machine {
         self.name = name
         id = name
         self.kind = kind ?? .learner
-        isFounder = kind != nil
-        isInUse = isFounder
+        isInitialMember = kind != nil
+        isInUse = isInitialMember
         isForCopies = name == Scenario.copies
         address = "http://\(name)"
-        isTakenIn = isFounder
+        isTakenIn = isInitialMember
         incarnation = Incarnation(seeds.value(.incarnation, number) | 1)
         clock = MachineClock(start: seeds.value(.clock, number) % 1_000_000_000_000)
         disk = FaultyDisk(seed: seeds.value(.disk, number))

@@ -28,7 +28,7 @@ extension World {
     }
 
     private func restart(_ moved: [Machine], _ body: () -> Void) {
-        let running = moved.filter { $0.keeper != nil || $0.joining != nil }
+        let running = moved.filter { $0.scrubber != nil || $0.joining != nil }
         for machine in running {
             resume(machine)
             crash(machine, power: nil, operations: 0)
@@ -69,8 +69,8 @@ extension World {
         let others = machines.filter { other in
             other.number != original.number && other.isInUse && other.kind != .learner && !other.isLost
         }
-        guard others.allSatisfy({ $0.knownStarts[original.id].map(backup.starts.lacks) ?? false }) else { return }
-        trace("a copy of \(original.id), of start \(backup.starts.count), is started beside it")
+        guard others.allSatisfy({ $0.recordedBoots[original.id].map(backup.boots.lacks) ?? false }) else { return }
+        trace("a copy of \(original.id), of start \(backup.boots.count), is started beside it")
         statistics.count(.copy)
         copy.id = original.id
         copy.incarnation = original.incarnation
@@ -78,7 +78,7 @@ extension World {
         copy.disk = backup.disk.copy()
         copy.isInUse = true
         copy.isOutdated = true
-        copy.ownOracle = Oracle(machines: machines, founding: founding)
+        copy.ownOracle = Oracle(machines: machines, bootstrapRecord: bootstrapRecord)
         start(copy)
     }
 }
@@ -89,7 +89,7 @@ extension World {
     func answer(whoIsAt url: String, by machine: Machine) {
         let found = self.machine(at: url)
         let isReached = found.map { $0.replica != nil && isConnected(machine, $0) } ?? false
-        let answer: OwnAddressAnswer =
+        let answer: AddressProbeResult =
             if !isReached || found?.identity != machine.identity {
                 .nobody
             } else if found === machine {

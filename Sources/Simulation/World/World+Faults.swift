@@ -8,17 +8,17 @@ extension World {
         trace("fault: \(fault)")
         hash.mix(5)
         hash.mix(now.nanoseconds)
-        noteTrouble(fault)
+        recordTrouble(fault)
         switch fault {
         case .crash(let id, let power, let operations): crash(machine(id), power: power, operations: operations)
         case .trap(let id, let power, let operation):
             machine(id).trapPower = power
             machine(id).disk.inject(.powerCutWithin, at: machine(id).disk.operations + operation)
         case .start(let id): start(machine(id))
-        case .pause(let id): if machine(id).keeper != nil { machine(id).isPaused = true }
+        case .pause(let id): if machine(id).scrubber != nil { machine(id).isPaused = true }
         case .resume(let id): resume(machine(id))
         case .cut(let from, let to): links[machine(from).number][machine(to).number].isCut = true
-        case .mend(let from, let to): links[machine(from).number][machine(to).number].isCut = false
+        case .restoreLink(let from, let to): links[machine(from).number][machine(to).number].isCut = false
         case .set(let setting, let value): knobs[keyPath: setting.knob] = value
         case .slowDisk(let id, let microseconds): machine(id).diskSlowness = microseconds
         case .hangDisk(let id): machine(id).isDiskHung = true
@@ -72,7 +72,7 @@ extension World {
     func resume(_ machine: Machine) {
         guard machine.isPaused else { return }
         machine.isPaused = false
-        for happening in machine.deferred { agenda.add(happening, at: now) }
+        for simulationEvent in machine.deferred { eventQueue.add(simulationEvent, at: now) }
         machine.deferred = []
     }
 }

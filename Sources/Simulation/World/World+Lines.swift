@@ -62,7 +62,7 @@ extension World {
     /// Notes that the machine's disk was lost, so that it no longer counts.
     func forget(_ machine: Machine) {
         let lost = oracle.records[machine.number]
-        let record = Record(former: lost.former + [lost.stored])
+        let record = MachineRecord(former: lost.former + [lost.stored])
         for line in lines { line.records[machine.number] = record }
     }
 }

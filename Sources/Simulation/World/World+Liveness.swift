@@ -46,7 +46,7 @@ extension World {
         }
         for number in clients.indices { clients[number].isDone = true }
         // Joining nodes continue to ask. Operators don't.
-        for errand in errands where errand.joiner == nil { errand.isOver = true }
+        for adminTask in adminTasks where adminTask.joiner == nil { adminTask.isOver = true }
         let chosen = chooseCore()
         for machine in machines {
             resume(machine)
@@ -63,8 +63,8 @@ extension World {
                 machine.isOff = true
             }
         }
-        if machines.contains(where: { $0.damagedAt != nil }) { knobs.scrub = Self.lastScrub }
-        if hasFlips { for machine in machines { machine.keeper?.wake() } }
+        if machines.contains(where: { $0.corruptAt != nil }) { knobs.scrub = Self.lastScrub }
+        if hasFlips { for machine in machines { machine.scrubber?.wake() } }
         guard suffices(chosen) else {
             // No operator came to let a node go on alone.
             if acceptsLoss { return isOver = true }
@@ -79,7 +79,7 @@ extension World {
     func settleCore() {
         if newestLines.count > 1 {
             apart = now
-            return inspectApart()
+            return checkSplitBrain()
         }
         if !isElectable(core) {
             core = machines.filter { $0.isInUse && !$0.isLost }.map(\.number)
@@ -130,7 +130,7 @@ extension World {
         var random = seeds.random(.swarm, 1)
         var core = machines.filter { $0.isInUse && !$0.isLost }.map(\.number)
         // A machine with lost entries may need copies from any other one.
-        guard random.next(below: 2) == 0, !machines.contains(where: { $0.damagedAt != nil }), !isForked, !isLostToSome
+        guard random.next(below: 2) == 0, !machines.contains(where: { $0.corruptAt != nil }), !isForked, !isLostToSome
         else {
             return core
         }
@@ -200,8 +200,8 @@ extension World {
             && machines.allSatisfy { $0.replica?.openTransfers ?? 0 == 0 }
             && members.allSatisfy { number in
                 let machine = machines[number]
-                guard let replica = machine.replica, let keeper = machine.keeper else { return false }
-                return keeper.isWhole && machine.damagedAt == nil && replica.broker.appliedIndex == last.rawValue
+                guard let replica = machine.replica, let scrubber = machine.scrubber else { return false }
+                return scrubber.isIntact && machine.corruptAt == nil && replica.broker.appliedIndex == last.rawValue
                     && replica.directory.log.summary.last.index == last
             }
             && keepTheSame(members)
@@ -210,15 +210,15 @@ extension World {
     /// Whether the machine lost entries while it was away that the others have removed, with all of its log. An
     /// operator starts it with an empty directory.
     private func isBeyondRepair(_ machine: Machine) -> Bool {
-        guard knobs.keepMessages > 0, machine.replica == nil, let keeper = machine.keeper, !keeper.isWhole else {
+        guard knobs.keepMessages > 0, machine.replica == nil, let scrubber = machine.scrubber, !scrubber.isIntact else {
             return false
         }
-        let last = keeper.directory.log.summary.last.index
+        let last = scrubber.directory.log.summary.last.index
         let members = prevailing.committed.membership
         let others = machines.filter { other in
             other.number != machine.number && other.kind != .witness && members.recognises(other.identity)
         }
-        return others.allSatisfy { $0.keeper.map { $0.directory.log.summary.base.index > last } ?? true }
+        return others.allSatisfy { $0.scrubber.map { $0.directory.log.summary.base.index > last } ?? true }
     }
 
     /// Whether every member, including witnesses, has the same first message.
@@ -257,9 +257,9 @@ extension World {
     }
 
     /// A leader hands over by itself, so the next election has a reason.
-    func noteHandOver() { probe?.calm?.since = now }
+    func recordTransfer() { probe?.calm?.since = now }
 
-    func noteElection() { probe?.elected = now }
+    func recordElection() { probe?.elected = now }
 
     /// Whether a removed node campaigns although a member it asks for votes could tell it about its removal. If it has
     /// moved since, it may be unreachable; and a later trimmed log can't tell who it is.

@@ -5,7 +5,7 @@ import Storage
 // Disks that are lost as a whole: empty, or replaced by an older copy.
 extension World {
     func wipe(_ machine: Machine) {
-        guard machine.keeper == nil, isSpare(machine) else { return }
+        guard machine.scrubber == nil, isSpare(machine) else { return }
         statistics.count(.wipe)
         machine.isWiped = true
         forget(machine)
@@ -13,25 +13,25 @@ extension World {
 
     /// Copies the directory of a machine whose process is down.
     func backUp(_ machine: Machine) {
-        guard machine.keeper == nil, !machine.isLost else { return }
-        machine.backup = Machine.Backup(disk: machine.disk.copy(), starts: machine.starts)
+        guard machine.scrubber == nil, !machine.isLost else { return }
+        machine.backup = Machine.Backup(disk: machine.disk.copy(), boots: machine.boots)
     }
 
     /// Puts the copy back, if everybody who might hear this node has recorded a start of it that the copy lacks.
     func restore(_ machine: Machine) {
         // Messages that are repeated much later can't be told from those that the copy sends.
         guard knobs.echoPermille == 0 else { return }
-        guard machine.keeper == nil, !machine.isLost, let backup = machine.backup, isSpare(machine) else { return }
+        guard machine.scrubber == nil, !machine.isLost, let backup = machine.backup, isSpare(machine) else { return }
         let others = machines.filter { $0.number != machine.number && $0.isInUse && $0.kind != .learner && !$0.isLost }
-        guard others.allSatisfy({ $0.knownStarts[machine.id].map(backup.starts.lacks) ?? false }) else { return }
-        trace("\(machine.id) is put back from a copy of start \(backup.starts.count)")
+        guard others.allSatisfy({ $0.recordedBoots[machine.id].map(backup.boots.lacks) ?? false }) else { return }
+        trace("\(machine.id) is put back from a copy of start \(backup.boots.count)")
         statistics.count(.rollback)
         machine.disk = backup.disk.copy()
         machine.vouched = [:]
         machine.isOutdated = true
         // Messages of its last process that are still on their way stay valid.
-        machine.starts = StartHistory(count: 0)
-        machine.ownOracle = Oracle(machines: machines, founding: founding)
+        machine.boots = BootHistory(count: 0)
+        machine.ownOracle = Oracle(machines: machines, bootstrapRecord: bootstrapRecord)
         forget(machine)
     }
 

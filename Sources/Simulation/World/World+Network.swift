@@ -11,26 +11,26 @@ extension World {
         return found
     }
 
-    func send(_ message: PeerMessage, from replica: SimulatedReplica) {
+    func send(_ message: OutboundRPC, from replica: SimulatedReplica) {
         let line = machine(of: message.receiver).number
-        parcels += 1
-        let parcel = Parcel(
-            number: parcels,
+        packets += 1
+        let packet = Packet(
+            number: packets,
             from: replica,
             to: machine(at: message.url)?.number ?? line,
             line: line,
             message,
             sent: replica.machine.clock.wallMicroseconds(at: now)
         )
-        links[parcel.from][line][parcel.lane].parcels.append((parcel, now))
-        mix(1, parcel)
-        trace("\(machines[parcel.from].id) > \(machines[parcel.to].id) #\(parcel.number) \(parcel.request)")
-        arm(from: parcel.from, to: line, parcel.lane)
-        travel(from: parcel.from, to: parcel.to) { .requestArrives(parcel) }
+        links[packet.from][line][packet.lane].packets.append((packet, now))
+        mix(1, packet)
+        trace("\(machines[packet.from].id) > \(machines[packet.to].id) #\(packet.number) \(packet.request)")
+        arm(from: packet.from, to: line, packet.lane)
+        travel(from: packet.from, to: packet.to) { .requestArrives(packet) }
     }
 
     /// Sends something on its way, unless it gets lost; perhaps twice.
-    private func travel(from: Int, to: Int, _ arrival: () -> Happening) {
+    private func travel(from: Int, to: Int, _ arrival: () -> SimulationEvent) {
         guard !links[from][to].isCut else { return }
         if links[from][to].random.hits(permille: knobs.lossPermille) {
             statistics.messagesLost += 1
@@ -53,85 +53,85 @@ extension World {
         return .microseconds(links[from][to].random.next(in: knobs.delayMin...max(knobs.delayMin, most)))
     }
 
-    func arrive(_ parcel: Parcel) {
-        guard !links[parcel.from][parcel.to].isCut else { return }
-        let receiver = machines[parcel.to]
-        mix(2, parcel)
+    func arrive(_ packet: Packet) {
+        guard !links[packet.from][packet.to].isCut else { return }
+        let receiver = machines[packet.to]
+        mix(2, packet)
         // Nobody is at that address, or nobody any more.
-        guard receiver.address == parcel.message.url else { return answer(parcel, .refused) }
-        if let replica = receiver.replica, receiver.identity == parcel.message.receiver {
-            return replica.receive(.replica(.peerRequest(request(parcel, to: replica))))
+        guard receiver.address == packet.message.url else { return answer(packet, .refused) }
+        if let replica = receiver.replica, receiver.identity == packet.message.receiver {
+            return replica.receive(.replica(.inboundRPC(request(packet, to: replica))))
         }
         if receiver.isOff { return }
-        if receiver.joining != nil, receiver.identity == parcel.message.receiver { receiver.isAddressed = true }
-        let isServed = receiver.isWiped || receiver.keeper != nil || receiver.joining != nil
-        answer(parcel, isServed ? .unserved("nobody of this name takes part here") : .refused)
+        if receiver.joining != nil, receiver.identity == packet.message.receiver { receiver.isAddressed = true }
+        let isServed = receiver.isWiped || receiver.scrubber != nil || receiver.joining != nil
+        answer(packet, isServed ? .unserved("nobody of this name takes part here") : .refused)
     }
 
-    private func request(_ parcel: Parcel, to replica: SimulatedReplica) -> PeerRequest {
-        let message = parcel.message
+    private func request(_ packet: Packet, to replica: SimulatedReplica) -> InboundRPC {
+        let message = packet.message
         let received = replica.machine.clock.wallMicroseconds(at: now)
-        return PeerRequest(
+        return InboundRPC(
             request: message.request,
-            from: parcel.sender,
-            starts: parcel.starts,
-            knownStart: message.known,
+            from: packet.sender,
+            boots: packet.boots,
+            recordedBoot: message.known,
             epoch: message.epoch,
             hlc: message.hlc,
             clock: message.clock,
-            url: message.clock == nil ? nil : parcel.senderURL,
+            url: message.clock == nil ? nil : packet.senderURL,
             addresses: message.addresses,
-            respond: replica.expectAnswer(to: parcel, received: received)
+            respond: replica.expectReply(to: packet, received: received)
         )
     }
 
-    func respond(_ reply: PeerReply, to parcel: Parcel, by replica: SimulatedReplica, received: Int64) {
+    func respond(_ reply: RPCDisposition, to packet: Packet, by replica: SimulatedReplica, received: Int64) {
         switch reply {
-        case .foreign(let reason): answer(parcel, .unserved(reason))
-        case .unavailable(let reason): answer(parcel, .notReady(reason))
+        case .foreign(let reason): answer(packet, .unserved(reason))
+        case .unavailable(let reason): answer(packet, .notReady(reason))
         case .answer(let content):
             if case .reply(let reply) = content.content {
-                oracle(of: replica.machine, in: content.epoch).sending(reply, to: parcel, by: replica)
+                oracle(of: replica.machine, in: content.epoch).sending(reply, to: packet, by: replica)
             }
-            let replied = Replied(
+            let replied = PacketReply(
                 answer: content,
                 from: replica.machine.identity,
-                starts: replica.directory.recovered.starts,
+                boots: replica.directory.recovered.boots,
                 reads: replica.machine.reads,
                 received: received,
                 answered: replica.machine.clock.wallMicroseconds(at: now)
             )
-            answer(parcel, .replied(replied))
+            answer(packet, .replied(replied))
         }
     }
 
-    func answer(_ parcel: Parcel, _ answer: Answer) {
-        travel(from: parcel.to, to: parcel.from) { .answerArrives(parcel, answer) }
+    func answer(_ packet: Packet, _ answer: DeliveryResult) {
+        travel(from: packet.to, to: packet.from) { .replyArrives(packet, answer) }
     }
 
-    func arrive(_ answer: Answer, to parcel: Parcel) {
-        guard !links[parcel.to][parcel.from].isCut,
-            let replica = machines[parcel.from].replica(boot: parcel.fromBoot)
+    func arrive(_ answer: DeliveryResult, to packet: Packet) {
+        guard !links[packet.to][packet.from].isCut,
+            let replica = machines[packet.from].replica(boot: packet.fromBoot)
         else { return }
-        mix(3, parcel)
-        let wasUnderWay = links[parcel.from][parcel.line][parcel.lane].finish(parcel)
-        trace("\(machines[parcel.from].id) < \(machines[parcel.to].id) #\(parcel.number) \(answer)")
-        guard wasUnderWay || knobs.lateAnswers == 1 && answer.isReply else { return }
-        replica.receive(.replica(.peerReport(report(answer, to: parcel))))
+        mix(3, packet)
+        let wasInFlight = links[packet.from][packet.line][packet.lane].finish(packet)
+        trace("\(machines[packet.from].id) < \(machines[packet.to].id) #\(packet.number) \(answer)")
+        guard wasInFlight || knobs.lateAnswers == 1 && answer.isReply else { return }
+        replica.receive(.replica(.rpcCompletion(report(answer, to: packet))))
     }
 
-    private func report(_ answer: Answer, to parcel: Parcel) -> PeerReport {
+    private func report(_ answer: DeliveryResult, to packet: Packet) -> RPCCompletion {
         switch answer {
-        case .unserved(let reason): return PeerReport(of: parcel.message, .undelivered(reason: reason))
-        case .notReady(let reason): return PeerReport(of: parcel.message, .notReady(reason: reason))
-        case .refused: return PeerReport(of: parcel.message, .refused(reason: "nobody listens there"))
+        case .unserved(let reason): return RPCCompletion(of: packet.message, .undelivered(reason: reason))
+        case .notReady(let reason): return RPCCompletion(of: packet.message, .notReady(reason: reason))
+        case .refused: return RPCCompletion(of: packet.message, .refused(reason: "nobody listens there"))
         case .replied(let replied):
-            let outcome = outcome(of: replied, to: parcel)
-            return PeerReport(of: parcel.message, knowsStart: replied.answer.known == parcel.starts.latest, outcome)
+            let outcome = outcome(of: replied, to: packet)
+            return RPCCompletion(of: packet.message, knowsBoot: replied.answer.known == packet.boots.latest, outcome)
         }
     }
 
-    private func outcome(of replied: Replied, to parcel: Parcel) -> PeerReport.Outcome {
+    private func outcome(of replied: PacketReply, to packet: Packet) -> RPCCompletion.Outcome {
         let answer = replied.answer
         switch answer.content {
         case .otherEpoch: return .otherEpoch(answer.epoch, from: replied.from)
@@ -142,23 +142,23 @@ extension World {
             return .outdated(known, by: replied.from)
         case .reply(let reply):
             let exchange = ClockExchange(
-                sent: parcel.sent,
+                sent: packet.sent,
                 received: replied.received,
                 answered: replied.answered,
-                returned: machines[parcel.from].clock.wallMicroseconds(at: now)
+                returned: machines[packet.from].clock.wallMicroseconds(at: now)
             )
             return .answered(
-                AnswerFromPeer(
+                InboundReply(
                     reply: reply,
                     from: replied.from,
                     epoch: answer.epoch,
-                    starts: replied.starts,
+                    boots: replied.boots,
                     hlc: answer.hlc,
                     diskFull: answer.diskFull,
                     roomBytes: answer.roomBytes,
                     addresses: answer.addresses ?? [:],
                     reads: replied.reads,
-                    exchange: parcel.message.clock.map { _ in exchange }
+                    exchange: packet.message.clock.map { _ in exchange }
                 )
             )
         }
@@ -172,19 +172,21 @@ extension World {
     }
 
     private func arm(from: Int, to: Int, _ lane: RPCRequest.Lane) {
-        let dues = links[from][to][lane].parcels.map { $0.sent + limit($0.parcel.message.request) }
+        let dues = links[from][to][lane].packets.map { $0.sent + limit($0.packet.message.request) }
         guard let due = dues.min(), links[from][to][lane].timeout.map({ due < $0 }) ?? true else { return }
         links[from][to][lane].timeout = due
-        agenda.add(.laneTimeout(from: from, boot: machines[from].boot, to: to, lane: lane), at: max(now, due))
+        eventQueue.add(.laneTimeout(from: from, boot: machines[from].boot, to: to, lane: lane), at: max(now, due))
     }
 
     func expire(from: Int, _ boot: Int, to: Int, _ lane: RPCRequest.Lane) {
         guard let replica = machines[from].replica(boot: boot) else { return }
         links[from][to][lane].timeout = nil
-        let late = links[from][to][lane].parcels.filter { $0.sent + limit($0.parcel.message.request) <= now }
-        for (parcel, _) in late where links[from][to][lane].finish(parcel) {
-            trace("\(machines[from].id) gives up #\(parcel.number)")
-            replica.receive(.replica(.peerReport(PeerReport(of: parcel.message, .undelivered(reason: "no answer")))))
+        let late = links[from][to][lane].packets.filter { $0.sent + limit($0.packet.message.request) <= now }
+        for (packet, _) in late where links[from][to][lane].finish(packet) {
+            trace("\(machines[from].id) gives up #\(packet.number)")
+            replica.receive(
+                .replica(.rpcCompletion(RPCCompletion(of: packet.message, .undelivered(reason: "no answer"))))
+            )
         }
         arm(from: from, to: to, lane)
     }
@@ -196,35 +198,35 @@ extension World {
         for other in machines where other.number != machine.number {
             guard let replica = other.replica, !links[machine.number][other.number].isCut else { continue }
             for lane in [RPCRequest.Lane.append, .control] {
-                for (parcel, _) in links[other.number][machine.number][lane].parcels {
+                for (packet, _) in links[other.number][machine.number][lane].packets {
                     schedule(
-                        .answerArrives(parcel, .unserved("the connection ended")),
+                        .replyArrives(packet, .unserved("the connection ended")),
                         in: delay(machine.number, other.number)
                     )
                 }
             }
-            let probe = Happening.probe(machine: other.number, boot: replica.boot, leader: machine.number)
+            let probe = SimulationEvent.probe(machine: other.number, boot: replica.boot, leader: machine.number)
             schedule(probe, in: delay(machine.number, other.number) * 2)
         }
     }
 
     func probe(_ leader: Int, by machine: Int, _ boot: Int) {
         guard let replica = machines[machine].replica(boot: boot), replica.node.leader == machines[leader].id,
-            machines[leader].keeper == nil, !machines[leader].isOff, !machines[leader].isWiped,
+            machines[leader].scrubber == nil, !machines[leader].isOff, !machines[leader].isWiped,
             !links[machine][leader].isCut, !links[leader][machine].isCut
         else { return }
         replica.receive(.replica(.connectionRefused(machines[leader].id)))
     }
 
-    private func mix(_ tag: Int, _ parcel: Parcel) {
+    private func mix(_ tag: Int, _ packet: Packet) {
         hash.mix(tag)
         hash.mix(now.nanoseconds)
-        hash.mix(parcel.number << 8 | UInt64(parcel.from << 4 | parcel.to))
-        hash.mix(parcel.request.term.rawValue)
+        hash.mix(packet.number << 8 | UInt64(packet.from << 4 | packet.to))
+        hash.mix(packet.request.term.rawValue)
     }
 }
 
-extension Answer {
+extension DeliveryResult {
     fileprivate var isReply: Bool {
         if case .replied(let replied) = self, case .reply = replied.answer.content { true } else { false }
     }

@@ -6,7 +6,7 @@ import Storage
 extension World {
     /// Starts a process, unless one runs.
     func start(_ machine: Machine) {
-        guard machine.keeper == nil, machine.joining == nil, !machine.isWiped, machine.isInUse else { return }
+        guard machine.scrubber == nil, machine.joining == nil, !machine.isWiped, machine.isInUse else { return }
         machine.isOff = false
         machine.boot += 1
         let members = prevailing.committed.membership
@@ -21,9 +21,9 @@ extension World {
         _ = machine.clock.read(at: now)
         do throws(StorageError) {
             let directory = try open(machine)
-            machine.starts = directory.recovered.starts
+            machine.boots = directory.recovered.boots
             guard directory.identity.cluster != nil else { return beginJoining(machine, directory) }
-            if beginKeeping(machine, directory) { try begin(machine, directory) }
+            if startScrubbing(machine, directory) { try begin(machine, directory) }
         } catch {
             startFailed(machine, error)
         }
@@ -34,15 +34,15 @@ extension World {
         do throws(StorageError) {
             try chooseLine(of: machine, directory)
             try oracle(of: machine).recovered(machine, directory)
-        } catch  where error.isDamage {
+        } catch  where error.isCorruption {
             // The oracle reads more of a log than a start does. Damage that it finds is repaired first.
-            return machine.keeper?.wake() ?? ()
+            return machine.scrubber?.wake() ?? ()
         }
         let replica: SimulatedReplica
         do throws(StorageError) {
             replica = try SimulatedReplica(world: self, machine: machine, directory: directory)
-        } catch  where error.isDamage {
-            return machine.keeper?.wake() ?? ()
+        } catch  where error.isCorruption {
+            return machine.scrubber?.wake() ?? ()
         }
         if machine.disk.isDead { return trapped(machine) }
         machine.replica = replica
@@ -70,12 +70,12 @@ extension World {
             start: seeds.value(.start, machine.number, machine.boot) | 1,
             settings: storageSettings(of: machine)
         )
-        guard machine.isFounder else { return directory }
-        let founding = MembershipCoding.encode(founding, cluster: cluster)
-        if directory.identity.cluster == nil { try directory.adopt(cluster: cluster, formation: founding) }
+        guard machine.isInitialMember else { return directory }
+        let bootstrapRecord = MembershipCoding.encode(bootstrapRecord, cluster: cluster)
+        if directory.identity.cluster == nil { try directory.adopt(cluster: cluster, bootstrap: bootstrapRecord) }
         if directory.log.summary.last == .zero {
             let id = EntryID(term: 1, index: 1)
-            let entry = Entry(id: id, kind: .membership, payload: founding, after: .empty)
+            let entry = Entry(id: id, kind: .membership, payload: bootstrapRecord, after: .empty)
             try directory.begin(HardState(term: 1, vote: nil), [entry])
         }
         return directory
@@ -97,8 +97,8 @@ extension World {
 
     /// Ends a process like `kill -9`, or, with `power`, like a power cut. The current write completes this many disk
     /// operations.
-    func crash(_ machine: Machine, power: UnsyncedFate?, operations: Int) {
-        guard machine.keeper != nil || machine.joining != nil else { return }
+    func crash(_ machine: Machine, power: PowerLossEffect?, operations: Int) {
+        guard machine.scrubber != nil || machine.joining != nil else { return }
         if let replica = machine.replica, replica.shell.writer.phase == .writing, !machine.isDiskHung {
             machine.disk.inject(.powerCutWithin, at: machine.disk.operations + operations + 1)
             // Nobody is told how it ended.
@@ -128,14 +128,14 @@ extension World {
         schedule(.restart(machine: machine.number, boot: machine.boot), in: .microseconds(knobs.restart))
     }
 
-    private func endProcess(of machine: Machine, power: UnsyncedFate?) {
+    private func endProcess(of machine: Machine, power: PowerLossEffect?) {
         machine.disk.cutPower()
         machine.disk = if let power { machine.disk.reboot(power) } else { machine.disk.restartProcess() }
         machine.troubled = now
         machine.isPaused = false
         machine.deferred = []
         machine.trapPower = nil
-        machine.keeper = nil
+        machine.scrubber = nil
         machine.joining = nil
         guard let replica = machine.replica else { return }
         machine.replica = nil

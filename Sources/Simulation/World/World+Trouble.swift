@@ -2,9 +2,9 @@ import Raft
 
 // Decides which elections had a reason.
 extension World {
-    func noteTrouble(_ fault: InjectedFault) {
+    func recordTrouble(_ fault: InjectedFault) {
         switch fault {
-        case .cut(let from, let to), .mend(let from, let to):
+        case .cut(let from, let to), .restoreLink(let from, let to):
             links[machine(from).number][machine(to).number].troubled = now
         case .set, .transfer, .membership, .promote: troubled = now
         case .crash, .trap, .start, .pause, .resume, .slowDisk, .hangDisk, .fillDisk, .easeDisk, .failDisk,
@@ -21,9 +21,9 @@ extension World {
         guard let former = oracle.leaders.filter({ $0.key < term }).max(by: { $0.key < $1.key })?.value,
             !isTroubled, knobs.spares == 0
         else { return false }
-        let voters = founding.voters.compactMap(oracle.number)
+        let voters = bootstrapRecord.voters.compactMap(oracle.number)
         let healthy = voters.filter { !isTroubled(machines[$0]) && !isTroubled(former, $0) && !isTroubled($0, former) }
-        return healthy.contains(former) && healthy.count >= founding.quorum
+        return healthy.contains(former) && healthy.count >= bootstrapRecord.quorum
     }
 
     /// Anybody waits for twice the timeout at most, and a campaign takes some time.

@@ -8,20 +8,20 @@ package final class World {
     let seeds: Seeds
     /// The present knobs. Faults change some of them.
     var knobs: Knobs
-    let settings: Settings
+    let settings: RaftSettings
     /// The membership that the cluster was formed with.
-    let founding: Membership
+    let bootstrapRecord: Membership
     let cluster: ClusterID
     let machines: [Machine]
     /// Whether bits flip in this scenario.
     let hasFlips: Bool
 
     private(set) var now: Instant = .zero
-    var agenda = Agenda()
+    var eventQueue = EventQueue()
     var links: [[Link]]
     var clients: [SimulatedClient] = []
     /// What operators and joining nodes ask of the cluster.
-    var errands: [Errand] = []
+    var adminTasks: [AdminTask] = []
     /// When the network or all disks last changed, or an operator did something.
     var troubled: Instant = .zero
     /// The machines that work after the faults.
@@ -29,7 +29,7 @@ package final class World {
     var probe: LivenessProbe?
     /// Since when nodes that were promoted apart can hear each other.
     var apart: Instant = .zero
-    var parcels: UInt64 = 0
+    var packets: UInt64 = 0
     var calls: UInt64 = 0
 
     let oracle: Oracle
@@ -44,7 +44,7 @@ package final class World {
     package init(_ scenario: Scenario) {
         self.scenario = scenario
         knobs = scenario.knobs
-        settings = Settings(scenario.knobs)
+        settings = RaftSettings(scenario.knobs)
         seeds = Seeds(seed: scenario.seed)
         cluster = ClusterID(high: 0x7A4D, low: scenario.seed)
         let seeds = seeds
@@ -57,13 +57,13 @@ package final class World {
         hasFlips = scenario.faults.contains { $0.fault.kind == .flip }
         let hasOlder = scenario.faults.contains { if case .install(_, .first) = $0.fault { true } else { false } }
         // Who joins later has the latest release: an earlier one can't read the log of a cluster that has moved on.
-        for machine in machines where hasOlder && machine.isFounder { machine.reads = .first }
-        founding = Membership(
-            machines.filter(\.isFounder).map { $0.member($0.kind) },
+        for machine in machines where hasOlder && machine.isInitialMember { machine.reads = .first }
+        bootstrapRecord = Membership(
+            machines.filter(\.isInitialMember).map { $0.member($0.kind) },
             format: hasOlder ? .first : .latest
         )
         links = machines.map { from in machines.map { to in Link(seeds.random(.link, from.number, to.number)) } }
-        oracle = Oracle(machines: machines, founding: founding)
+        oracle = Oracle(machines: machines, bootstrapRecord: bootstrapRecord)
         lines = [oracle]
     }
 
@@ -71,13 +71,13 @@ package final class World {
     package func run() -> [Violation] {
         begin()
         var happenings = 0
-        while oracle.violations.isEmpty, !isOver, let next = agenda.next() {
+        while oracle.violations.isEmpty, !isOver, let next = eventQueue.next() {
             happenings += 1
-            if happenings > Self.happeningsMax { oracle.violation(.noProgress, "time stands still") }
+            if happenings > Self.eventsMax { oracle.violation(.noProgress, "time stands still") }
             precondition(next.time >= now, "time goes back from \(now) to \(next.time)")
             now = next.time
             oracle.now = now
-            happen(next.happening)
+            dispatch(next.simulationEvent)
         }
         if oracle.violations.isEmpty { conclude() }
         statistics.simulatedNanoseconds = now.nanoseconds
@@ -85,10 +85,10 @@ package final class World {
     }
 
     /// Many times more than in the longest run.
-    private static let happeningsMax = 5_000_000
+    private static let eventsMax = 5_000_000
 
     private func begin() {
-        for machine in machines where machine.isFounder { start(machine) }
+        for machine in machines where machine.isInitialMember { start(machine) }
         machines[0].replica?.campaignsAtOnce = true
         for number in 0..<knobs.clients {
             clients.append(SimulatedClient(number: number, random: seeds.random(.client, number)))
@@ -100,7 +100,9 @@ package final class World {
         schedule(.heal, in: .microseconds(knobs.duration))
     }
 
-    func schedule(_ happening: Happening, in delay: Duration) { agenda.add(happening, at: now + delay) }
+    func schedule(_ simulationEvent: SimulationEvent, in delay: Duration) {
+        eventQueue.add(simulationEvent, at: now + delay)
+    }
 
     func trace(_ text: @autoclosure () -> String) {
         guard let tracer else { return }
@@ -109,29 +111,29 @@ package final class World {
 
     // MARK: Events
 
-    private func happen(_ happening: Happening) {
-        if let number = happening.process, machines[number].isPaused {
-            return machines[number].deferred.append(happening)
+    private func dispatch(_ simulationEvent: SimulationEvent) {
+        if let number = simulationEvent.process, machines[number].isPaused {
+            return machines[number].deferred.append(simulationEvent)
         }
-        switch happening {
+        switch simulationEvent {
         case .turn(let machine, let boot): machines[machine].replica(boot: boot)?.turn()
         case .wake(let machine, let boot): machines[machine].replica(boot: boot)?.wake()
         case .writer(let machine, let boot, let call): machines[machine].replica(boot: boot)?.shell.writerRuns(call)
         case .diskWork(let machine, let boot, let work): machines[machine].replica(boot: boot)?.shell.finish(work)
-        case .keeper(let machine, let boot, let call):
-            if machines[machine].boot == boot { machines[machine].keeper?.run(call) }
+        case .scrubber(let machine, let boot, let call):
+            if machines[machine].boot == boot { machines[machine].scrubber?.run(call) }
         case .addressAsked(let machine, let boot, let url):
             if machines[machine].boot == boot { answer(whoIsAt: url, by: machines[machine]) }
         case .restart(let machine, let boot): if machines[machine].boot == boot { start(machines[machine]) }
         case .probe(let machine, let boot, let leader): probe(leader, by: machine, boot)
-        case .requestArrives(let parcel): arrive(parcel)
-        case .answerArrives(let parcel, let answer): arrive(answer, to: parcel)
+        case .requestArrives(let packet): arrive(packet)
+        case .replyArrives(let packet, let answer): arrive(answer, to: packet)
         case .laneTimeout(let from, let boot, let to, let lane): expire(from: from, boot, to: to, lane)
         case .clientActs(let client): act(client)
         case .callArrives(let call): arrive(call)
         case .callAnswered(let call, let outcome): answered(call, outcome)
         case .callExpires(let call): expire(call)
-        case .errand(let number): pursue(number)
+        case .adminTask(let number): pursue(number)
         case .promotion(let promotion): pursue(promotion)
         case .administrationArrives(let call): arrive(call)
         case .administrationAnswered(let call, let outcome): answered(call, outcome)
@@ -140,33 +142,33 @@ package final class World {
         case .heal: heal()
         case .settleCore: settleCore()
         case .inspect: inspect()
-        case .inspectApart: inspectApart()
+        case .checkSplitBrain: checkSplitBrain()
         }
     }
 }
 
-extension Happening {
+extension SimulationEvent {
     /// The machine whose process must run for this event.
     fileprivate var process: Int? {
         switch self {
         case .turn(let machine, _), .wake(let machine, _), .writer(let machine, _, _), .diskWork(let machine, _, _),
-            .keeper(let machine, _, _), .addressAsked(let machine, _, _), .probe(let machine, _, _):
+            .scrubber(let machine, _, _), .addressAsked(let machine, _, _), .probe(let machine, _, _):
             machine
-        case .requestArrives(let parcel): parcel.to
-        case .answerArrives(let parcel, _): parcel.from
+        case .requestArrives(let packet): packet.to
+        case .replyArrives(let packet, _): packet.from
         case .laneTimeout(let from, _, _, _): from
         case .callArrives(let call): call.machine
         case .administrationArrives(let call): call.machine
-        case .restart, .clientActs, .callAnswered, .callExpires, .errand, .promotion,
-            .administrationAnswered, .administrationExpires, .fault, .heal, .settleCore, .inspect, .inspectApart:
+        case .restart, .clientActs, .callAnswered, .callExpires, .adminTask, .promotion,
+            .administrationAnswered, .administrationExpires, .fault, .heal, .settleCore, .inspect, .checkSplitBrain:
             nil
         }
     }
 }
 
-extension Settings {
+extension RaftSettings {
     /// The same settings for a node whose release reads this format.
-    func with(reads: Format) -> Settings {
+    func with(reads: Format) -> RaftSettings {
         var settings = self
         settings.reads = reads
         return settings

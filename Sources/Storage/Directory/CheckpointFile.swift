@@ -63,7 +63,7 @@ struct CheckpointFile: Hashable, Sendable {
     /// The checkpoint of a directory with this identity and base; nil if there is none that can be used.
     static func read(
         _ identity: DirectoryIdentity,
-        base: BaseState?,
+        base: StoredSnapshot?,
         on disk: any Disk
     ) throws(StorageError) -> Checkpoint? {
         let bytes = try disk.derivedContents(of: path)

@@ -14,7 +14,7 @@ struct LoggedMemberships: Hashable, Sendable {
             do throws(StorageError) {
                 add([try log.entry(at: index)])
             } catch {
-                guard error.isDamage else { throw error }
+                guard error.isCorruption else { throw error }
             }
         }
     }
@@ -49,11 +49,11 @@ extension DataDirectory {
     /// Sorted by name.
     package func everyKnownMember() throws(StorageError) -> [Membership.Member] {
         let (identity, base, notes, logged) = published.withLock { published in
-            (published.identity, published.base, published.peerStarts, published.memberships)
+            (published.identity, published.base, published.peerBoots, published.memberships)
         }
         var known: [MemberIdentity: Membership.Member] = [:]
         for member in notes.compactMap(\.member) { known[member.identity] = member }
-        for coding in [identity.formation, base?.membership].compactMap({ $0 }) + logged.codings {
+        for coding in [identity.bootstrap, base?.membership].compactMap({ $0 }) + logged.codings {
             for member in try Self.members(of: coding) { known[member.identity] = member }
         }
         return known.values.sorted { ($0.id, $0.incarnation.rawValue) < ($1.id, $1.incarnation.rawValue) }

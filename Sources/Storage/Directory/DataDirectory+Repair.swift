@@ -12,7 +12,7 @@ extension DataDirectory {
     /// - Parameter withoutPayloads: keep the entries as a witness does.
     /// - Returns: what still can't be read.
     @discardableResult
-    package func repair(_ copies: [Entry], withoutPayloads: Bool = false) throws(StorageError) -> [Damage] {
+    package func repair(_ copies: [Entry], withoutPayloads: Bool = false) throws(StorageError) -> [Corruption] {
         try guarded { _ throws(StorageError) in
             _ = try log.repair(copies, withoutPayloads: withoutPayloads)
             guard !copies.isEmpty else { return }
@@ -20,17 +20,17 @@ extension DataDirectory {
             let readable = try LoggedMemberships(log)
             published.withLock { $0.memberships.add(readable) }
         }
-        return log.damage
+        return log.corruption
     }
 
     /// The first entry of the log, if this node was there at the founding of the cluster, and has it in its identity.
-    var founding: Entry? { identity.formation.map(Entry.init(founding:)) }
+    var bootstrapRecord: Entry? { identity.bootstrap.map(Entry.init(bootstrapRecord:)) }
 
     /// Puts the first entry back, if it is lost and this node has it elsewhere.
-    func repairFounding() throws(StorageError) {
-        guard let founding, log.damage.lostRanges.first?.lowerBound == founding.index else { return }
+    func repairBootstrapRecord() throws(StorageError) {
+        guard let bootstrapRecord, log.corruption.lostRanges.first?.lowerBound == bootstrapRecord.index else { return }
         do throws(StorageError) {
-            try repair([founding])
+            try repair([bootstrapRecord])
         } catch {
             guard error.code == .mismatch else { throw error }
         }
@@ -42,10 +42,10 @@ extension DataDirectory {
     /// Why a node can't use this directory as it is; nil if it can.
     package var obstacle: StorageError? {
         if published.withLock({ $0.isOutdated }) { return .outdated }
-        if let damage = log.damage.first(where: { $0.entries != nil }) { return .damaged(damage) }
+        if let corruption = log.corruption.first(where: { $0.entries != nil }) { return .damaged(corruption) }
         return lostFrom.map { index in
             StorageError(
-                .damaged(Damage(file: "log", offset: 0)),
+                .damaged(Corruption(file: "log", offset: 0)),
                 "The end of the log is lost: entries from \(index) on may have been acknowledged by this node, and are "
                     + "not on its disk any more. Set this directory aside, and start the node with an empty one, "
                     + "--join and the URL of another member, and --rejoin. A node that is alone can go on with what is "

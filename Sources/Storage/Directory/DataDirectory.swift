@@ -3,10 +3,10 @@ import Synchronization
 
 /// Everything that a node keeps on disk, in one directory, which one process uses at a time.
 ///
-/// One thread calls `persist`. Meanwhile any thread may read the log, and ask for `room`.
+/// One thread calls `persist`. Meanwhile any thread may read the log, and ask for `diskSpace`.
 package final class DataDirectory: Sendable {
     /// What was found when the directory was opened.
-    package let recovered: Recovered
+    package let recovered: RecoveredState
     /// The log, for reading.
     package let log: SegmentedLog
     /// How long syncs took.
@@ -24,10 +24,10 @@ package final class DataDirectory: Sendable {
     struct Published: Sendable {
         var identity: DirectoryIdentity
         var hardState: HardState
-        var base: BaseState?
+        var base: StoredSnapshot?
         var lostFrom: LogIndex?
         var isOutdated: Bool
-        var peerStarts: [PeerStart]
+        var peerBoots: [PeerBootRecord]
         var memberships: LoggedMemberships
         /// The last entry of the latest checkpoint, which is committed.
         var applied: LogIndex
@@ -35,7 +35,7 @@ package final class DataDirectory: Sendable {
 
     struct State: Sendable {
         var vote: HardStateFile
-        var base: BaseFile?
+        var base: SnapshotFile?
         var peers: PeersFile
         /// Everything up to here is durable. A repeated call continues after it.
         var durable = PersistToken(0)
@@ -65,7 +65,7 @@ package final class DataDirectory: Sendable {
                 base: opened.recovered.base,
                 lostFrom: opened.recovered.lostFrom,
                 isOutdated: opened.recovered.isOutdated,
-                peerStarts: opened.peers.starts,
+                peerBoots: opened.peers.boots,
                 memberships: opened.memberships,
                 applied: opened.recovered.checkpoint?.entry.index ?? .zero
             )
@@ -122,7 +122,7 @@ package final class DataDirectory: Sendable {
     package var hardState: HardState { published.withLock { $0.hardState } }
 
     /// The state that the log continues from, if it does not begin with entry 1.
-    package var base: BaseState? { published.withLock { $0.base } }
+    package var base: StoredSnapshot? { published.withLock { $0.base } }
 
     /// Makes this node a member of a cluster, once. From then on the log can be written to. Durable on return. The call
     /// may be repeated; throws `.foreign` for another cluster.
@@ -132,7 +132,7 @@ package final class DataDirectory: Sendable {
     ///   - isWitness: whether the node joins as a witness.
     package func adopt(
         cluster: ClusterID,
-        formation: [UInt8]?,
+        bootstrap: [UInt8]?,
         isWitness: Bool = false
     ) throws(StorageError) {
         try guarded { _ throws(StorageError) in
@@ -143,9 +143,9 @@ package final class DataDirectory: Sendable {
             }
             try log.start(cluster: cluster)
             identity.cluster = cluster
-            identity.formation = formation
+            identity.bootstrap = bootstrap
             identity.isWitness = isWitness
-            identity.format = max(identity.format, formation.map(MembershipCoding.format) ?? .first)
+            identity.format = max(identity.format, bootstrap.map(MembershipCoding.format) ?? .first)
             try replaceIdentity(identity)
         }
     }
@@ -171,7 +171,7 @@ package final class DataDirectory: Sendable {
     }
 
     private func replaceIdentity(_ identity: DirectoryIdentity) throws(StorageError) {
-        try reserve.withRoom { () throws(StorageError) in
+        try reserve.withSpace { () throws(StorageError) in
             try disk.replace(IdentityFile.path, with: IdentityFile.encode(identity))
         }
         published.withLock { $0.identity = identity }
@@ -207,7 +207,7 @@ package final class DataDirectory: Sendable {
                 }
                 if let snapshot = part.install {
                     try flush(&steps, through: done, &state)
-                    try install(BaseState(snapshot, cluster: requiredCluster), &state)
+                    try install(StoredSnapshot(snapshot, cluster: requiredCluster), &state)
                 }
                 if let index = part.truncateAfter {
                     steps.append(.truncate(after: index))
@@ -243,7 +243,7 @@ package final class DataDirectory: Sendable {
 
     /// How much more the log can take. Never waits for a write. If making room ahead has failed, this tries again, at
     /// most once in `StorageSettings.retryInterval`: so ask now and then.
-    package var room: Room {
+    package var diskSpace: DiskSpace {
         log.prepareNext()
         let segmentBytes = log.segmentBytesLeft
         let preparedBytes = log.preparer.readyBytes
@@ -252,15 +252,15 @@ package final class DataDirectory: Sendable {
         // Free bytes are useful only as long as segments can be made of them.
         let usableBytes = segmentBytes + (failure == nil ? preparedBytes + min(freeBytes ?? .max, 1 << 40) : 0)
         let accepts = failure == nil || segmentBytes >= settings.lowWaterBytes
-        var room = Room(
+        var diskSpace = DiskSpace(
             segmentBytes: segmentBytes,
             preparedBytes: preparedBytes,
             freeBytes: freeBytes,
             acceptsProposals: accepts,
             proposalBytes: accepts ? max(0, usableBytes - settings.lowWaterBytes) / 2 : 0
         )
-        if let failure, failure.code != .diskFull { room.lacking = failure.description }
-        return room
+        if let failure, failure.code != .diskFull { diskSpace.lacking = failure.description }
+        return diskSpace
     }
 
     /// Whether somebody has deleted the directory while this process uses it.

@@ -34,7 +34,7 @@ struct HardStateFile: Sendable {
 
     struct Record: Hashable, Sendable {
         var hardState: HardState
-        var starts: StartHistory
+        var boots: BootHistory
         /// Whether this node has heard that it once ran on a newer directory.
         var isOutdated = false
         /// Entries from this one on may have been acknowledged, and are lost.
@@ -56,7 +56,7 @@ struct HardStateFile: Sendable {
     /// Makes the file of a node that was never started.
     static func create(on disk: any Disk, incarnation: Incarnation) throws(StorageError) {
         let copy = encode(
-            Record(hardState: .initial, starts: StartHistory(count: 0), lostFrom: nil, sequence: 1),
+            Record(hardState: .initial, boots: BootHistory(count: 0), lostFrom: nil, sequence: 1),
             incarnation
         )
         var bytes: [UInt8] = []
@@ -73,7 +73,7 @@ struct HardStateFile: Sendable {
         guard bytes.count == copyOffsets[1] + copyBytes else {
             throw .damaged(path, at: bytes.count, "it has \(bytes.count) bytes")
         }
-        let copies = copyOffsets.map { Array(bytes[$0..<$0 + copyBytes]) }.filter(isWhole)
+        let copies = copyOffsets.map { Array(bytes[$0..<$0 + copyBytes]) }.filter(isIntact)
         guard !copies.isEmpty else { throw .damaged(path, at: 0, "neither copy of the vote can be read") }
         return copies.contains { $0.littleEndian(at: 32, as: UInt64.self) > 0 }
     }
@@ -148,9 +148,9 @@ struct HardStateFile: Sendable {
     /// Counts one more start; durable on return.
     ///
     /// - Parameter id: a random number that tells this start from the same one of a copy.
-    mutating func countStart(id: UInt64) throws(StorageError) {
+    mutating func countBoot(id: UInt64) throws(StorageError) {
         var next = record
-        next.starts = record.starts.next(id: id)
+        next.boots = record.boots.next(id: id)
         try replace(with: next)
         try copy()
     }
@@ -177,7 +177,7 @@ struct HardStateFile: Sendable {
     /// The newest copy may have gone bad since it was written. Then the other one must not be overwritten before it.
     private func isReadable(_ offset: Int) throws(StorageError) -> Bool {
         do throws(StorageError) {
-            return Self.isWhole(try file.read(at: offset, count: Self.copyBytes))
+            return Self.isIntact(try file.read(at: offset, count: Self.copyBytes))
         } catch {
             guard error.isLostData else { throw error }
             return false
@@ -197,13 +197,13 @@ struct HardStateFile: Sendable {
         bytes.append(littleEndian: name.map { UInt32($0.count) } ?? .max)
         bytes.append(littleEndian: incarnation.rawValue)
         bytes.append(littleEndian: record.sequence)
-        bytes.append(littleEndian: record.starts.count)
+        bytes.append(littleEndian: record.boots.count)
         bytes.append(littleEndian: record.hardState.term.rawValue)
         bytes.append(littleEndian: record.lostFrom?.rawValue ?? 0)
         bytes += name ?? []
         let startsOffset = startsOffset(nameBytes: name?.count ?? 0)
         bytes.appendZeros(startsOffset - bytes.count)
-        for id in record.starts.ids.prefix((flagsOffset - startsOffset) / 8) { bytes.append(littleEndian: id) }
+        for id in record.boots.ids.prefix((flagsOffset - startsOffset) / 8) { bytes.append(littleEndian: id) }
         bytes.appendZeros(flagsOffset - bytes.count)
         bytes.append(littleEndian: UInt32(record.isOutdated ? 1 : 0))
         bytes.append(littleEndian: bytes[...].checksum)
@@ -224,7 +224,7 @@ struct HardStateFile: Sendable {
 
     /// Nil if the copy can't be read.
     private static func decode(_ bytes: [UInt8], _ incarnation: Incarnation) throws(StorageError) -> Record? {
-        guard isWhole(bytes) else { return nil }
+        guard isIntact(bytes) else { return nil }
         guard bytes.littleEndian(at: 8) == version else {
             throw .newer(path)
         }
@@ -237,7 +237,7 @@ struct HardStateFile: Sendable {
         let lostFrom = LogIndex(bytes.word(at: 48))
         return Record(
             hardState: HardState(term: Term(bytes.littleEndian(at: 40)), vote: length == .max ? nil : NodeID(name)),
-            starts: StartHistory(
+            boots: BootHistory(
                 count: bytes.littleEndian(at: 32),
                 ids: startIDs(in: bytes, nameBytes: nameBytes)
             ),
@@ -247,7 +247,7 @@ struct HardStateFile: Sendable {
         )
     }
 
-    private static func isWhole(_ bytes: [UInt8]) -> Bool {
+    private static func isIntact(_ bytes: [UInt8]) -> Bool {
         bytes.count == copyBytes && Array(bytes[0..<8]) == magic
             && bytes.littleEndian(at: copyBytes - 4) == bytes.dropLast(4).checksum
     }

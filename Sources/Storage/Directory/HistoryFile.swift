@@ -53,9 +53,9 @@ extension DataDirectory {
     }
 
     /// Records for the next start that this node's history differs; nil: that it does not. Durable on return.
-    package func keepOddHistory(_ difference: HistoryDifference?) throws(StorageError) {
+    package func persistHistoryDifference(_ difference: HistoryDifference?) throws(StorageError) {
         if let difference {
-            try reserve.withRoom { () throws(StorageError) in
+            try reserve.withSpace { () throws(StorageError) in
                 try disk.replace(HistoryFile.path, with: HistoryFile.encode(difference))
             }
         } else if try disk.size(HistoryFile.path) != nil {

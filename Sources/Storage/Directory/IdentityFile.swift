@@ -28,9 +28,9 @@ enum IdentityFile {
         bytes.append(littleEndian: identity.cluster?.low ?? 0)
         bytes.append(littleEndian: identity.incarnation.rawValue)
         bytes.append(littleEndian: UInt32(name.count))
-        bytes.append(littleEndian: identity.formation.map { UInt32($0.count) } ?? .max)
+        bytes.append(littleEndian: identity.bootstrap.map { UInt32($0.count) } ?? .max)
         bytes += name
-        bytes += identity.formation ?? []
+        bytes += identity.bootstrap ?? []
         bytes.append(littleEndian: bytes[...].checksum)
         return bytes
     }
@@ -56,7 +56,7 @@ enum IdentityFile {
             incarnation: Incarnation(bytes.littleEndian(at: 32)),
             cluster: flags & isMember != 0
                 ? ClusterID(high: bytes.littleEndian(at: 16), low: bytes.littleEndian(at: 24)) : nil,
-            formation: formationLength == .max ? nil : Array(bytes[nameEnd..<bytes.count - 4]),
+            bootstrap: formationLength == .max ? nil : Array(bytes[nameEnd..<bytes.count - 4]),
             hasSettledIn: flags & hasSettledIn != 0,
             isWitness: flags & isWitness != 0,
             format: format

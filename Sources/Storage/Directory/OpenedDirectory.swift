@@ -2,10 +2,10 @@ import Raft
 
 /// A data directory's contents, read and made durable.
 struct OpenedDirectory: Sendable {
-    var recovered: Recovered
+    var recovered: RecoveredState
     var vote: HardStateFile
     var log: SegmentedLog
-    var base: BaseFile?
+    var base: SnapshotFile?
     var peers: PeersFile
     var memberships: LoggedMemberships
 
@@ -37,9 +37,9 @@ struct OpenedDirectory: Sendable {
             )
         }
         var vote = try HardStateFile.open(on: disk, incarnation: identity.incarnation, latencies: latencies)
-        var damage: [Damage] = []
-        let base = try openBase(identity, on: disk, noting: &damage)
-        let peers = try openPeers(identity, on: disk, noting: &damage)
+        var corruption: [Corruption] = []
+        let base = try openBase(identity, on: disk, noting: &corruption)
+        let peers = try openPeers(identity, on: disk, noting: &corruption)
         var checkpoint = try CheckpointFile.read(identity, base: base?.base, on: disk)
         let log = try openLog(
             identity,
@@ -52,23 +52,23 @@ struct OpenedDirectory: Sendable {
         ) { index throws(StorageError) in try vote.write(lostFrom: index) }
         // A node needs all memberships at once, so damage to them must be known even where recovery did not look.
         let memberships = try LoggedMemberships(log)
-        damage += log.damage
-        try mend(log)
+        corruption += log.corruption
+        try runRepair(log)
         let reserve = ReserveFile(disk: disk, bytes: settings.reserveBytes)
-        try reserve.remake(for: base.map { TwinFile<BaseFile>.bytesNeeded(for: $0) } ?? 0)
-        try vote.countStart(id: start)
-        let recovered = Recovered(
+        try reserve.remake(for: base.map { MirroredFile<SnapshotFile>.bytesNeeded(for: $0) } ?? 0)
+        try vote.countBoot(id: start)
+        let recovered = RecoveredState(
             identity: identity,
             isNew: found == nil,
             hardState: vote.hardState,
-            starts: vote.record.starts,
+            boots: vote.record.boots,
             log: log.summary,
             base: base?.base,
             checkpoint: checkpoint,
-            damage: damage,
+            corruption: corruption,
             lostFrom: vote.record.lostFrom,
             isOutdated: vote.record.isOutdated,
-            peerStarts: peers.starts
+            peerBoots: peers.boots
         )
         return OpenedDirectory(
             recovered: recovered,
@@ -85,7 +85,7 @@ struct OpenedDirectory: Sendable {
         on disk: any Disk,
         segments: [UInt64]
     ) throws(StorageError) -> DirectoryIdentity {
-        guard segments.isEmpty, try !HardStateFile.isUsed(on: disk), try disk.size(BaseFile.path) == nil,
+        guard segments.isEmpty, try !HardStateFile.isUsed(on: disk), try disk.size(SnapshotFile.path) == nil,
             try disk.size(PeersFile.path) == nil
         else {
             throw .damaged(IdentityFile.path, at: 0, "the file is missing, though the directory was used")
@@ -98,13 +98,13 @@ struct OpenedDirectory: Sendable {
     private static func openBase(
         _ identity: DirectoryIdentity,
         on disk: any Disk,
-        noting damage: inout [Damage]
-    ) throws(StorageError) -> BaseFile? {
-        guard let file = try TwinFile<BaseFile>(disk: disk).open(noting: &damage) else { return nil }
+        noting corruption: inout [Corruption]
+    ) throws(StorageError) -> SnapshotFile? {
+        guard let file = try MirroredFile<SnapshotFile>(disk: disk).open(noting: &corruption) else { return nil }
         guard file.cluster == identity.cluster, file.incarnation == identity.incarnation else {
             throw StorageError(
                 .foreign,
-                "\(BaseFile.path) belongs to another node or cluster. Put this node's own file back."
+                "\(SnapshotFile.path) belongs to another node or cluster. Put this node's own file back."
             )
         }
         return file
@@ -113,9 +113,9 @@ struct OpenedDirectory: Sendable {
     private static func openPeers(
         _ identity: DirectoryIdentity,
         on disk: any Disk,
-        noting damage: inout [Damage]
+        noting corruption: inout [Corruption]
     ) throws(StorageError) -> PeersFile {
-        guard let file = try TwinFile<PeersFile>(disk: disk).open(noting: &damage) else {
+        guard let file = try MirroredFile<PeersFile>(disk: disk).open(noting: &corruption) else {
             return PeersFile(incarnation: identity.incarnation)
         }
         guard file.incarnation == identity.incarnation else {
@@ -130,7 +130,7 @@ struct OpenedDirectory: Sendable {
     /// - Parameter checkpoint: becomes nil if it was not made of this log.
     private static func openLog(
         _ identity: DirectoryIdentity,
-        base: BaseFile?,
+        base: SnapshotFile?,
         checkpoint: inout Checkpoint?,
         segments: [UInt64],
         on disk: any Disk,
@@ -173,7 +173,7 @@ struct OpenedDirectory: Sendable {
     }
 
     /// Repairs what this node can repair by itself. If there is no room, that can wait.
-    private static func mend(_ log: SegmentedLog) throws(StorageError) {
+    private static func runRepair(_ log: SegmentedLog) throws(StorageError) {
         do throws(StorageError) {
             _ = try log.repair([], withoutPayloads: false)
         } catch {

@@ -1,6 +1,6 @@
 import Raft
 
-/// The file `peers`, one of two copies (`TwinFile`).
+/// The file `peers`, one of two copies (`MirroredFile`).
 ///
 ///      0  magic "TandemP1"                       8
 ///      8  version                                4
@@ -13,7 +13,7 @@ import Raft
 ///      …  CRC-32C over all before it             4
 ///
 /// Earlier releases wrote nothing from the kinds on, and read over it.
-struct PeersFile: TwinFileContent {
+struct PeersFile: MirroredFileContent {
     static let path = "peers"
     private static let magic = [UInt8]("TandemP1".utf8)
     private static let version: UInt32 = 1
@@ -24,28 +24,28 @@ struct PeersFile: TwinFileContent {
     var incarnation: Incarnation
     var number: UInt64 = 0
     /// The latest recorded start of each incarnation of each peer.
-    var starts: [PeerStart] = []
+    var boots: [PeerBootRecord] = []
 
     func encoded() -> [UInt8] {
         var bytes = Self.magic
         bytes.append(littleEndian: Self.version)
-        bytes.append(littleEndian: UInt32(starts.count))
+        bytes.append(littleEndian: UInt32(boots.count))
         bytes.append(littleEndian: incarnation.rawValue)
         bytes.append(littleEndian: number)
-        for peer in starts {
+        for peer in boots {
             let name = [UInt8](peer.peer.id.rawValue.utf8)
             bytes.append(littleEndian: peer.peer.incarnation.rawValue)
             bytes.append(littleEndian: peer.start.count)
             bytes.append(littleEndian: UInt32(name.count))
             bytes += name
         }
-        for peer in starts {
+        for peer in boots {
             let url = [UInt8]((peer.member?.url ?? "").utf8)
             bytes.append(littleEndian: peer.member.map { UInt32($0.kind.rawValue) } ?? .max)
             bytes.append(littleEndian: UInt32(url.count))
             bytes += url
         }
-        for peer in starts { bytes.append(littleEndian: peer.start.id) }
+        for peer in boots { bytes.append(littleEndian: peer.start.id) }
         bytes.append(littleEndian: bytes[...].checksum)
         return bytes
     }
@@ -68,7 +68,7 @@ struct PeersFile: TwinFileContent {
                 id: NodeID(String(decoding: bytes[nameStart..<nameEnd], as: UTF8.self)),
                 incarnation: Incarnation(bytes.word(at: position))
             )
-            file.starts.append(PeerStart(peer: peer, start: KnownStart(count: bytes.word(at: position + 8))))
+            file.boots.append(PeerBootRecord(peer: peer, start: KnownBoot(count: bytes.word(at: position + 8))))
             position = nameEnd
         }
         if position < bytes.count - 4 { try file.decodeContacts(bytes, from: position) }
@@ -77,23 +77,23 @@ struct PeersFile: TwinFileContent {
 
     private mutating func decodeContacts(_ bytes: [UInt8], from start: Int) throws(StorageError) {
         var position = start
-        for place in starts.indices {
+        for place in boots.indices {
             let urlStart = position + Self.contactBytes
             guard urlStart <= bytes.count - 4 else { throw .damaged(Self.path, at: position, "it ends within a URL") }
             let urlEnd = urlStart + Int(bytes.littleEndian(at: position + 4, as: UInt32.self))
             guard urlEnd <= bytes.count - 4 else { throw .damaged(Self.path, at: position, "it ends within a URL") }
             let kind = UInt8(exactly: bytes.littleEndian(at: position, as: UInt32.self))
-            starts[place].member = kind.flatMap(Membership.Member.Kind.init).map { kind in
+            boots[place].member = kind.flatMap(Membership.Member.Kind.init).map { kind in
                 Membership.Member(
-                    id: starts[place].peer.id,
+                    id: boots[place].peer.id,
                     kind: kind,
-                    incarnation: starts[place].peer.incarnation,
+                    incarnation: boots[place].peer.incarnation,
                     url: String(decoding: bytes[urlStart..<urlEnd], as: UTF8.self)
                 )
             }
             position = urlEnd
         }
-        guard position + 8 * starts.count <= bytes.count - 4 else { return }
-        for place in starts.indices { starts[place].start.id = bytes.word(at: position + 8 * place) }
+        guard position + 8 * boots.count <= bytes.count - 4 else { return }
+        for place in boots.indices { boots[place].start.id = bytes.word(at: position + 8 * place) }
     }
 }

@@ -29,7 +29,7 @@ struct ReserveFile: Sendable {
     }
 
     /// Does something that takes a little room, and gives up the reserve if the disk is full.
-    func withRoom<Result>(_ body: () throws(StorageError) -> Result) throws(StorageError) -> Result {
+    func withSpace<Result>(_ body: () throws(StorageError) -> Result) throws(StorageError) -> Result {
         do throws(StorageError) {
             return try body()
         } catch {

@@ -6,7 +6,7 @@ extension LogPositions {
     ///
     /// - Parameter tip: the state of the log at the end of the segment.
     func summarizeLast(tip: LogTip) -> SegmentSummary? {
-        guard let segment = segments.last, segment.isPlain, segment.damagedAt == nil, !suspectsNext else { return nil }
+        guard let segment = segments.last, segment.isPlain, segment.corruptAt == nil, !suspectsNext else { return nil }
         let before = segment.cut?.id.index ?? segment.start.id.index
         guard before >= summary.base.index, (tip.id, tip.chain) == (summary.last, summary.lastChain) else { return nil }
         let held = before < tip.id.index ? before.next...tip.id.index : nil
@@ -52,7 +52,7 @@ extension LogPositions {
     }
 
     /// Notes that the log was truncated within this segment.
-    mutating func noteCut(to id: EntryID, _ chain: ChainValue) {
+    mutating func recordCut(to id: EntryID, _ chain: ChainValue) {
         let current = segments.count - 1
         guard segments[current].offsets.isEmpty, id.index <= segments[current].start.id.index else { return }
         segments[current].cut = SegmentSummary.Cut(id: id, chain: chain)

@@ -14,7 +14,7 @@ struct LogPositions: Sendable {
         /// The end of the last committed batch.
         var end: Int
         /// The first offset at which bytes are not what was written.
-        var damagedAt: Int?
+        var corruptAt: Int?
         /// The last entry that was kept when this segment truncated earlier ones; nil if it did not.
         var cut: SegmentSummary.Cut?
         /// Whether the segment only truncated the log and added entries.
@@ -84,7 +84,7 @@ struct LogPositions: Sendable {
                 suspectsNext = false
             case .truncated(let id, let chain):
                 truncate(to: id, chain)
-                noteCut(to: id, chain)
+                recordCut(to: id, chain)
             case .reset(let id, let chain): reset(to: id, chain)
             case .skipped(let id, let chain):
                 skip(to: id, chain)

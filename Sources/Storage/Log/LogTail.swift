@@ -11,7 +11,7 @@ struct LogTail: Sendable {
     /// Steps that the base file implies and the log does not record yet. They are written before anything else.
     var owed: [LogStep] = []
     /// Copies for entries that can't be read.
-    var repairs = Repairs()
+    var repairs = RepairBuffer()
     /// Whether the last mark on disk is a seal.
     var isSealed = false
     /// A write or sync that failed for lack of room may have left bytes up to here.
@@ -22,7 +22,7 @@ struct LogTail: Sendable {
     static let bufferBytesMax = 4 << 20
 
     /// Notes that the segment being written was rewritten.
-    mutating func goOn(in segment: SegmentFile, behind rewrite: SegmentRewrite) {
+    mutating func proceed(in segment: SegmentFile, behind rewrite: SegmentRewrite) {
         self.segment = segment
         position = rewrite.content.count
         isSealed = rewrite.tip != tip

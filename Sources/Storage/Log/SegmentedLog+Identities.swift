@@ -15,7 +15,7 @@ extension SegmentedLog {
                 try Self.check(index...index, in: summary)
                 guard let record = positions.record(of: index) else {
                     if let (id, chain) = positions.identityBehindGap(at: index) { return .known(id, chain) }
-                    throw .damaged(positions.damage(at: index))
+                    throw .damaged(positions.corruption(at: index))
                 }
                 return .record(record.0, offset: record.offset)
             }
@@ -23,9 +23,9 @@ extension SegmentedLog {
             case .known(let id, let chain): return (id, chain)
             case .record(let segment, let offset):
                 if let header = try header(of: index, in: segment, offset: offset) { return (header.id, header.chain) }
-                if note(damageAt: offset, of: index, in: segment) {
+                if note(corruptionAt: offset, of: index, in: segment) {
                     if let (id, chain) = positions.withLock({ $0.identityBehindGap(at: index) }) { return (id, chain) }
-                    throw .damaged(positions.withLock { $0.damage(at: index) })
+                    throw .damaged(positions.withLock { $0.corruption(at: index) })
                 }
             }
         }
@@ -96,13 +96,13 @@ extension SegmentedLog {
     /// Notes that this entry's record is not what was written. Returns false if the entry has moved to another place
     /// meanwhile.
     @discardableResult
-    func note(damageAt offset: Int, of index: LogIndex, in segment: SegmentFile) -> Bool {
+    func note(corruptionAt offset: Int, of index: LogIndex, in segment: SegmentFile) -> Bool {
         positions.withLock { positions in
             let summary = positions.summary
             guard index > summary.base.index, index <= summary.last.index, let place = positions.record(of: index),
                 place.0.file === segment.file, place.offset == offset
             else { return false }
-            positions.note(damageAt: offset, ofSegment: segment.header.sequence, entries: index...index)
+            positions.note(corruptionAt: offset, ofSegment: segment.header.sequence, entries: index...index)
             return true
         }
     }

@@ -61,11 +61,11 @@ extension SegmentedLog {
         var next = first
         var chain: ChainValue?
         while next <= last {
-            let room = whole > 0 ? bytesMax - bytes : max(bytesMax - bytes, Self.readBytesMin)
-            guard room > 0, whole == 0 || entries.count < entriesMax else { break }
+            let headroom = whole > 0 ? bytesMax - bytes : max(bytesMax - bytes, Self.readBytesMin)
+            guard headroom > 0, whole == 0 || entries.count < entriesMax else { break }
             let span = try positions.withLock { positions throws(StorageError) -> LogPositions.Span? in
                 guard positions.generation == generation else { return nil }
-                return try Self.span(from: next, through: last, bytesMax: room, needed: whole == 0, in: positions)
+                return try Self.span(from: next, through: last, bytesMax: headroom, needed: whole == 0, in: positions)
             }
             guard let span else { return nil }
             guard !span.offsets.isEmpty else { break }
@@ -106,7 +106,7 @@ extension SegmentedLog {
             let file = positions.segments[positions.place(of: next)].file
             return LogPositions.Span(file: file, first: next, offsets: [], end: 0)
         }
-        throw .damaged(positions.damage(at: next))
+        throw .damaged(positions.corruption(at: next))
     }
 
     static func check(_ range: ClosedRange<LogIndex>, in summary: LogSummary) throws(StorageError) {
@@ -137,7 +137,7 @@ extension SegmentedLog {
             let index = span.first.advanced(by: place)
             guard let entry = Self.decode(bytes, from: start, at: Int(offset), of: index, span.file, after: chain)
             else {
-                if notes { note(damageAt: Int(offset), of: index, in: span.file) }
+                if notes { note(corruptionAt: Int(offset), of: index, in: span.file) }
                 return nil
             }
             entries.append(entry)
@@ -160,7 +160,7 @@ extension SegmentedLog {
                 _ = try span.file.file.read(at: Int(offset), count: end - Int(offset))
             } catch {
                 guard error.isLostData else { throw error }
-                note(damageAt: Int(offset), of: span.first.advanced(by: place), in: span.file)
+                note(corruptionAt: Int(offset), of: span.first.advanced(by: place), in: span.file)
             }
         }
         return nil

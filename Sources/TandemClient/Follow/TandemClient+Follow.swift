@@ -26,7 +26,7 @@ extension TandemClient {
         sender: String? = nil,
         after: UInt64 = 0
     ) -> AsyncThrowingStream<Message, any Error> {
-        let follower = Follower(client: self, recipient: recipient, sender: sender, after: after)
+        let follower = StreamSubscriber(client: self, recipient: recipient, sender: sender, after: after)
         return AsyncThrowingStream { try await follower.next() }
     }
 
@@ -41,7 +41,7 @@ extension TandemClient {
         since: StartTime
     ) async throws(TandemError) -> AsyncThrowingStream<Message, any Error> {
         let start = try await messages(recipient: recipient, sender: sender, since: since, limit: 1).start
-        let follower = Follower(client: self, recipient: recipient, sender: sender, after: start)
+        let follower = StreamSubscriber(client: self, recipient: recipient, sender: sender, after: start)
         return AsyncThrowingStream {
             while let message = try await follower.next() {
                 if !since.excludes(message) { return message }

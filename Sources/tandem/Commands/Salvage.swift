@@ -62,7 +62,7 @@ struct Salvage: ParsableCommand {
                 message: "\(description)\nNothing was changed. To go on without what is lost, add --accept-loss."
             )
         }
-        try directory.giveUp(loss, directive: Directive.retain(RetentionPolicy()).payload)
+        try directory.discard(loss, directive: Directive.retain(RetentionPolicy()).payload)
         let next = loss.others.isEmpty ? "" : " If it finds no primary then, promote it: tandem promote."
         return "\(description)\nThis was given up. Start the node again.\(next)"
     }

@@ -34,7 +34,7 @@ extension Send {
                     interrupted.refused()
                     continue
                 }
-                if !batch.hasRoom(for: message) {
+                if !batch.hasSpace(for: message) {
                     try await send(&batch, with: client, &tally, &progress, &expired, interrupted)
                 }
                 batch.add(message, of: line)

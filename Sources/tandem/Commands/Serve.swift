@@ -1,10 +1,10 @@
 import ArgumentParser
-import Cluster
 import FoundationEssentials
 import Gateway
 import Glibc
 import HTTPServer
 import Logging
+import Node
 import Raft
 import Storage
 
@@ -70,26 +70,26 @@ struct Serve: AsyncParsableCommand {
     /// cluster of its own for ever.
     private func warnOfStrayVariables(_ logger: Logger) throws(CommandFailure) {
         let isNew = access("\(node.directory)/identity", F_OK) != 0
-        if isNew, let (name, meant) = StrayVariables.ofMembers {
+        if isNew, let (name, meant) = UnknownVariables.ofMembers {
             throw CommandFailure(
                 status: .usage,
                 message: "\(name) in the environment is no option of tandem: write \(meant), or unset it. Without its "
                     + "members, this node would form a cluster of its own."
             )
         }
-        for warning in StrayVariables.warnings() { logger.warning("\(warning)") }
+        for warning in UnknownVariables.warnings() { logger.warning("\(warning)") }
     }
 
     /// The settings of the node's parts, made from the flags.
     var serverConfiguration: ServerConfiguration {
-        let replica = ReplicaConfiguration(
+        let replica = NodeConfiguration(
             id: NodeID(node.id.text),
             url: node.url,
             members: members,
             joining: node.join.map {
-                JoinWish(url: $0.text, kind: node.wishedKind, replacesNamesake: node.rejoin)
+                JoinRequest(url: $0.text, kind: node.requestedKind, replacesSameName: node.rejoin)
             },
-            settings: Settings(
+            settings: RaftSettings(
                 heartbeatInterval: behaviour.heartbeat,
                 idleHeartbeatInterval: behaviour.idleHeartbeat,
                 electionTimeout: behaviour.electionTimeout,

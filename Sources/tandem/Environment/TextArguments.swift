@@ -12,7 +12,7 @@ struct TextArguments {
     /// - Parameters:
     ///   - arguments: the command line, without the program's name.
     ///   - words: how many of its first words name the command.
-    init(_ arguments: [String], words: Int, command: CommandDescription) throws(WrongOption) {
+    init(_ arguments: [String], words: Int, command: CommandDescription) throws(OptionError) {
         self.command = command
         self.arguments = []
         var texts: [String]?
@@ -81,8 +81,8 @@ struct TextArguments {
     ]
 }
 
-/// An option that can't be taken as it was given.
-enum WrongOption: Error, CustomStringConvertible {
+/// An invalid use of a command-line option.
+enum OptionError: Error, CustomStringConvertible {
     /// A word looks like an option but is none.
     case unknown(String, suggestion: String?, mayBeText: Bool)
     /// An option that takes one value has two.

@@ -22,7 +22,7 @@ struct LineBatch {
 
     var isEmpty: Bool { items.isEmpty }
 
-    func hasRoom(for message: OutgoingMessage) -> Bool {
+    func hasSpace(for message: OutgoingMessage) -> Bool {
         items.isEmpty || items.count < Self.countMax && bytes + message.content.utf8.count <= Self.bytesMax
     }
 

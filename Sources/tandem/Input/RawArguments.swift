@@ -18,7 +18,7 @@ enum RawArguments {
     private static func text(at word: UnsafePointer<CChar>, of place: String) throws -> String {
         guard let text = String(validatingCString: word) else {
             let shown = PlainText.line(String(cString: word))
-            let explanation = NotText(encoding: NotText.western).explanation
+            let explanation = InvalidUTF8(encoding: InvalidUTF8.western).explanation
             throw CommandFailure(status: .usage, message: "\(place), \"\(shown)\", is \(explanation)")
         }
         return text

@@ -9,7 +9,7 @@ struct TextLines {
     struct Line: Equatable {
         /// The line's number, from 1.
         var number: Int
-        var text: Result<String, NotText>
+        var text: Result<String, InvalidUTF8>
         /// The position of a message in the JSON array that starts on this line, from 1.
         var element: Int?
 
@@ -48,15 +48,18 @@ struct TextLines {
     private mutating func line(_ bytes: ArraySlice<UInt8>) -> Line {
         count += 1
         if count == 1, let encoding = WideEncoding(startOf: bytes) {
-            return Line(number: count, text: .failure(NotText(encoding: encoding.rawValue)))
+            return Line(number: count, text: .failure(InvalidUTF8(encoding: encoding.rawValue)))
         }
         let text = String(validating: bytes, as: UTF8.self)
-        return Line(number: count, text: text.map { .success($0) } ?? .failure(NotText(encoding: NotText.western)))
+        return Line(
+            number: count,
+            text: text.map { .success($0) } ?? .failure(InvalidUTF8(encoding: InvalidUTF8.western))
+        )
     }
 }
 
-/// Bytes that are not UTF-8.
-struct NotText: Error, Equatable {
+/// The input is not valid UTF-8.
+struct InvalidUTF8: Error, Equatable {
     /// The probable encoding, by the name that iconv uses.
     var encoding: String
 

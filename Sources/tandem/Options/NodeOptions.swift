@@ -131,7 +131,7 @@ struct NodeOptions: ParsableArguments {
     var own: MemberArgument? { listed.first { $0.name == id } }
 
     /// The kind that this node asks for with --join.
-    var wishedKind: Membership.Member.Kind { witness.isEmpty ? (learner ? .learner : .voter) : .witness }
+    var requestedKind: Membership.Member.Kind { witness.isEmpty ? (learner ? .learner : .voter) : .witness }
 
     /// The URL that peers and clients are told.
     var url: String { advertise?.text ?? own?.url.text ?? listen.url }

@@ -8,23 +8,23 @@ final class InterruptedSend: Sendable {
         /// All up to here are stored, but for those that were refused.
         var sent: TextLines.Line?
         /// The last line of the request under way; nil if there is none.
-        var underWay: TextLines.Line?
+        var inFlight: TextLines.Line?
         var hasRefused = false
 
         var report: String {
             let others = hasRefused ? ", except those listed above" : ""
             let known = sent.map { "Sent: \($0.range)\(others)" } ?? "No line is known to be sent"
-            return underWay.map { "\(known). Those up to \($0.location) may be stored as well." } ?? "\(known)."
+            return inFlight.map { "\(known). Those up to \($0.location) may be stored as well." } ?? "\(known)."
         }
     }
 
     private let lines = Mutex(Lines())
 
-    func sends(through line: TextLines.Line) { lines.withLock { $0.underWay = line } }
+    func sends(through line: TextLines.Line) { lines.withLock { $0.inFlight = line } }
 
-    func sent(through line: TextLines.Line) { lines.withLock { ($0.sent, $0.underWay) = (line, nil) } }
+    func sent(through line: TextLines.Line) { lines.withLock { ($0.sent, $0.inFlight) = (line, nil) } }
 
-    func refused() { lines.withLock { ($0.underWay, $0.hasRefused) = (nil, true) } }
+    func refused() { lines.withLock { ($0.inFlight, $0.hasRefused) = (nil, true) } }
 
     /// Ends the process, as the signal would have done by itself.
     func end(by stop: StopSignals.Stop) -> Never {

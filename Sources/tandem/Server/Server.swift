@@ -1,13 +1,13 @@
-import Cluster
 import Dispatch
 import Gateway
 import HTTPClient
 import HTTPServer
 import Logging
+import MessageIndex
+import Node
 import Raft
 import Replica
 import Storage
-import StorageView
 import Threads
 
 /// One node: makes its parts, connects them, and runs them until it is told to stop.
@@ -38,7 +38,7 @@ struct Server {
             switch reason {
             case .signal(let name):
                 logger.notice("stopping", metadata: ["because": "\(name)"])
-                await HandOver(replica: parts.replica, logger: logger).run()
+                await ShutdownDrain(replica: parts.replica, logger: logger).run()
                 return stop(parts)
             // The disk or the log can no longer be trusted, so nothing is finished or written.
             case .failure(let message): throw CommandFailure(status: .refused, message: message)
@@ -50,9 +50,9 @@ struct Server {
     private struct Parts {
         var directory: DataDirectory
         /// The index of recipients and senders; nil on a witness.
-        var view: MessageView?
+        var view: MessageIndexStore?
         var client: HTTPClient
-        var replica: Replica
+        var replica: NodeRuntime
         var gateway: Gateway
     }
 
@@ -73,9 +73,9 @@ struct Server {
                 )
             }
             let isWitness = configuration.replica.ownKind(in: directory) == .witness
-            let view = isWitness ? nil : directory.openView(path: "\(configuration.directory)/view.db")
+            let view = isWitness ? nil : directory.openIndex(path: "\(configuration.directory)/view.db")
             let client = HTTPClient(name: "peers")
-            let replica = Replica(
+            let replica = NodeRuntime(
                 configuration: configuration.replica,
                 directory: directory,
                 view: view,
@@ -106,7 +106,7 @@ struct Server {
     }
 
     /// Says on standard output when the node first serves.
-    private func announce(_ replica: Replica) {
+    private func announce(_ replica: NodeRuntime) {
         let (id, url, directory) = (configuration.replica.id, configuration.replica.url, configuration.directory)
         // A node whose peers are missing waits for them as long as it takes.
         replica.awaitPrimary(otherThan: nil, within: .seconds(365 * 86_400)) { [logger] primary in

@@ -7,9 +7,9 @@ import Raft
 import Replica
 import XCTest
 
-@testable import Cluster
 @testable import Gateway
 @testable import HTTPServer
+@testable import Node
 
 /// Asks the HTTP face of a node whose replica is a fake: directly, or, in subclasses that say so, over a socket.
 class GatewayTestCase: XCTestCase {
@@ -113,7 +113,7 @@ class GatewayTestCase: XCTestCase {
     }
 
     /// No answer is unlike openapi.yaml.
-    nonisolated(unsafe) private static let check = Result { try AnswerCheck() }
+    nonisolated(unsafe) private static let check = Result { try ResponseCheck() }
 
     /// `POST /messages` with a good message.
     func send(_ query: String = "", _ headers: HTTPFields = [:]) async throws -> Reply {

@@ -157,15 +157,15 @@ final class RawClient {
     }
 
     private func fill() throws -> Int {
-        var room = [UInt8](repeating: 0, count: 65536)
-        let count = recv(descriptor, &room, room.count, 0)
+        var byteBuffer = [UInt8](repeating: 0, count: 65536)
+        let count = recv(descriptor, &byteBuffer, byteBuffer.count, 0)
         if count < 0 {
             if errno == ECONNRESET { return 0 }
             throw Failure(
                 description: "nothing to read: errno \(errno), have \(String(decoding: received, as: UTF8.self))"
             )
         }
-        received += room[..<count]
+        received += byteBuffer[..<count]
         return count
     }
 }

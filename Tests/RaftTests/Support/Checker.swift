@@ -9,7 +9,7 @@ struct Checker {
     private(set) var committed: [Entry] = []
     /// The highest index that a client was told is committed.
     private(set) var acknowledged: LogIndex = .zero
-    private var outcomes: [Ticket: Settlement] = [:]
+    private var outcomes: [Ticket: RequestResult] = [:]
     private var readFloors: [Ticket: LogIndex] = [:]
     private var changes: Set<Ticket> = []
     private var lastMembership: Membership?
@@ -75,10 +75,10 @@ struct Checker {
 
     mutating func askedForChange(_ ticket: Ticket) { changes.insert(ticket) }
 
-    mutating func settled(_ settlement: Settlement, at id: NodeID) {
-        switch settlement {
+    mutating func settled(_ requestResult: RequestResult, at id: NodeID) {
+        switch requestResult {
         case .committed(let ticket, let indexes, _):
-            remember(settlement, for: ticket)
+            remember(requestResult, for: ticket)
             acknowledged = max(acknowledged, indexes.upperBound)
             let isChange = changes.contains(ticket)
             for index in indexes where isChange != (committedEntry(index)?.kind == .membership) {
@@ -88,20 +88,20 @@ struct Checker {
                 violation("\(id) says that proposal \(ticket.rawValue) is at \(index), which holds something else")
             }
         case .rejected(let ticket, _), .overwritten(let ticket), .transferred(let ticket, _):
-            remember(settlement, for: ticket)
+            remember(requestResult, for: ticket)
         case .readable(let ticket, let index):
-            remember(settlement, for: ticket)
+            remember(requestResult, for: ticket)
             if let floor = readFloors[ticket], index < floor {
                 violation("\(id) answers read \(ticket.rawValue) at \(index), but \(floor) was acknowledged before it")
             }
         }
     }
 
-    private mutating func remember(_ settlement: Settlement, for ticket: Ticket) {
+    private mutating func remember(_ requestResult: RequestResult, for ticket: Ticket) {
         if let known = outcomes[ticket] {
-            violation("ticket \(ticket.rawValue) is settled twice: \(known), then \(settlement)")
+            violation("ticket \(ticket.rawValue) is settled twice: \(known), then \(requestResult)")
         }
-        outcomes[ticket] = settlement
+        outcomes[ticket] = requestResult
     }
 
     private func committedEntry(_ index: LogIndex) -> Entry? {
@@ -112,7 +112,7 @@ struct Checker {
     var leaderCount: Int { leaders.count }
     var settledCount: Int { outcomes.count }
 
-    func outcome(of ticket: Ticket) -> Settlement? { outcomes[ticket] }
+    func outcome(of ticket: Ticket) -> RequestResult? { outcomes[ticket] }
 
     /// At the end: what was acknowledged is there once, what was refused is not there.
     mutating func conclude() {

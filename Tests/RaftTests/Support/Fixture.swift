@@ -89,7 +89,7 @@ enum Fixture {
         term: Term? = nil,
         vote: NodeID? = nil,
         applied: LogIndex = .zero,
-        settings: Settings = Settings(),
+        settings: RaftSettings = RaftSettings(),
         seed: UInt64 = 1
     ) -> RaftNode {
         let membership = membership(voters: voters, learners: learners, witnesses: witnesses)
@@ -180,7 +180,7 @@ extension RaftNode {
 }
 
 extension Sequence<Ready> {
-    var settled: [Settlement] { flatMap(\.settled) }
+    var settled: [RequestResult] { flatMap(\.settled) }
 
     var requests: [(to: NodeID, request: RPCRequest)] {
         flatMap { $0.announcements + $0.promises }.compactMap {

@@ -132,7 +132,7 @@ extension Network {
         return Ticket(nextTicket)
     }
 
-    func outcome(_ ticket: Ticket) -> Settlement? { checker.outcome(of: ticket) }
+    func outcome(_ ticket: Ticket) -> RequestResult? { checker.outcome(of: ticket) }
 
     mutating func isolate(_ id: NodeID) {
         for other in machines.map(\.identity.id) where other != id { cuts += [(id, other), (other, id)] }

@@ -37,7 +37,7 @@ struct Network {
         var deadline: Instant = .zero
         /// Applied since the last start, and up to where.
         var applied: LogIndex = .zero
-        var settled: [Settlement] = []
+        var settled: [RequestResult] = []
         var dropped: [ReplyToken] = []
         /// Whether writes reach the disk as soon as they are asked for.
         var syncsAtOnce = true
@@ -49,7 +49,7 @@ struct Network {
     }
 
     let founders: Membership
-    let settings: Settings
+    let settings: RaftSettings
     let seed: UInt64
     var now: Instant = .zero
     var machines: [Machine] = []
@@ -77,7 +77,7 @@ struct Network {
         spares: [NodeID] = [],
         logs: [NodeID: [UInt64]] = [:],
         format: Format = .first,
-        settings: Settings = Settings(),
+        settings: RaftSettings = RaftSettings(),
         seed: UInt64 = 1
     ) {
         founders = Fixture.membership(voters: voters, learners: learners, witnesses: witnesses).with(format)
@@ -111,7 +111,7 @@ struct Network {
         return place
     }
 
-    func status(_ id: NodeID) -> Status {
+    func status(_ id: NodeID) -> RaftStatus {
         guard let node = self[id].node else { preconditionFailure("\(id) is down") }
         return node.raft.status
     }
@@ -189,7 +189,7 @@ struct Network {
         }
     }
 
-    mutating func step(_ id: NodeID, _ event: Event) {
+    mutating func step(_ id: NodeID, _ event: RaftEvent) {
         let place = place(id)
         guard machines[place].node != nil else { return }
         machines[place].node?.raft.step(event, now: now)

@@ -42,7 +42,7 @@ struct Soak {
             slowDisks: random.next(below: 3) > 0,
             reportsLosses: random.next(below: 4) > 0
         )
-        let settings = Settings(
+        let settings = RaftSettings(
             appendBytesMax: 1 << Int(6 + random.next(below: 10)),
             appendEntriesMax: Int(1 + random.next(below: 20)),
             appendsInFlightMax: Int(1 + random.next(below: 4)),

@@ -1,0 +1,109 @@
+import Dispatch
+import HTTPServer
+import HTTPTypes
+import Messaging
+import Node
+import Replica
+
+/// Streams on a witness, which has no messages: it asks the primary for one piece after the other, and passes them on.
+extension ClientHandler {
+    /// How long the primary waits for a message before it sends an empty piece.
+    private static let pieceWait = Duration.seconds(3)
+    private static let pieceTimeout = Duration.seconds(6)
+
+    // MARK: The witness
+
+    /// - Parameter resumed: the last event that the client got.
+    func forwardChunks(after resumed: EventID?, as form: StreamFormat, to exchange: any Responder) {
+        // Even without a primary: browsers come back after the end of a stream, but never after a 503.
+        let stream = exchange.respondStreaming(
+            form.head(at: resumed),
+            heartbeat: form.heartbeat,
+            every: Self.heartbeatInterval
+        )
+        replica.awaitPrimary(otherThan: nil, within: configuration.hold) { [self] primary in
+            guard let primary else { return stream.finish() }
+            forwardChunk(of: exchange.request, after: resumed?.description, as: form, from: primary, to: stream)
+        }
+    }
+
+    private func forwardChunk(
+        of request: Request,
+        after place: String?,
+        as form: StreamFormat,
+        from primary: Primary,
+        to stream: any StreamWriting
+    ) {
+        relay.forwarder.send(request, after: place, isPiece: true, to: primary, within: Self.pieceTimeout) {
+            [self] result in
+            // This node had no memory for the piece. The stream waits, as it does on other nodes.
+            if case .success(let response) = result, response.headers[.primary] == nil {
+                return DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(1)) { [self] in
+                    guard stream.write([], holding: nil) else { return }
+                    forwardChunk(of: request, after: place, as: form, from: primary, to: stream)
+                }
+            }
+            guard case .success(let response) = result, response.status == .ok,
+                let next = response.headers[.lastEventID], let id = EventID(next)
+            else { return stream.finish() }
+            if place == nil {
+                stream.write(form.beginning(at: id), holding: nil)
+            } else if response.body.isEmpty, next != place {
+                stream.write(form.place(id), holding: nil)
+            }
+            guard stream.write(response.body, holding: response.reservation) else { return }
+            stream.whenDrained { [self] in
+                forwardChunk(of: request, after: next, as: form, from: primary, to: stream)
+            }
+        }
+    }
+
+    // MARK: The primary
+
+    /// Answers with the next messages of a stream, once there are any.
+    func sendChunk(_ filter: MessageFilter, as form: StreamFormat, after place: UInt64, to exchange: any Responder) {
+        let epoch = replica.status.epoch
+        let follower = SubscriptionCursor(
+            replica: replica,
+            memory: configuration.server.memory,
+            filter: filter,
+            after: place,
+            pageLimit: configuration.listLimitMax
+        ) { follower, event in
+            switch event {
+            case .messages(let news, _):
+                let text = follower.encode(news, key: "\(form.rawValue)\(epoch)") {
+                    form.text(of: news.messages, epoch: epoch)
+                }
+                guard let text else { return .pause }
+                var response = form.piece(text.bytes, through: EventID(news.through, epoch: epoch))
+                response.reservation = text.reservation
+                exchange.respond(response)
+            case .forgotten(let index):
+                let id = EventID(index, epoch: epoch)
+                exchange.respond(form.piece(form.gap(through: id), through: id))
+            case .passed: return .proceed
+            case .ended: exchange.respond(form.piece([], through: EventID(follower.stop(), epoch: epoch)))
+            }
+            return .stop
+        }
+        exchange.onHangUp { follower.stop() }
+        exchange.park(until: Self.pieceWait) {
+            form.piece([], through: EventID(follower.stop(), epoch: epoch))
+        }
+        follower.start()
+    }
+}
+
+extension StreamFormat {
+    /// A part of a stream for a witness. The next one begins after `id`.
+    func piece(_ text: [UInt8], through id: EventID) -> Response {
+        Response(
+            status: .ok,
+            headers: [
+                .contentType: mediaType, .cacheControl: "no-store", .consistency: "prefix", .lastEventID: "\(id)",
+            ],
+            body: text
+        )
+    }
+}

@@ -1,0 +1,129 @@
+import HTTPTypes
+
+/// The loop of a client's thread: takes requests from the inbox, lets libcurl transfer them, and calls completions.
+struct ClientLoop {
+    private let inbox: JobInbox
+    private let engine: CurlEngine
+    private var queues: HostQueues
+    private var transfers: [UInt64: HTTPTransfer] = [:]
+    /// The next check of deadlines. No transfer's deadline is earlier; deadlines that move later cost no work until
+    /// then.
+    private var nextSweep: ContinuousClock.Instant?
+    private var commands: [JobInbox.Command] = []
+
+    init(inbox: JobInbox, engine: CurlEngine, connectionsPerHostMax: Int) {
+        self.inbox = inbox
+        self.engine = engine
+        queues = HostQueues(connectionsMax: connectionsPerHostMax)
+    }
+
+    /// Returns once the inbox was closed and every request is settled.
+    mutating func run() {
+        while inbox.take(into: &commands) {
+            processCommands()
+            engine.runTimers()
+            settleFinished()
+            sweepIfDue()
+            engine.wait(inbox.prepareToSleep() ? untilNextSweep : .zero)
+            settleFinished()
+        }
+        processCommands()
+        // Waiting requests come first, so that none of them gets a connection that becomes free.
+        for transfer in transfers.values.filter(\.isWaiting) + transfers.values.filter({ !$0.isWaiting }) {
+            giveUp(transfer, .closed, "the client was closed")
+        }
+    }
+
+    private var untilNextSweep: Duration? {
+        nextSweep.map { max(.zero, ContinuousClock.now.duration(to: $0)) }
+    }
+
+    private mutating func processCommands() {
+        for command in commands {
+            switch command {
+            case .start(let job): admit(job)
+            case .cancel(let id):
+                if let transfer = transfers[id] { giveUp(transfer, .cancelled, "given up by the caller") }
+            case .resume(let id):
+                guard let transfer = transfers[id], case .running(let handle) = transfer.phase else { continue }
+                transfer.progress()
+                handle.resume()
+            }
+        }
+        commands.removeAll(keepingCapacity: true)
+    }
+
+    private mutating func admit(_ job: Job) {
+        guard let origin = job.request.origin, !job.request.url.utf8.contains(0) else {
+            let message = "\(job.request.url) is not an absolute http or https URL"
+            return complete(job, .failure(HTTPClientError(.invalidURL, message, mayHaveBeenReceived: false)))
+        }
+        let transfer = HTTPTransfer(job: job, origin: origin, call: HTTPClientCall(id: job.id, inbox: inbox), now: .now)
+        transfers[job.id] = transfer
+        // Requests without end don't count, or others would wait behind them for ever.
+        let isAlone = job.request.streaming != nil
+        if isAlone || queues.admit(job.id, to: origin) { start(transfer) } else { watch(transfer) }
+    }
+
+    private mutating func start(_ transfer: HTTPTransfer) {
+        transfer.progress()
+        guard engine.start(transfer) else {
+            let error = HTTPClientError(.couldNotConnect, "out of memory", mayHaveBeenReceived: false)
+            return finish(transfer, .failure(error))
+        }
+        watch(transfer)
+    }
+
+    private mutating func watch(_ transfer: HTTPTransfer) {
+        var due = transfer.deadline
+        // Once the response streams, the time without a byte counts.
+        if let streaming = transfer.request.streaming { due = min(due, .now + streaming.silenceMax) }
+        nextSweep = min(nextSweep ?? due, due)
+    }
+
+    private mutating func settleFinished() {
+        while let (transfer, result) = engine.nextFinished() { finish(transfer, result) }
+    }
+
+    /// Ends a transfer that has a connection, or was about to get one.
+    private mutating func finish(_ transfer: HTTPTransfer, _ result: Result<HTTPClientResponse, HTTPClientError>) {
+        transfers[transfer.job.id] = nil
+        if let buffer = transfer.buffer {
+            buffer.end()
+        } else {
+            complete(transfer.job, result)
+        }
+        guard transfer.request.streaming == nil, let next = queues.release(transfer.origin) else { return }
+        guard let waiting = transfers[next] else { preconditionFailure("request \(next) waits but is unknown") }
+        start(waiting)
+    }
+
+    private mutating func giveUp(_ transfer: HTTPTransfer, _ code: HTTPClientError.Code, _ reason: String) {
+        let message = "\(transfer.request.method.rawValue) \(transfer.request.url): \(reason)"
+        switch transfer.phase {
+        case .running(let handle):
+            let hasSent = engine.abandon(handle)
+            finish(transfer, .failure(HTTPClientError(code, message, mayHaveBeenReceived: hasSent)))
+        case .waiting:
+            queues.withdraw(transfer.job.id, from: transfer.origin)
+            transfers[transfer.job.id] = nil
+            complete(transfer.job, .failure(HTTPClientError(code, message, mayHaveBeenReceived: false)))
+        }
+    }
+
+    private func complete(_ job: Job, _ result: Result<HTTPClientResponse, HTTPClientError>) {
+        inbox.settle()
+        job.completion(result)
+    }
+
+    private mutating func sweepIfDue() {
+        guard let due = nextSweep else { return }
+        let now = ContinuousClock.now
+        guard due <= now else { return }
+        for transfer in transfers.values.filter({ $0.deadline <= now }) {
+            let isOver = transfer.job.deadline <= now
+            giveUp(transfer, .timedOut, isOver ? "not done in time" : "no byte moved for too long")
+        }
+        nextSweep = transfers.values.lazy.map(\.deadline).min()
+    }
+}

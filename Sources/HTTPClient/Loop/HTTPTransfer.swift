@@ -1,0 +1,118 @@
+import HTTPTypes
+
+/// What a transfer does with a chunk of the response body.
+enum ChunkOutcome {
+    case taken
+    /// There is no room yet: the same piece is to come again.
+    case later
+    /// The transfer is to end.
+    case unwanted
+}
+
+/// The state of one request on the client's thread, until it completes.
+final class HTTPTransfer {
+    enum Phase {
+        /// Waits for a connection. Can transition to: `running`, or the transfer ends.
+        case waiting
+        /// Has a connection, until the transfer ends.
+        case running(CurlHandle)
+    }
+
+    /// For smaller bodies, reserving room costs more than it saves.
+    private static let smallBodyBytesMax = 4 << 10
+
+    let job: Job
+    let origin: Substring
+    var phase = Phase.waiting
+    private(set) var head = ResponseHead()
+    private(set) var body: [UInt8] = []
+    /// Whether the response exceeded a limit, so that libcurl was told to stop.
+    private(set) var isTooLarge = false
+    /// Gets the body of a response that may have no end, once it comes.
+    private(set) var buffer: StreamBuffer?
+    private let call: HTTPClientCall
+    private var uploadedCount = 0
+    private var lastProgress: ContinuousClock.Instant
+
+    init(job: Job, origin: Substring, call: HTTPClientCall, now: ContinuousClock.Instant) {
+        self.job = job
+        self.origin = origin
+        self.call = call
+        lastProgress = now
+    }
+
+    var request: HTTPClientRequest { job.request }
+
+    var isWaiting: Bool {
+        if case .waiting = phase { return true }
+        return false
+    }
+
+    /// When to give this transfer up, as things stand. Progress moves it, up to the request's own deadline.
+    var deadline: ContinuousClock.Instant {
+        if let buffer, let streaming = request.streaming {
+            // While the reader is busy, nothing can come.
+            return (buffer.isFull ? .now : lastProgress) + streaming.silenceMax
+        }
+        // Also while it waits for a connection: the others may all hang.
+        guard let stallTimeout = request.stallTimeout else { return job.deadline }
+        return min(job.deadline, lastProgress + stallTimeout)
+    }
+
+    func progress() {
+        if request.stallTimeout != nil || request.streaming != nil { lastProgress = .now }
+    }
+
+    /// The next bytes of the body, at most `countMax`.
+    func upload(countMax: Int) -> ArraySlice<UInt8> {
+        progress()
+        let piece = request.body[uploadedCount...].prefix(countMax)
+        uploadedCount += piece.count
+        return piece
+    }
+
+    func rewind() {
+        uploadedCount = 0
+    }
+
+    func receive(headLine: some BidirectionalCollection<UInt8>) -> Bool {
+        progress()
+        isTooLarge = !head.append(line: headLine)
+        return !isTooLarge
+    }
+
+    func receive(body piece: some Collection<UInt8>) -> ChunkOutcome {
+        progress()
+        if isStream { return passOn(piece) }
+        let isAdmitted = !body.isEmpty || request.admitsResponse?(head.contentLength ?? 0) != false
+        guard isAdmitted, piece.count <= request.responseBytesMax - body.count else {
+            isTooLarge = true
+            return .unwanted
+        }
+        // A small body comes in one piece.
+        if body.isEmpty, piece.count >= Self.smallBodyBytesMax, let length = head.contentLength,
+            length <= request.responseBytesMax
+        {
+            body.reserveCapacity(length)
+        }
+        body.append(contentsOf: piece)
+        return .taken
+    }
+
+    private var isStream: Bool {
+        guard let type = request.streaming?.mediaType, head.status.kind == .successful else { return false }
+        return head.fields[.contentType]?.hasPrefix(type) ?? false
+    }
+
+    private func passOn(_ piece: some Collection<UInt8>) -> ChunkOutcome {
+        if let buffer { return buffer.take(piece) ? .taken : .later }
+        let buffer = StreamBuffer()
+        self.buffer = buffer
+        _ = buffer.take(piece)
+        let stream = HTTPClientStream(buffer, of: call)
+        // A stream may last for ever, so it does not count as a request under way.
+        call.inbox?.settle()
+        job.completion(.success(HTTPClientResponse(status: head.status, headers: head.fields, stream: stream)))
+        return .taken
+    }
+}

@@ -1,0 +1,121 @@
+import GRDB
+package import Messaging
+
+/// A search of the index by recipient, sender, or both.
+package struct IndexQuery {
+    var recipient: String?
+    var sender: String?
+    var after: UInt64
+    var through: UInt64
+    var newestFirst: Bool
+    var limit: Int
+    /// In milliseconds since 1970.
+    let now: Int64
+    /// How many rows the search may read in addition to those that yield a match.
+    var rowBudget = 1024
+
+    /// - Parameters:
+    ///   - after: only greater ids match.
+    ///   - through: the greatest id that matches. The index must have reached it.
+    ///   - now: messages that have expired at this time are skipped; nil includes them.
+    package init(
+        recipient: String?,
+        sender: String?,
+        after: UInt64,
+        through: UInt64,
+        newestFirst: Bool = false,
+        limit: Int,
+        now: Timestamp? = nil
+    ) {
+        precondition(recipient != nil || sender != nil, "an index search needs a recipient or a sender")
+        self.recipient = recipient
+        self.sender = sender
+        self.after = after
+        self.through = through
+        self.newestFirst = newestFirst
+        self.limit = limit
+        self.now = now.map { Int64(clamping: $0.millisecondsSinceEpoch) } ?? -1
+    }
+
+    /// Appends the matches in one file. This is a leapfrog join: each list skips to the other's next id.
+    func run(in database: Database, into result: inout ViewMatches) throws {
+        var cursors: [PartyCursor] = []
+        for (table, name) in [(IndexTable.received, recipient), (.sent, sender)] {
+            guard let name else { continue }
+            let found = try Int64.fetchOne(database, sql: "SELECT id FROM party WHERE name = ?", arguments: [name])
+            guard let party = found else { return }
+            cursors.append(PartyCursor(table: table, party: party))
+        }
+        let last = keys.upperBound
+        var candidate = keys.lowerBound
+        search: while candidate <= last, result.ids.count < limit {
+            for index in cursors.indices {
+                if candidate > cursors[index].loadedThrough {
+                    guard result.rowsRead < rowBudget + cursors.count * result.ids.count else {
+                        result.stoppedAt = (candidate - 1).magnitude
+                        return
+                    }
+                    result.rowsRead += 1
+                    try cursors[index].load(from: candidate, for: self, in: database)
+                }
+                let next = cursors[index].seek(candidate)
+                guard next == candidate else {
+                    candidate = next
+                    continue search
+                }
+            }
+            result.ids.append(candidate.magnitude)
+            candidate += 1
+        }
+    }
+
+    /// The ids to search, negated if the newest come first, so that keys ascend in either order.
+    fileprivate var keys: ClosedRange<Int64> {
+        let (first, last) = (Int64(after) + 1, Int64(through))
+        return newestFirst ? (-last)...(-first) : first...last
+    }
+}
+
+/// The result of a search.
+package struct ViewMatches {
+    /// In the order of the query.
+    package var ids: [UInt64] = []
+    /// The last id that was checked, if the search ran out of budget.
+    package var stoppedAt: UInt64?
+    var rowsRead = 0
+}
+
+/// Iterates over the unexpired messages of one recipient or sender, one row at a time.
+private struct PartyCursor {
+    let table: IndexTable
+    let party: Int64
+    /// The remaining keys up to `loadedThrough`.
+    var keys: ArraySlice<Int64> = []
+    var loadedThrough = Int64.min
+
+    /// Returns the least key from `key` on that the party may have.
+    mutating func seek(_ key: Int64) -> Int64 {
+        while let first = keys.first, first < key { keys.removeFirst() }
+        return keys.first ?? loadedThrough + 1
+    }
+
+    /// Loads the first row that reaches `key`.
+    mutating func load(from key: Int64, for query: IndexQuery, in database: Database) throws {
+        let rows = try table.rows(
+            of: party,
+            after: query.newestFirst ? Int64(query.after) : key - 1,
+            through: query.newestFirst ? -key : Int64(query.through),
+            newestFirst: query.newestFirst,
+            liveAt: query.now,
+            in: database
+        )
+        while let row = try rows.next() {
+            loadedThrough = query.newestFirst ? -row.first : row.last
+            guard loadedThrough >= key else { continue }
+            let ids = row.postings.compactMap { $0.expires > query.now ? $0.id : nil }
+            keys = ArraySlice(query.newestFirst ? ids.reversed().map { -$0 } : ids)
+            return
+        }
+        (keys, loadedThrough) = ([], query.keys.upperBound)
+    }
+}

@@ -1,0 +1,134 @@
+import FoundationEssentials
+import GRDB
+import Raft
+
+/// A message in the list of a recipient or sender.
+struct Posting: Equatable, Sendable {
+    static let never = Int64.max
+
+    var id: Int64
+    /// In milliseconds since 1970.
+    var expires = never
+}
+
+/// One row of the index: consecutive messages of one recipient or sender.
+struct IndexRow {
+    let party: Int64
+    /// At least one, in ascending order of id.
+    let postings: ArraySlice<Posting>
+
+    /// Keeps a typical row within one database page.
+    static let idsMax = 256
+
+    var first: Int64 { postings[postings.startIndex].id }
+    var last: Int64 { postings[postings.endIndex - 1].id }
+    /// When the longest-lived message expires.
+    var expires: Int64 { postings.reduce(0) { max($0, $1.expires) } }
+
+    /// A checksum, then LEB128 numbers for each message, newest first: twice the distance from the previous id, plus
+    /// one if the expiry differs from the previous message's; in that case, the XOR of the two expiries follows.
+    var steps: Data {
+        var bytes: [UInt8] = []
+        func append(_ number: Int64) {
+            var rest = number
+            while rest > 0x7F {
+                bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
+                rest >>= 7
+            }
+            bytes.append(UInt8(rest))
+        }
+        var previous = Posting(id: last)
+        for posting in postings.reversed() {
+            let change = posting.expires ^ previous.expires
+            append((previous.id - posting.id) * 2 + change.signum())
+            if change != 0 { append(change) }
+            previous = posting
+        }
+        return Data(Self.checksum(party: party, last: last, bytes) + bytes)
+    }
+
+    init(party: Int64, postings: ArraySlice<Posting>) {
+        self.party = party
+        self.postings = postings
+    }
+
+    init(party: Int64, last: Int64, steps: Data) throws {
+        let bytes = Array(steps.dropFirst(4))
+        guard !bytes.isEmpty, steps.starts(with: Self.checksum(party: party, last: last, bytes)) else {
+            throw DatabaseError(resultCode: .SQLITE_CORRUPT, message: "a row has a wrong checksum")
+        }
+        var rest = bytes.makeIterator()
+        func number() -> Int64? {
+            var (number, shift) = (0 as Int64, 0)
+            while let byte = rest.next() {
+                number |= Int64(byte & 0x7F) << shift
+                if byte < 0x80 { return number }
+                shift += 7
+            }
+            return nil
+        }
+        var postings: [Posting] = []
+        var posting = Posting(id: last)
+        while let step = number() {
+            posting.id -= step / 2
+            if step % 2 == 1, let change = number() { posting.expires ^= change }
+            postings.append(posting)
+        }
+        postings.reverse()
+        self.init(party: party, postings: postings[...])
+    }
+
+    private static func checksum(party: Int64, last: Int64, _ bytes: [UInt8]) -> [UInt8] {
+        var sum = CRC32C()
+        sum.update(littleEndian: UInt64(bitPattern: party))
+        sum.update(littleEndian: UInt64(bitPattern: last))
+        sum.update(bytes)
+        return (0..<4).map { UInt8(truncatingIfNeeded: sum.value >> (8 * $0)) }
+    }
+}
+
+/// Selects the table of recipients or the table of senders.
+enum IndexTable: String {
+    case received, sent
+
+    /// Adds messages that are newer than those of the table.
+    ///
+    /// - Parameter messages: the messages of each party, which has a number.
+    func insert(_ messages: [(party: Int64, posting: Posting)], into database: Database) throws {
+        let insertion = try database.cachedStatement(sql: "INSERT INTO \(self) VALUES (?, ?, ?, ?)")
+        let sorted = messages.sorted { ($0.party, $0.posting.id) < ($1.party, $1.posting.id) }
+        let postings = sorted.map(\.posting)
+        var start = 0
+        while start < sorted.count {
+            let party = sorted[start].party
+            var end = start + 1
+            while end < min(sorted.count, start + IndexRow.idsMax), sorted[end].party == party { end += 1 }
+            let row = IndexRow(party: party, postings: postings[start..<end])
+            try insertion.execute(arguments: [party, row.last, row.expires, row.steps])
+            start = end
+        }
+    }
+
+    /// The rows that have messages after and through these ids, except rows that have expired completely.
+    func rows(
+        of party: Int64,
+        after: Int64,
+        through: Int64,
+        newestFirst: Bool,
+        liveAt now: Int64,
+        in database: Database
+    ) throws -> AnyCursor<IndexRow> {
+        let statement = try database.cachedStatement(
+            sql: """
+                SELECT last, steps FROM \(self) WHERE party = :party AND last > :after AND last <= IFNULL(
+                (SELECT MIN(last) FROM \(self) WHERE party = :party AND last >= :through), :through) AND expires > :now
+                ORDER BY last \(newestFirst ? "DESC" : "ASC")
+                """
+        )
+        let rows = try Row.fetchCursor(
+            statement,
+            arguments: ["party": party, "after": after, "through": through, "now": now]
+        )
+        return AnyCursor(rows.map { try IndexRow(party: party, last: $0["last"], steps: $0["steps"]) })
+    }
+}

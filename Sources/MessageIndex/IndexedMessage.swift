@@ -1,0 +1,32 @@
+package import Messaging
+package import Raft
+
+/// The fields of a message that are indexed.
+package struct IndexedMessage: Hashable, Sendable {
+    package var id: UInt64
+    package var sender: ExactText
+    package var recipient: ExactText
+    package var expires: Timestamp?
+
+    package init(id: UInt64, sender: String, recipient: String, expires: Timestamp? = nil) {
+        self.expires = expires
+        self.id = id
+        self.sender = ExactText(sender)
+        self.recipient = ExactText(recipient)
+    }
+}
+
+/// The last log entry that the message index covers.
+package struct IndexPosition: Hashable, Sendable {
+    /// Every message up to here is in the index.
+    package var index: LogIndex
+    /// The chain value of that entry, which names the history that the index was made from.
+    package var chain: ChainValue
+
+    package init(index: LogIndex, chain: ChainValue) {
+        self.index = index
+        self.chain = chain
+    }
+
+    package static let start = IndexPosition(index: .zero, chain: .empty)
+}

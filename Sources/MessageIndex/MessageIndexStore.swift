@@ -1,0 +1,266 @@
+import GRDB
+package import Raft
+package import Storage
+import Synchronization
+
+/// An index of messages by recipient and sender. It is derived from the log and never synced, so it may lag. It is
+/// rebuilt if it is missing, corrupt or from another history. On a full disk it stays empty until `restore` succeeds.
+///
+/// It consists of files that each cover a part of the log, so that removing old messages frees room by removing files,
+/// which works on a full disk too. The newest messages are in memory only: after a crash, they are fed again.
+///
+/// One thread feeds it; meanwhile any thread may read.
+package final class MessageIndexStore: Sendable {
+    private struct State: Sendable {
+        /// The parts, oldest first, each continuing where the one before ends. Empty if no file can be used.
+        var parts: [IndexShard] = []
+        /// What is newer than the files.
+        var recent = RecentMessages(after: .start)
+        /// Messages up to here are no longer asked for.
+        var forgotten: LogIndex = .zero
+    }
+
+    private let files: IndexFiles
+    private let state: Mutex<State>
+
+    /// The most entries in one part, as long as no message is removed.
+    private static let entriesMax = 1 << 22
+    /// The least entries in one part once messages are removed, and the least number of parts for those that are kept.
+    private static let entriesMin = 1 << 14
+    private static let partsKept = 4
+
+    /// The most messages that are in memory only.
+    private static let recentMax = 1 << 16
+
+    /// How far the index has come. `search` finds every message up to here.
+    package var position: IndexPosition { state.withLock { $0.recent.position } }
+
+    /// How far the files have come. What is newer must be fed again after a crash.
+    package var writtenPosition: IndexPosition { state.withLock { $0.parts.last?.position } ?? .start }
+
+    /// Opens the database files, or makes them anew if they can't be used.
+    ///
+    /// - Parameters:
+    ///   - path: the first database file; the others, and SQLite's own files, are beside it.
+    ///   - isOfThisLog: whether the log has an entry with this index and chain value.
+    package static func open(path: String, isOfThisLog: (IndexPosition) -> Bool) -> MessageIndexStore {
+        let files = IndexFiles(path: path)
+        // After the machine went down, pages may be from different times. After a crash of the process alone, the
+        // system still has them all.
+        if let parts = try? open(files), let position = parts.last?.position,
+            position == .start || isOfThisLog(position)
+        {
+            return MessageIndexStore(files, State(parts: parts, recent: RecentMessages(after: position)))
+        }
+        let view = MessageIndexStore(files, State())
+        // The thread that feeds the index tries again, and reports why it fails.
+        try? view.restore()
+        return view
+    }
+
+    private init(_ files: IndexFiles, _ state: State) {
+        self.files = files
+        self.state = Mutex(state)
+    }
+
+    private static func open(_ files: IndexFiles) throws -> [IndexShard] {
+        var parts: [IndexShard] = []
+        for start in files.starts {
+            let part = try IndexShard(path: files.path(after: start), after: IndexPosition(index: start, chain: .empty))
+            guard parts.last.map({ $0.position.index == start }) ?? true else {
+                throw StorageError(.unavailable, "An index file is missing before entry \(start).")
+            }
+            parts.append(part)
+        }
+        return parts
+    }
+
+    /// Makes the index anew and empty, if there is none. Called by the thread that feeds it, before it asks for the
+    /// position.
+    package func restore() throws(StorageError) {
+        guard state.withLock({ $0.parts.isEmpty }) else { return }
+        try begin(after: .start)
+    }
+
+    /// Begins an empty index that continues after this entry.
+    private func begin(after start: IndexPosition) throws(StorageError) {
+        do {
+            try files.removeAll()
+            let part = try IndexShard(path: files.path(after: start.index), after: start)
+            state.withLock { state in
+                state.parts = [part]
+                state.recent = RecentMessages(after: start)
+            }
+        } catch {
+            throw StorageError(
+                .ioError,
+                "The index can't be created: \(error). Free disk space, or make its directory writable."
+            )
+        }
+    }
+
+    /// Adds messages in order, and moves the position; all or nothing.
+    ///
+    /// - Parameters:
+    ///   - records: every message after the position up to `index`.
+    ///   - chain: the chain value of the entry at `index`.
+    package func feed(_ records: [IndexedMessage], through index: LogIndex, chain: ChainValue) throws(StorageError) {
+        let isFull = state.withLock { $0.recent.count >= min(Self.recentMax, Self.entriesPerPart($0)) }
+        if isFull { try write() }
+        let isMade = state.withLock { state in
+            guard !state.parts.isEmpty else { return false }
+            precondition(
+                index >= state.recent.position.index,
+                "the view is at \(state.recent.position), not before \(index)"
+            )
+            state.recent.append(records, through: IndexPosition(index: index, chain: chain))
+            return true
+        }
+        guard isMade else { throw Self.beingMade }
+    }
+
+    /// Writes the messages that are in memory only to the files. Called by the thread that feeds the index.
+    package func write() throws(StorageError) {
+        let recent = state.withLock { $0.recent }
+        let part = try partToExtend()
+        guard recent.position != part.position else { return }
+        do {
+            try part.insert(recent)
+        } catch {
+            discard(part, after: error)
+            throw StorageError(.ioError, "The index can't store messages up to \(recent.position.index): \(error)")
+        }
+        state.withLock { state in
+            // A reader may have found the files damaged.
+            guard !state.parts.isEmpty else { return }
+            state.recent = RecentMessages(after: recent.position)
+        }
+    }
+
+    /// The least number of entries in a full part.
+    private static func entriesPerPart(_ state: State) -> Int {
+        guard state.forgotten > .zero else { return entriesMax }
+        let kept = max(0, state.forgotten.distance(to: state.recent.position.index))
+        return min(entriesMax, max(entriesMin, kept / partsKept))
+    }
+
+    /// The last part, or a new one if that is full.
+    private func partToExtend() throws(StorageError) -> IndexShard {
+        let (last, most) = state.withLock { ($0.parts.last, Self.entriesPerPart($0)) }
+        guard let last else { throw Self.beingMade }
+        let position = last.position
+        guard last.start.distance(to: position.index) >= most else { return last }
+        do {
+            let path = files.path(after: position.index)
+            try IndexSchema.removeFiles(path)
+            let part = try IndexShard(path: path, after: position)
+            let isNext = state.withLock { state in
+                // A reader may have found the files damaged.
+                guard state.parts.last === last else { return false }
+                state.parts.append(part)
+                return true
+            }
+            guard isNext else { throw Self.beingMade }
+            return part
+        } catch let error as StorageError {
+            throw error
+        } catch {
+            throw StorageError(.ioError, "A new index file can't be created: \(error)")
+        }
+    }
+
+    private static let beingMade = StorageError(.unavailable, "The index is being rebuilt.")
+
+    /// If one file is damaged, all are useless, and the index is made anew.
+    private func discard(_ part: IndexShard, after error: any Error) {
+        guard let error = error as? DatabaseError, error.isCorruption else { return }
+        let parts = state.withLock { state in
+            guard state.parts.contains(where: { $0 === part }) else { return [IndexShard]() }
+            defer {
+                state.parts = []
+                state.recent = RecentMessages(after: .start)
+            }
+            return state.parts
+        }
+        // A part that can't be closed now is closed with its last reference.
+        for part in parts { try? part.close() }
+    }
+
+    /// Finds the ids of the messages that match a query.
+    package func search(_ query: IndexQuery) throws(StorageError) -> ViewMatches {
+        guard query.after < query.through, query.limit > 0 else { return ViewMatches() }
+        let (parts, start, end, recentIDs) = state.withLock { state in
+            (state.parts, state.recent.start.index, state.recent.position.index, state.recent.ids(query))
+        }
+        guard !parts.isEmpty, end.rawValue >= query.through else { throw Self.beingMade }
+        var result = ViewMatches(ids: query.newestFirst ? recentIDs : [])
+        for part in query.newestFirst ? parts.reversed() : parts where result.ids.count < query.limit {
+            var query = query
+            query.after = max(query.after, part.start.rawValue)
+            // Meanwhile, the recent messages may be written to the last part.
+            query.through = min(query.through, start.rawValue, part.position.index.rawValue)
+            guard query.after < query.through else { continue }
+            do {
+                try part.search(query, into: &result)
+            } catch {
+                discard(part, after: error)
+                throw StorageError(.ioError, "The index can't be read: \(error)")
+            }
+            if result.stoppedAt != nil { return result }
+        }
+        if !query.newestFirst { result.ids += recentIDs.prefix(query.limit - result.ids.count) }
+        return result
+    }
+
+    /// Writes what is in memory only, and closes the databases. Nothing else may be called afterwards.
+    package func close() throws(StorageError) {
+        let parts = state.withLock { $0.parts }
+        guard !parts.isEmpty else { return }
+        let written = Result { () throws(StorageError) in try write() }
+        do {
+            for part in state.withLock({ $0.parts }) { try part.close() }
+        } catch {
+            throw StorageError(.ioError, "The index can't be closed: \(error)")
+        }
+        try written.get()
+    }
+}
+
+extension MessageIndexStore {
+    /// Up to this many entries are read again rather than keeping a file for them.
+    private static let refedMax = 1 << 16
+
+    /// Notes that messages up to this entry are no longer asked for, and removes files that have nothing else. Called
+    /// by the thread that feeds the index.
+    package func forget(through last: IndexPosition) throws(StorageError) {
+        let parts = state.withLock { state in
+            state.forgotten = max(state.forgotten, last.index)
+            return state.parts
+        }
+        for part in parts.dropLast() where part.position.index <= last.index {
+            state.withLock { state in state.parts.removeAll { $0 === part } }
+            do {
+                try part.remove()
+            } catch {
+                throw StorageError(.ioError, "An index file can't be removed: \(error)")
+            }
+        }
+        guard let only = state.withLock({ $0.parts.count == 1 ? $0.parts[0] : nil }) else { return }
+        // A part that was begun before any message was removed, and has little else by now.
+        let (gone, kept) = (only.start.distance(to: last.index), last.index.distance(to: position.index))
+        guard gone > Self.refedMax, kept < Self.refedMax, kept >= 0 else { return }
+        try? only.close()
+        try begin(after: last)
+    }
+}
+
+extension DatabaseError {
+    /// Whether the file is damaged, or can't be read.
+    fileprivate var isCorruption: Bool {
+        switch (resultCode, extendedResultCode) {
+        case (.SQLITE_CORRUPT, _), (.SQLITE_NOTADB, _): true
+        case (_, .SQLITE_IOERR_READ), (_, .SQLITE_IOERR_SHORT_READ), (_, .SQLITE_IOERR_CORRUPTFS): true
+        default: false
+        }
+    }
+}

@@ -1,0 +1,23 @@
+import Raft
+import Replica
+
+extension Claim {
+    /// - Returns: nil if the request is not meant for this node.
+    init?(_ address: EnvelopeHeader, at own: MemberIdentity, in cluster: ClusterID?, now: Instant) {
+        guard address.to.id == own.id.rawValue, address.to.identity != own, address.cluster != cluster?.description
+        else { return nil }
+        self.init(cluster: address.cluster, by: address.from.id, at: now)
+    }
+
+    /// - Parameter url: the address of this node.
+    func problem(for id: NodeID, at url: String) -> ReplicaStatus.Problem {
+        ReplicaStatus.Problem(
+            name: .notAMember,
+            detail:
+                "\(by), of cluster \(cluster), takes this node for its member \(id), and this node has no messages. If "
+                + "its data is elsewhere, correct --data. If it is lost, start the node with an empty directory, "
+                + "--join and the URL of \(by), and --rejoin. If this is to be another cluster, give the node another "
+                + "--id or another port than \(url)."
+        )
+    }
+}

@@ -1,0 +1,30 @@
+import Messaging
+import Raft
+import Synchronization
+
+/// The time according to a majority of the members' clocks. It advances with the monotonic clock between checks, so
+/// readers don't see wall clock jumps. Thread-safe.
+final class ClusterTime: Sendable {
+    /// What to add to the monotonic clock, in microseconds.
+    private let offset: Atomic<Int64>
+
+    /// Begins with the wall clock.
+    init() {
+        let (now, wall) = Clocks.now()
+        offset = Atomic(wall - now.microseconds)
+    }
+
+    var now: Timestamp {
+        let microseconds = Clocks.monotonic().microseconds + offset.load(ordering: .relaxed)
+        return Timestamp(millisecondsSinceEpoch: UInt64(max(0, microseconds)) / 1000)
+    }
+
+    /// - Parameter microseconds: since 1970, when the monotonic clock showed `now`.
+    func set(_ microseconds: Int64, at now: Instant) {
+        offset.store(microseconds - now.microseconds, ordering: .relaxed)
+    }
+}
+
+extension Instant {
+    fileprivate var microseconds: Int64 { Int64(since(.zero).wholeNanoseconds / 1000) }
+}

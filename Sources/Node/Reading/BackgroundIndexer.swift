@@ -1,0 +1,194 @@
+import Logging
+import MessageIndex
+import Messaging
+import Raft
+import Storage
+import Synchronization
+import Threads
+
+/// Updates the message index in large batches on its own thread, off the write path. Retries after a failure even if no
+/// new entries are applied.
+final class BackgroundIndexer: Sendable {
+    let view: MessageIndexStore
+    private let log: SegmentedLog
+    private let logger: Logger
+    /// Called when an entry can't be read.
+    private let onCorruption: @Sendable () -> Void
+    private let applied = Atomic<UInt64>(0)
+    /// Entries up to here are no longer needed.
+    private let forgotten = Atomic<UInt64>(0)
+    private let isStopping = Atomic(false)
+    private let wakeUp = Semaphore()
+    private let isAsked = Atomic(false)
+    private let isFarBehind = Atomic(false)
+    /// The position of the index when `recordDistance` last ran.
+    private let indexed: Atomic<UInt64>
+    /// The end of the log when the index was opened, was reset, or failed. Lag up to here is a rebuild; lag beyond it
+    /// is caused by load.
+    private let rebuildEnd: Atomic<UInt64>
+    private let isRebuilding = Atomic(false)
+    private let failure = Mutex<String?>(nil)
+    private let thread = WorkerThread(name: "view")
+
+    /// A batch this large goes to the index at once. A smaller one waits up to `patience` for more.
+    private static let batchEntries = 8192
+    private static let batchBytes = 16 << 20
+    private static let patience = Duration.milliseconds(250)
+    /// The pause after a first failed attempt. It doubles each time.
+    private static let pauseMin = Duration.milliseconds(250)
+    private static let pauseMax = Duration.seconds(5)
+
+    init(log: SegmentedLog, view: MessageIndexStore, logger: Logger, onCorruption: @escaping @Sendable () -> Void) {
+        self.log = log
+        self.view = view
+        self.logger = logger
+        self.onCorruption = onCorruption
+        indexed = Atomic(view.position.index.rawValue)
+        rebuildEnd = Atomic(log.summary.last.index.rawValue)
+    }
+
+    /// The state of the index.
+    enum Condition: Sendable {
+        /// The index is usable. Readers scan the log for the entries that it lacks.
+        case near
+        /// The index is being made, and has much to read.
+        case beingMade
+        /// The index can't go on, for this reason.
+        case stuck(String)
+    }
+
+    var condition: Condition {
+        guard isFarBehind.load(ordering: .relaxed) else { return .near }
+        return failure.withLock { $0 }.map(Condition.stuck)
+            ?? (isRebuilding.load(ordering: .relaxed) ? .beingMade : .near)
+    }
+
+    /// Whether writes outpace a healthy index. Cheap enough to check for every write.
+    var isOverloaded: Bool {
+        let limit = indexed.load(ordering: .relaxed) + UInt64(ScanBudget.entriesMax / 2)
+        guard applied.load(ordering: .relaxed) > limit || isFarBehind.load(ordering: .relaxed) else { return false }
+        return !isRebuilding.load(ordering: .relaxed) && failure.withLock { $0 == nil }
+    }
+
+    /// The last entry that the index covers.
+    var position: LogIndex { view.position.index }
+
+    func start() {
+        thread.start { [self] in run() }
+    }
+
+    /// Says how far entries are applied. Never waits.
+    func advance(to index: LogIndex) {
+        applied.store(index.rawValue, ordering: .sequentiallyConsistent)
+        recheck()
+    }
+
+    /// Says that no message up to this entry is kept any more. Never waits.
+    func forget(through index: LogIndex) {
+        guard forgotten.exchange(index.rawValue, ordering: .sequentiallyConsistent) != index.rawValue else { return }
+        recheck()
+    }
+
+    /// Says that somebody could not use the index, so that it is checked. Never waits.
+    func recheck() {
+        if !isAsked.exchange(true, ordering: .sequentiallyConsistent) { wakeUp.signal() }
+    }
+
+    func stop() {
+        guard !isStopping.exchange(true, ordering: .releasing) else { return }
+        wakeUp.signal()
+        thread.join()
+    }
+
+    private var mustStop: Bool { isStopping.load(ordering: .acquiring) }
+
+    private func run() {
+        var pause: Duration?
+        while !mustStop {
+            if let pause { wait(pause) } else { wakeUp.wait() }
+            isAsked.store(false, ordering: .sequentiallyConsistent)
+            do {
+                try feed()
+                if pause != nil { logger.notice("the index of recipients and senders is updated again") }
+                pause = nil
+                failure.withLock { $0 = nil }
+            } catch {
+                if pause == nil {
+                    // The index is derived from the log, so readers scan the log from where it ends.
+                    logger.error(
+                        "the index can't be updated, so filtered reads get slower",
+                        metadata: ["error": "\(error)"]
+                    )
+                }
+                pause = pause.map { min($0 * 2, Self.pauseMax) } ?? Self.pauseMin
+                failure.withLock { $0 = "\(error)" }
+                beginRebuild()
+                recordDistance()
+                if (error as? StorageError)?.isCorruption == true { onCorruption() }
+            }
+        }
+    }
+
+    /// Waits for all of the time, unless the node stops.
+    private func wait(_ time: Duration) {
+        let end = Clocks.monotonic() + time
+        while !mustStop, wakeUp.wait(until: end.nanoseconds) {}
+    }
+
+    private func feed() throws {
+        while !mustStop {
+            try view.restore()
+            try letGo()
+            recordDistance()
+            // What the files lack is read again after a crash; it must not be too much for one page.
+            if log.isFar(from: view.writtenPosition.index, to: view.position.index) { try view.write() }
+            let position = view.position.index
+            guard position < appliedIndex else { return }
+            waitForBatch(after: position)
+            let from = max(position, log.summary.base.index).next
+            let through = min(appliedIndex, from.advanced(by: Self.batchEntries - 1))
+            let entries = try log.entries(from: from, through: through, bytesMax: Self.batchBytes)
+            guard let last = entries.last else { return }
+            try view.feed(try entries.compactMap(Self.record), through: last.index, chain: last.chain)
+        }
+    }
+
+    /// Waits in short steps, so that a burst of writes builds no backlog meanwhile.
+    private func waitForBatch(after position: LogIndex) {
+        let steps = 5
+        for _ in 0..<steps {
+            let target = appliedIndex
+            guard (1..<Self.batchEntries).contains(position.distance(to: target)),
+                log.bytes(of: position.next...target) < Self.batchBytes
+            else { break }
+            wait(Self.patience / steps)
+            isAsked.store(false, ordering: .sequentiallyConsistent)
+        }
+    }
+
+    private func letGo() throws {
+        let index = LogIndex(forgotten.load(ordering: .sequentiallyConsistent))
+        guard index > .zero, index >= log.summary.base.index else { return }
+        try view.forget(through: IndexPosition(index: index, chain: try log.identity(at: index).1))
+    }
+
+    private var appliedIndex: LogIndex { LogIndex(applied.load(ordering: .sequentiallyConsistent)) }
+
+    private func beginRebuild() { rebuildEnd.store(log.summary.last.index.rawValue, ordering: .relaxed) }
+
+    func recordDistance() {
+        let (position, applied) = (max(view.position.index, log.summary.base.index), appliedIndex)
+        if indexed.exchange(position.rawValue, ordering: .relaxed) > position.rawValue { beginRebuild() }
+        let end = min(applied, LogIndex(rebuildEnd.load(ordering: .relaxed)))
+        isRebuilding.store(log.isFar(from: position, to: end), ordering: .relaxed)
+        isFarBehind.store(log.isFar(from: position, to: applied), ordering: .relaxed)
+    }
+
+    private static func record(_ entry: Entry) throws -> IndexedMessage? {
+        guard entry.kind == .command, let (sender, recipient) = try Command.parties(of: entry.payload) else {
+            return nil
+        }
+        let expires = try Command.expires(entry.payload) ? MessageReader.message(entry)?.expires : nil
+        return IndexedMessage(id: entry.index.rawValue, sender: sender, recipient: recipient, expires: expires)
+    }
+}

@@ -1,0 +1,230 @@
+import Messaging
+import Raft
+import Synchronization
+import Threads
+
+/// Tells subscribers about new messages, on a thread of its own, away from the path of writes.
+final class MessageFeed: Sendable {
+    private enum Input: Sendable {
+        case subscribe(Subscriber)
+        case unsubscribe(UInt64)
+        /// - Parameter messages: nil if they were not collected.
+        case applied([Message]?, through: UInt64)
+        case leave
+        case cutOff
+        case stop
+    }
+
+    fileprivate struct Subscriber: Sendable {
+        let id: UInt64
+        let filter: MessageFilter
+        /// What was applied when it subscribed. It reads everything up to here from the log.
+        let from: UInt64
+        let since: Instant
+        let receive: @Sendable (FeedEvent) -> Void
+    }
+
+    private let inbox = Inbox<Input>()
+    private let lastID = Atomic<UInt64>(0)
+    private let applied = Atomic<UInt64>(0)
+    /// Every subscriber has been notified of everything up to here.
+    private let notified = Atomic<UInt64>(0)
+    private let subscribers = Atomic(0)
+    private let queuedBytes = Atomic(0)
+    private let isCutOff: @Sendable () -> Bool
+    private let time: @Sendable () -> Timestamp
+    private let thread = WorkerThread(name: "feed")
+
+    /// The most bytes of messages that wait to be handed out. Beyond that, subscribers read the log.
+    private static let queuedBytesMax = 16 << 20
+    /// How often subscribers are told how far they have everything, so that they can go on from there elsewhere.
+    private static let placeInterval = Duration.seconds(15)
+    /// How long a node without a primary keeps its subscribers. Other nodes may be able to serve them.
+    private static let patience = Duration.seconds(3)
+
+    /// - Parameters:
+    ///   - time: the time by which messages expire.
+    ///   - isCutOff: whether this node has not heard from a primary for a while.
+    init(time: @escaping @Sendable () -> Timestamp, isCutOff: @escaping @Sendable () -> Bool) {
+        self.time = time
+        self.isCutOff = isCutOff
+    }
+
+    func start() {
+        thread.start { [self] in run() }
+    }
+
+    /// Tells every subscriber to go on elsewhere at once, because the node is about to stop.
+    func leave() { inbox.send(.leave) }
+
+    /// Tells every subscriber to begin again: ids mean other messages than before.
+    func cutOff() { inbox.send(.cutOff) }
+
+    /// Ends the thread. Subscribers hear nothing more.
+    func stop() {
+        inbox.send(.stop)
+        thread.join()
+    }
+
+    // MARK: The replica's side
+
+    /// Whether anybody wants messages.
+    var isWanted: Bool { subscribers.load(ordering: .sequentiallyConsistent) > 0 }
+
+    /// Says how far messages are applied. Never waits.
+    ///
+    /// - Parameter messages: those since the last call; nil if they were not collected.
+    func advance(to index: UInt64, _ messages: [Message]?) {
+        applied.store(index, ordering: .sequentiallyConsistent)
+        // Checked after the store, so that a new subscriber sees either this index or these messages.
+        guard isWanted else { return }
+        let bytes = messages?.approximateBytes ?? 0
+        let isFull = queuedBytes.load(ordering: .relaxed) + bytes > Self.queuedBytesMax
+        if !isFull { queuedBytes.add(bytes, ordering: .relaxed) }
+        inbox.send(.applied(isFull ? nil : messages, through: index))
+    }
+
+    // MARK: The readers' side
+
+    /// Subscribes to everything that is applied from now on, until the subscription is cancelled. The first call always
+    /// says how far to read what is there already.
+    ///
+    /// - Parameter receive: called on the feed's thread, so it must not wait.
+    func subscribe(_ filter: MessageFilter, _ receive: @escaping @Sendable (FeedEvent) -> Void) -> MessageSubscription {
+        let id = lastID.add(1, ordering: .relaxed).newValue
+        subscribers.add(1, ordering: .sequentiallyConsistent)
+        let from = applied.load(ordering: .sequentiallyConsistent)
+        inbox.send(
+            .subscribe(
+                Subscriber(id: id, filter: filter, from: from, since: Clocks.monotonic(), receive: receive)
+            )
+        )
+        return MessageSubscription { [self] in
+            notified.load(ordering: .acquiring)
+        } end: { [self] in
+            subscribers.subtract(1, ordering: .sequentiallyConsistent)
+            inbox.send(.unsubscribe(id))
+        }
+    }
+
+    // MARK: The thread
+
+    private func run() {
+        var groups = Groups()
+        var inputs: [Input] = []
+        var nextCheck = Clocks.monotonic()
+        var nextPlace = nextCheck + Self.placeInterval
+        var isLeaving = false
+        while true {
+            inbox.receive(into: &inputs, until: groups.isEmpty ? nil : nextCheck)
+            for input in inputs {
+                switch input {
+                case .subscribe(let subscriber):
+                    groups.add(subscriber)
+                    subscriber.receive(.stored(through: max(subscriber.from, groups.through)))
+                    if isLeaving { subscriber.receive(.cutOff) }
+                case .unsubscribe(let id): groups.remove(id)
+                case .applied(let messages, let through):
+                    groups.tell(messages, through: through, at: time())
+                    notified.store(through, ordering: .releasing)
+                    queuedBytes.subtract(messages?.approximateBytes ?? 0, ordering: .relaxed)
+                case .leave:
+                    isLeaving = true
+                    groups.cutOff { _ in true }
+                case .cutOff: groups.cutOff { _ in true }
+                case .stop: return
+                }
+            }
+            inputs.removeAll(keepingCapacity: true)
+            let now = Clocks.monotonic()
+            guard now >= nextCheck else { continue }
+            nextCheck = now + .milliseconds(500)
+            if isCutOff() { groups.cutOff { now.since($0) >= Self.patience } }
+            guard now >= nextPlace else { continue }
+            nextPlace = now + Self.placeInterval
+            groups.tellPlace()
+        }
+    }
+
+    /// The subscribers, by what they want.
+    private struct Groups {
+        private var members: [MessageFilter: [UInt64: Subscriber]] = [:]
+        private var filters: [UInt64: MessageFilter] = [:]
+        private(set) var through: UInt64 = 0
+
+        var isEmpty: Bool { filters.isEmpty }
+
+        mutating func add(_ subscriber: Subscriber) {
+            members[subscriber.filter, default: [:]][subscriber.id] = subscriber
+            filters[subscriber.id] = subscriber.filter
+        }
+
+        mutating func remove(_ id: UInt64) {
+            guard let filter = filters.removeValue(forKey: id) else { return }
+            members[filter]?[id] = nil
+            if members[filter]?.isEmpty == true { members[filter] = nil }
+        }
+
+        mutating func tell(_ messages: [Message]?, through: UInt64, at now: Timestamp) {
+            self.through = max(self.through, through)
+            guard let messages else {
+                for subscriber in members.values.joined() { subscriber.value.receive(.stored(through: through)) }
+                return
+            }
+            var wanted: [MessageFilter: [Message]] = [:]
+            for message in messages where !message.hasExpired(at: now) {
+                for filter in MessageFilter.fitting(message) where members[filter] != nil {
+                    wanted[filter, default: []].append(message)
+                }
+            }
+            for (filter, messages) in wanted {
+                let news = NewMessages(messages, through: through)
+                for subscriber in members[filter, default: [:]].values { subscriber.receive(.messages(news)) }
+            }
+        }
+
+        func tellPlace() {
+            for subscriber in members.values.joined() { subscriber.value.receive(.passed(through: through)) }
+        }
+
+        /// - Parameter isDue: gets the time when the subscriber came.
+        func cutOff(where isDue: (Instant) -> Bool) {
+            for subscriber in members.values.joined() where isDue(subscriber.value.since) {
+                subscriber.value.receive(.cutOff)
+            }
+        }
+    }
+}
+
+/// An event that the `MessageFeed` delivers to a subscriber.
+package enum FeedEvent: Sendable {
+    /// New messages that fit the filter.
+    case messages(NewMessages)
+    /// The log may have messages that fit, up to here.
+    case stored(through: UInt64)
+    /// All messages that fit, up to here, have been told.
+    case passed(through: UInt64)
+    /// This node stops, or has lost its primary, so it may miss news.
+    case cutOff
+}
+
+/// A subscription to new messages.
+package final class MessageSubscription: Sendable {
+    private let end: Mutex<(@Sendable () -> Void)?>
+    /// How far the subscriber has been notified. It also advances over messages that don't match the filter.
+    package let position: @Sendable () -> UInt64
+
+    package init(position: @escaping @Sendable () -> UInt64, end: @escaping @Sendable () -> Void) {
+        self.position = position
+        self.end = Mutex(end)
+    }
+
+    /// Ends the subscription; calls that are under way still arrive. Any thread, any number of times.
+    package func cancel() {
+        let end = end.withLock { end in
+            defer { end = nil }
+            return end
+        }
+        end?()
+    }
+}

@@ -1,0 +1,248 @@
+import MessageIndex
+package import Messaging
+import Raft
+import Replica
+import Storage
+import Synchronization
+
+/// Reads messages for clients: from the log, by way of the index of recipients and senders if a filter is set. Any
+/// thread may ask; a few threads of its own do the work.
+package final class MessageReader: Sendable {
+    let log: SegmentedLog
+    private let view: BackgroundIndexer?
+    private let pool: ReaderPool
+    /// Called when an entry can't be read.
+    private let onCorruption: @Sendable () -> Void
+    let time: ClusterTime
+    private let forgotten = Atomic<UInt64>(0)
+    /// Every removed message up to this id is known to have expired.
+    private let expired = Atomic<UInt64>(0)
+
+    private static let scanStep: UInt64 = 1024
+    private static let scanStepBytes = 4 << 20
+    /// The most messages that the index finds and one page then rejects, for example because of `since`.
+    private static let unwantedMax = 5000
+
+    init(
+        log: SegmentedLog,
+        view: BackgroundIndexer?,
+        threadsMax: Int,
+        waitingMax: Int,
+        time: ClusterTime = ClusterTime(),
+        onCorruption: @escaping @Sendable () -> Void
+    ) {
+        self.time = time
+        self.onCorruption = onCorruption
+        self.log = log
+        self.view = view
+        pool = ReaderPool(threads: threadsMax, waitingMax: waitingMax)
+    }
+
+    /// The time by which messages expire.
+    package var now: Timestamp { time.now }
+
+    /// Messages up to this id are no longer given to anybody.
+    package var forgottenThrough: UInt64 { forgotten.load(ordering: .acquiring) }
+
+    func forget(through id: UInt64) { forgotten.store(id, ordering: .releasing) }
+
+    /// Records whether the removed messages had all expired, in which case no reader has missed them. That is certain
+    /// only if the cluster never had a retention policy.
+    func classifyRemovals(in broker: Broker) {
+        guard broker.retention == nil, broker.forgottenThrough > expired.load(ordering: .relaxed),
+            // A snapshot alone proves nothing: the policy that removed its messages may come later in the log.
+            broker.keptAfter > log.summary.base.index.rawValue
+        else { return }
+        expired.store(broker.forgottenThrough, ordering: .releasing)
+    }
+
+    /// No entry up to here can be read.
+    private var floor: UInt64 { max(log.summary.base.index.rawValue, forgottenThrough) }
+
+    /// Reads one message; nil where no message is kept with this id.
+    package func message(id: UInt64, completion: @escaping @Sendable (Result<Message?, ReadFailure>) -> Void) {
+        read(completion) { [self] in
+            guard id > floor, id <= log.summary.last.index.rawValue else { return nil }
+            let message = try entry(at: id).flatMap(Self.message)
+            if message?.hasExpired(at: time.now) == true { throw ReadFailure.expired }
+            return message
+        }
+    }
+
+    /// Reads one page.
+    package func page(
+        _ query: MessageQuery,
+        completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void
+    ) {
+        read(forFollower: query.isForFollower, completion) { [self] in try page(query) }
+    }
+
+    func read<Value: Sendable>(
+        forFollower: Bool = false,
+        _ completion: @escaping @Sendable (Result<Value, ReadFailure>) -> Void,
+        _ body: @escaping @Sendable () throws -> Value
+    ) {
+        let isTaken = pool.run(forFollower: forFollower) { [onCorruption] in
+            do {
+                completion(.success(try Self.untilIntact(body)))
+            } catch let error as StorageError where error.isCorruption {
+                onCorruption()
+                completion(.failure(.repairing))
+            } catch let failure as ReadFailure {
+                completion(.failure(failure))
+            } catch {
+                completion(.failure(.storage("\(error)")))
+            }
+        }
+        if !isTaken { completion(.failure(.overloaded)) }
+    }
+
+    /// Entries may be removed while they are read: then the read begins again, with those that are left.
+    private static func untilIntact<Value>(_ body: () throws -> Value) throws -> Value {
+        for _ in 1...3 {
+            do { return try body() } catch let error as StorageError where error.code == .outOfRange {}
+        }
+        return try body()
+    }
+
+    private func page(_ query: MessageQuery) throws -> QueryResult {
+        var page = PageBuilder(query: query, now: time.now)
+        let view = query.filter.namesParty ? view : nil
+        let indexed = view?.position.rawValue ?? 0
+        switch query.order {
+        case .ascending:
+            if let view, try !read(view, through: indexed, into: &page) { return page.page }
+            if try !isLeftToIndex(above: indexed, &page) { try scanLog(into: &page) }
+        case .descending:
+            if try !isLeftToIndex(above: indexed, &page) { try scanLogBackwards(downTo: indexed, into: &page) }
+            if let view { _ = try read(view, through: indexed, into: &page) }
+        }
+        return page.page
+    }
+
+    /// The entries that the page has not covered and the log still has. The index may know older ids.
+    private func remaining(of page: inout PageBuilder) -> ClosedRange<UInt64>? {
+        let (floor, lastRemoved) = (floor, forgottenThrough)
+        let isGap = page.query.withExpired || lastRemoved > expired.load(ordering: .acquiring)
+        page.forget(through: floor, lastMessage: isGap ? lastRemoved : 0)
+        return page.remaining
+    }
+
+    /// Whether the rest is left to the index: it is being made, and will soon cover what would take long to read. The
+    /// page then ends with what it has. Throws `ReadFailure.indexing` if it has nothing.
+    private func isLeftToIndex(above indexed: UInt64, _ page: inout PageBuilder) throws -> Bool {
+        guard page.query.filter.namesParty, !page.isDone, case .beingMade = view?.condition,
+            let remaining = remaining(of: &page),
+            log.isFar(from: LogIndex(max(remaining.lowerBound - 1, indexed)), to: LogIndex(remaining.upperBound))
+        else { return false }
+        guard !page.messages.isEmpty else { throw ReadFailure.indexing }
+        return true
+    }
+
+    /// Adds what the index knows, which covers everything up to `indexed`. Adds nothing if a page of the newest
+    /// messages is still above that. Returns false if the rest is left to the next page.
+    private func read(_ feeder: BackgroundIndexer, through indexed: UInt64, into page: inout PageBuilder) throws -> Bool
+    {
+        let query = page.query
+        var unwanted = 0
+        while !page.isDone, let remaining = remaining(of: &page), remaining.lowerBound <= indexed {
+            guard query.order == .ascending || remaining.upperBound <= indexed else { return true }
+            let known = remaining.lowerBound...min(remaining.upperBound, indexed)
+            let wanted = query.limit - page.messages.count + 1
+            let search = IndexQuery(
+                recipient: query.filter.recipient?.text,
+                sender: query.filter.sender?.text,
+                after: known.lowerBound - 1,
+                through: known.upperBound,
+                newestFirst: query.order == .descending,
+                limit: wanted,
+                now: query.withExpired ? nil : page.now
+            )
+            guard let matches = try? feeder.view.search(search) else {
+                feeder.recheck()
+                return true
+            }
+            let ids = matches.ids
+            if ids.count > 1 { log.willRead(ids.map { LogIndex($0) }) }
+            for id in ids where !page.isDone {
+                if let message = try entry(at: id).flatMap(Self.message), page.wants(message) {
+                    page.take(message)
+                } else {
+                    // The message may have been removed since the index named it.
+                    _ = self.remaining(of: &page)
+                    page.skip(to: id)
+                    unwanted += 1
+                    if unwanted == Self.unwantedMax { return false }
+                }
+            }
+            if let last = matches.stoppedAt, !page.isDone {
+                page.skip(to: last)
+                return false
+            }
+            if ids.count < wanted, !page.isDone {
+                page.skip(to: query.order == .ascending ? known.upperBound : known.lowerBound)
+            }
+        }
+        return true
+    }
+
+    /// Reads the rest entry by entry: what is newer than the index, or everything if no filter is set.
+    private func scanLog(into page: inout PageBuilder) throws {
+        var budget = ScanBudget()
+        while !page.isDone, !budget.isSpent, let remaining = remaining(of: &page) {
+            let entries = try log.entries(
+                from: LogIndex(remaining.lowerBound),
+                through: LogIndex(min(remaining.upperBound, remaining.lowerBound + Self.scanStep - 1)),
+                bytesMax: Self.scanStepBytes
+            )
+            budget.spend(on: entries)
+            try take(entries, into: &page)
+        }
+    }
+
+    /// Reads entries from the newest down to the one after `floor`.
+    private func scanLogBackwards(downTo floor: UInt64, into page: inout PageBuilder) throws {
+        var budget = ScanBudget()
+        // The log is read forwards, so each step takes only as much as the page is likely to need.
+        var step = min(UInt64(page.query.limit) + 1, Self.scanStep)
+        while !page.isDone, !budget.isSpent, let remaining = remaining(of: &page), remaining.upperBound > floor {
+            let last = remaining.upperBound
+            let first = max(remaining.lowerBound, floor + 1, last - min(step, last) + 1)
+            let entries = try log.entries(
+                from: LogIndex(first),
+                through: LogIndex(last),
+                bytesMax: Self.scanStepBytes
+            )
+            budget.spend(on: entries)
+            guard entries.last?.index.rawValue == last else {
+                // The messages are large, and did not all fit.
+                step = max(step / 2, 1)
+                continue
+            }
+            step = min(step * 2, Self.scanStep)
+            try take(entries.reversed(), into: &page)
+        }
+    }
+
+    private func take(_ entries: [Entry], into page: inout PageBuilder) throws {
+        for entry in entries where !page.isDone {
+            if let message = try Self.message(entry), page.wants(message) {
+                page.take(message)
+            } else {
+                page.skip(to: entry.index.rawValue)
+            }
+        }
+    }
+
+    private func entry(at id: UInt64) throws -> Entry? {
+        guard id > floor else { return nil }
+        return try log.entries(from: LogIndex(id), through: LogIndex(id), bytesMax: 1).first
+    }
+
+    static func message(_ entry: Entry) throws -> Message? {
+        guard entry.kind == .command, !entry.payloadElsewhere else { return nil }
+        switch try Command(payload: entry.payload) {
+        case .message(let draft, let hlc): return Message(draft, id: entry.index.rawValue, hlc: hlc)
+        }
+    }
+}

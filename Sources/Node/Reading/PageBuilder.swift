@@ -1,0 +1,75 @@
+import Messaging
+
+/// Collects one page of messages.
+struct PageBuilder {
+    let query: MessageQuery
+    let now: Timestamp
+    private(set) var messages: [Message] = []
+    /// The ids that are not checked yet; nil once all are.
+    private(set) var remaining: ClosedRange<UInt64>?
+    /// Whether nothing more fits.
+    private(set) var isFull = false
+    /// Whether a message that matches did not fit.
+    private(set) var isDone = false
+    private var bytes = 0
+    private var forgottenThrough: UInt64?
+
+    init(query: MessageQuery, now: Timestamp = Timestamp(millisecondsSinceEpoch: 0)) {
+        self.query = query
+        self.now = now
+        remaining = query.after < query.through ? query.after + 1...query.through : nil
+    }
+
+    func wants(_ message: Message) -> Bool {
+        query.filter.fits(message) && (query.withExpired || !message.hasExpired(at: now))
+    }
+
+    /// Adds a message that matches. If the page is full, it is done, and there is more.
+    mutating func take(_ message: Message) {
+        precondition(!isDone && remaining?.contains(message.id) == true, "message \(message.id) is out of order")
+        guard !isFull else {
+            isDone = true
+            return
+        }
+        messages.append(message)
+        bytes += message.content.utf8.count
+        skip(to: message.id)
+        isFull = messages.count >= query.limit || bytes >= query.bytesMax
+    }
+
+    /// Notes that nothing else up to `id`, in the order of the page, matches.
+    mutating func skip(to id: UInt64) {
+        guard let range = remaining else { return }
+        switch query.order {
+        case .ascending:
+            remaining = id < range.upperBound ? max(range.lowerBound, id + 1)...range.upperBound : nil
+        case .descending:
+            remaining = id > range.lowerBound ? range.lowerBound...min(range.upperBound, id - 1) : nil
+        }
+    }
+
+    /// Notes that entries up to `index` are no longer kept; the last message among them was `id`.
+    mutating func forget(through index: UInt64, lastMessage id: UInt64) {
+        guard let range = remaining, index >= range.lowerBound else { return }
+        if id >= range.lowerBound {
+            forgottenThrough = id
+            // What the page has so far is gone as well: it begins anew behind that.
+            if query.order == .ascending { (messages, bytes, isFull) = ([], 0, false) }
+        }
+        remaining = index < range.upperBound ? index + 1...range.upperBound : nil
+    }
+
+    var page: QueryResult {
+        let scannedThrough =
+            switch query.order {
+            case .ascending: remaining.map { $0.lowerBound - 1 } ?? max(query.after, query.through)
+            case .descending: remaining.map { $0.upperBound + 1 } ?? query.after + 1
+            }
+        return QueryResult(
+            messages: messages,
+            more: remaining != nil,
+            scannedThrough: scannedThrough,
+            forgottenThrough: forgottenThrough
+        )
+    }
+}

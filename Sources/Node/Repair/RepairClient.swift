@@ -1,0 +1,70 @@
+import HTTPClient
+import HTTPTypes
+import Messaging
+import Raft
+import Storage
+
+/// Fetches copies of entries from one peer, blocking for each reply.
+struct RepairClient: CopySource {
+    let peer: Membership.Member
+    let cluster: ClusterID
+    let own: MemberIdentity
+    let client: HTTPClient
+
+    var id: NodeID { peer.id }
+
+    /// The most time without a byte of the answer. A large batch takes as long as the line needs.
+    private static let stallTimeout = Duration.seconds(10)
+    private static let timeout = Duration.seconds(600)
+    /// The most bytes of one answer. Copies come in pieces, but one batch of messages is never cut.
+    private static let responseBytesMax = 512 << 20
+
+    func copies(of range: ClosedRange<LogIndex>) -> Result<[Entry], CopyUnavailable> {
+        ask(range).flatMap { reply in
+            guard let entries = EntryCoding.decode(Array(reply.entries)[...]) else {
+                return .failure(CopyUnavailable(reason: "\(peer.id) sent something else"))
+            }
+            let isWanted = entries.first?.index == range.lowerBound
+            return isWanted ? .success(entries) : .failure(absence(of: range, reply))
+        }
+    }
+
+    private func absence(of range: ClosedRange<LogIndex>, _ reply: RepairReplyBody) -> CopyUnavailable {
+        if range.lowerBound.rawValue <= reply.base {
+            return CopyUnavailable(
+                reason: "\(peer.id) has removed everything up to entry \(reply.base)",
+                base: reply.state?.base
+            )
+        }
+        if range.lowerBound.rawValue > reply.last {
+            return CopyUnavailable(reason: "the log of \(peer.id) ends at entry \(reply.last)")
+        }
+        return CopyUnavailable(reason: "\(peer.id) can't read entry \(range.lowerBound) either")
+    }
+
+    private func ask(_ range: ClosedRange<LogIndex>) -> Result<RepairReplyBody, CopyUnavailable> {
+        let question = RequestEnvelope(
+            cluster: cluster.description,
+            from: WireIdentity(own),
+            to: WireIdentity(peer.identity),
+            hlc: .zero,
+            body: RepairBody(range)
+        )
+        let answer = client.ask(
+            peer.url,
+            PeerPath.repair,
+            question,
+            for: ReplyEnvelope<RepairReplyBody>.self,
+            timeout: Self.timeout,
+            stallTimeout: Self.stallTimeout,
+            responseBytesMax: Self.responseBytesMax
+        )
+        switch answer {
+        case .success(let answer):
+            return answer.body.map { .success($0) }
+                ?? .failure(CopyUnavailable(reason: "\(peer.id) says nothing of its log"))
+        case .failure(let silence):
+            return .failure(CopyUnavailable(reason: "\(peer.id) gives none: \(silence.message)"))
+        }
+    }
+}

@@ -1,0 +1,72 @@
+import Dispatch
+import FoundationEssentials
+import Logging
+import Raft
+import Replica
+import Storage
+
+/// Serves any readable entries, committed or not, to peers that have lost them. The receiver verifies the chain values
+/// on both sides, so two nodes with corrupt logs can repair each other.
+final class RepairServer: Sendable {
+    private let directory: DataDirectory
+    private let own: MemberIdentity
+    private let published: PublishedStatus
+    private let logger: Logger
+    /// Called when this node can't read its own log.
+    private let onCorruption: @Sendable () -> Void
+    private let queue = DispatchQueue(label: "tandem.copies")
+
+    private static let responseBytesMax = 1 << 20
+
+    init(
+        directory: DataDirectory,
+        own: MemberIdentity,
+        published: PublishedStatus,
+        logger: Logger,
+        onCorruption: @escaping @Sendable () -> Void
+    ) {
+        self.directory = directory
+        self.own = own
+        self.published = published
+        self.logger = logger
+        self.onCorruption = onCorruption
+    }
+
+    /// Answers `POST /repair` on another thread, because it waits for the disk.
+    func answer(
+        _ body: [UInt8],
+        receiver: InboundRPC.Receiver,
+        respond: @escaping @Sendable (PeerHTTPResponse) -> Void
+    ) {
+        queue.async { [self] in respond(answer(body, receiver)) }
+    }
+
+    private func answer(_ body: [UInt8], _ receiver: InboundRPC.Receiver) -> PeerHTTPResponse {
+        do {
+            let envelope = try WireJSON.decode(RequestEnvelope<RepairBody>.self, from: body)
+            if let refusal = InboundRPC.refusal(of: envelope, receiver) { return refusal.response }
+            // A node with another history must not help: between two entries that both nodes have, wrong ones could
+            // fit, and at the end of a log nothing would reveal them.
+            guard !published.status().historyDiffers else {
+                return .unavailable("this node's history and another's differ: see its /status")
+            }
+            guard let range = envelope.body.range else { return .malformed("no range of entries") }
+            let copies = try directory.log.copies(of: range, bytesMax: Self.responseBytesMax)
+            if copies.isEmpty, !directory.log.corruption.isEmpty { onCorruption() }
+            let summary = directory.log.summary
+            var reply = RepairReplyBody(
+                entries: Data(EntryCoding.encode(copies)),
+                base: summary.base.index.rawValue,
+                last: summary.last.index.rawValue
+            )
+            if range.lowerBound <= summary.base.index { reply.state = directory.base.map(RepairSnapshot.init) }
+            let answer = ReplyEnvelope(from: WireIdentity(own), hlc: envelope.hlc, diskFull: false, body: reply)
+            return .answer(try WireJSON.encode(answer), sender: NodeID(envelope.from.id))
+        } catch let error where error is DecodingError || error is WireFormatError {
+            return .malformed("not a request for copies: \(error)")
+        } catch {
+            logger.error("copies that another node asks for can't be read", metadata: ["error": "\(error)"])
+            return .unavailable("the entries can't be read: \(error)")
+        }
+    }
+}

@@ -1,0 +1,90 @@
+package import Messaging
+package import Raft
+import Replica
+
+/// A member as an operator lists it on the command line, before it has an incarnation.
+package struct ListedMember: Hashable, Sendable {
+    package var id: NodeID
+    package var kind: Membership.Member.Kind
+    /// For example `http://127.0.0.1:12345`, without a slash at the end.
+    package var url: String
+
+    package init(id: NodeID, kind: Membership.Member.Kind, url: String) {
+        self.id = id
+        self.kind = kind
+        self.url = url
+    }
+}
+
+/// The configuration of a `NodeRuntime`.
+package struct NodeConfiguration: Sendable {
+    package var id: NodeID
+    /// The address at which clients and peers reach this node.
+    package var url: String
+    /// The initial members in the order listed; the first voter forms the cluster. The same on all nodes.
+    package var members: [ListedMember]
+    /// The cluster to join instead of forming one.
+    package var joining: JoinRequest?
+    package var settings: RaftSettings
+    /// How long messages are kept until somebody sets that for the cluster.
+    package var retention: RetentionPolicy?
+    /// The most that a wall clock may differ from most members' clocks.
+    package var clockOffsetMax: Duration
+    /// The seed for the random part of timeouts.
+    package var seed: UInt64
+    /// The most client requests that may wait for a primary; more are refused as overload.
+    package var heldMax: Int
+    /// An append that makes no progress for this long counts as lost.
+    package var appendStallTimeout: Duration
+    /// The most threads that read messages from disk for clients.
+    package var readersMax: Int
+    /// The most reads that may wait for a reader; more are refused as overload.
+    package var waitingReadsMax: Int
+    /// The time in which the whole log is read once, to find damage while others have copies; nil: it is not read.
+    package var scrubInterval: Duration?
+
+    package init(
+        id: NodeID,
+        url: String,
+        members: [ListedMember],
+        joining: JoinRequest? = nil,
+        settings: RaftSettings = RaftSettings(),
+        retention: RetentionPolicy? = nil,
+        clockOffsetMax: Duration = .milliseconds(500),
+        seed: UInt64,
+        heldMax: Int = 8192,
+        appendStallTimeout: Duration = .seconds(2),
+        readersMax: Int = 2,
+        waitingReadsMax: Int = 4096,
+        scrubInterval: Duration? = .seconds(3600)
+    ) {
+        self.id = id
+        self.url = url
+        self.members = members
+        self.joining = joining
+        self.settings = settings
+        self.retention = retention
+        self.clockOffsetMax = clockOffsetMax
+        self.seed = seed
+        self.heldMax = heldMax
+        self.appendStallTimeout = appendStallTimeout
+        self.readersMax = readersMax
+        self.waitingReadsMax = waitingReadsMax
+        self.scrubInterval = scrubInterval
+    }
+}
+
+extension NodeConfiguration {
+    /// The part of these settings that the replica itself needs.
+    var replica: ReplicaSettings {
+        ReplicaSettings(
+            url: url,
+            flagged: Dictionary(members.map { ($0.id, $0.url) }, uniquingKeysWith: { first, _ in first }),
+            raft: settings,
+            retention: retention,
+            clockOffsetMax: clockOffsetMax,
+            seed: seed,
+            heldMax: heldMax
+        )
+    }
+}

@@ -1,0 +1,70 @@
+import Dispatch
+import HTTPClient
+import Messaging
+package import Raft
+import Replica
+
+// Peers' requests, and the ends of their connections.
+extension NodeRuntime {
+    /// Answers an internal request. `respond` is called exactly once, from any thread.
+    ///
+    /// - Parameter digest: the request's field `Content-Digest`.
+    package func handleRPC(
+        path: String,
+        body: [UInt8],
+        digest: String?,
+        respond: @escaping @Sendable (PeerHTTPResponse) -> Void
+    ) {
+        guard body.count >= CodecWorkers.largeBytes else {
+            return decodeAndHandle(path: path, body: body, digest: digest, respond: respond)
+        }
+        CodecWorkers.queue.async { [self] in decodeAndHandle(path: path, body: body, digest: digest, respond: respond) }
+    }
+
+    private func decodeAndHandle(
+        path: String,
+        body: [UInt8],
+        digest: String?,
+        respond: @escaping @Sendable (PeerHTTPResponse) -> Void
+    ) {
+        if let reason = ContentDigest.mismatch(of: body, with: digest) { return respond(.malformed(reason)) }
+        if path == PeerPath.form { return bootstrap.answer(body, respond: respond) }
+        let received = Clocks.wallMicroseconds()
+        guard let identity = bootstrap.identity else { return respond(bootstrap.replyAsNewcomer(body)) }
+        if path == PeerPath.repair { return copies.answer(body, receiver: identity, respond: respond) }
+        let answering = InboundRPC.ReplyTarget(coding: replyEncoder, received: received, respond: respond)
+        switch InboundRPC.decode(path: path, body: body, receiver: identity, answering: answering) {
+        case .success(let request): inbox.send(.replica(.inboundRPC(request)))
+        case .failure(let refusal):
+            recordClaim(body)
+            respond(refusal.response)
+        }
+    }
+
+    /// A request that is not for this node may be for a node of its name, which another cluster expects here.
+    private func recordClaim(_ body: [UInt8]) {
+        guard status.members.count == 1, let identity = bootstrap.identity,
+            let (address, _) = try? WireJSON.decodeHead(EnvelopeHeader.self, of: body),
+            let claim = Claim(address, at: identity.member, in: identity.cluster, now: Clocks.monotonic())
+        else { return }
+        inbox.send(.replica(.claimed(claim)))
+    }
+
+    /// Notes that a connection from or to this peer ended. If the peer leads, and its machine refuses new connections,
+    /// an election starts at once instead of after a timeout.
+    package func connectionEnded(with peer: NodeID) {
+        guard let leader = published.leader, leader.id == peer else { return }
+        DispatchQueue.global().async { [self] in
+            let address: String? = if case .found(let known) = addresses[leader.url].known { known } else { nil }
+            let timeout = configuration.settings.electionTimeout
+            if PortProbe.probe(url: leader.url, at: address, timeout: timeout) == .refused {
+                connectionRefused(by: peer)
+            }
+        }
+    }
+
+    /// Notes that a connection to this peer was refused: nobody listens there.
+    package func connectionRefused(by peer: NodeID) {
+        inbox.send(.replica(.connectionRefused(peer)))
+    }
+}

@@ -1,0 +1,224 @@
+package import HTTPClient
+package import Logging
+package import MessageIndex
+import Messaging
+import Raft
+import Replica
+package import Storage
+import Synchronization
+import Threads
+
+/// Runs one replica in the server, and is the entry point for clients and peers.
+///
+/// One thread runs the `ReplicaCore` and another writes the log. Calls are queued in an inbox and never block.
+package final class NodeRuntime: Sendable {
+    let configuration: NodeConfiguration
+    let directory: DataDirectory
+    let client: HTTPClient
+    let addresses = PeerDNSCache()
+    let view: BackgroundIndexer?
+    let bootstrap: ClusterBootstrap
+    private let scrubber: LogScrubber
+    let copies: RepairServer
+    let replyEncoder: ReplyEncoder
+    private let logger: Logger
+    private let onFailure: @Sendable (String) -> Void
+    let inbox = Inbox<ThreadInput>()
+    let answers = DeferredCompletions()
+    let published: PublishedStatus
+    let feed: MessageFeed
+    let throttle: WriteThrottle
+    private let thread = WorkerThread(name: "replica")
+
+    /// Reads messages for clients.
+    package let reader: MessageReader
+
+    /// - Parameters:
+    ///   - directory: open, and used by nobody else.
+    ///   - view: the index of recipients and senders; nil on a witness, which has no messages.
+    ///   - client: sends the requests to peers.
+    ///   - onFailure: called at most once, if the node can't go on, with the reason; the process should end.
+    package init(
+        configuration: NodeConfiguration,
+        directory: DataDirectory,
+        view: MessageIndexStore?,
+        client: HTTPClient,
+        logger: Logger,
+        onFailure: @escaping @Sendable (String) -> Void
+    ) {
+        self.configuration = configuration
+        self.directory = directory
+        self.client = client
+        self.logger = logger
+        self.onFailure = onFailure
+        let scrubber = LogScrubber(
+            configuration: configuration,
+            directory: directory,
+            client: client,
+            logger: logger,
+            report: { [inbox] in inbox.send(.replica($0)) }
+        )
+        self.scrubber = scrubber
+        let feeder = view.map { view in
+            BackgroundIndexer(
+                log: directory.log,
+                view: view,
+                logger: logger,
+                onCorruption: { scrubber.reportCorruption() }
+            )
+        }
+        self.view = feeder
+        let isIndexOverloaded: @Sendable () -> Bool = { feeder?.isOverloaded ?? false }
+        throttle = WriteThrottle(queuedMax: configuration.heldMax, isIndexOverloaded: isIndexOverloaded) { [inbox] in
+            inbox.send(.replica(.write($0)))
+        }
+        reader = MessageReader(
+            log: directory.log,
+            view: feeder,
+            threadsMax: configuration.readersMax,
+            waitingMax: configuration.waitingReadsMax,
+            onCorruption: { scrubber.reportCorruption() }
+        )
+        published = PublishedStatus(
+            configuration: configuration,
+            kind: configuration.ownKind(in: directory),
+            incarnation: directory.identity.incarnation,
+            view: feeder,
+            logger: logger
+        )
+        feed = MessageFeed(time: { [reader] in reader.now }, isCutOff: { [published] in published.status().isCutOff })
+        bootstrap = ClusterBootstrap(
+            configuration: configuration,
+            directory: directory,
+            client: client,
+            logger: logger,
+            inbox: inbox
+        )
+        replyEncoder = ReplyEncoder(
+            own: bootstrap.own,
+            ownBoots: EncodedBoots(directory.recovered.boots),
+            reads: configuration.settings.reads,
+            isIndexOverloaded: isIndexOverloaded
+        )
+        copies = RepairServer(
+            directory: directory,
+            own: bootstrap.own,
+            published: published,
+            logger: logger,
+            onCorruption: { scrubber.reportCorruption() }
+        )
+    }
+
+    /// Starts the threads. A member of a cluster takes its place again; another node waits until a cluster is formed.
+    package func start() {
+        thread.start { [self] in run() }
+        bootstrap.start()
+    }
+
+    /// Called when the node stops listening, so that peers can't reach it any more. From then on, clients that would
+    /// wait for entries this node lacks are sent to the primary.
+    package func leave() {
+        feed.leave()
+        inbox.send(.replica(.leave))
+    }
+
+    /// Ends the threads, and closes the client for peers: some threads wait for an answer. Waiting client requests are
+    /// answered `.stopping`.
+    package func stop() {
+        client.close()
+        bootstrap.stop()
+        throttle.stop()
+        inbox.send(.stop)
+        thread.join()
+        scrubber.stop()
+    }
+
+    private func run() {
+        // From the start on, so that nobody waits for messages at a node that never gets any.
+        feed.start()
+        defer { feed.stop() }
+        var early = StartupInputs(published: published, heldMax: configuration.heldMax)
+        let cluster: FormedCluster
+        switch early.waitForCluster(inbox) {
+        case .formed(let formed): cluster = formed
+        case .failed(let reason): return onFailure(reason)
+        case .whole, .stopped: return
+        }
+        do {
+            if let reason = try findOriginal() { return onFailure(reason) }
+        } catch {
+            return onFailure("the members can't be read: \(error)")
+        }
+        scrubber.start(cluster: cluster.cluster)
+        view?.start()
+        defer { view?.stop() }
+        while true {
+            if !directory.log.corruption.lostRanges.isEmpty {
+                switch early.waitForRepair(of: cluster.cluster, inbox) {
+                case .whole: continue
+                case .failed(let reason): return onFailure(reason)
+                case .formed, .stopped: return
+                }
+            }
+            do {
+                var loop = try makeLoop(cluster)
+                if let failure = loop.run(early: early.takeHeld()) { onFailure(failure) }
+                return
+            } catch let error as StorageError where error.isCorruption && directory.lostFrom == nil {
+                // The start may read entries that nothing has read before.
+                scrubber.reportCorruption()
+            } catch {
+                return onFailure("the replica can't start: \(error)")
+            }
+        }
+    }
+
+    private func makeLoop(_ formed: FormedCluster) throws -> ReplicaLoop {
+        let shell = ServerShell(
+            directory: directory,
+            transport: PeerTransport(
+                cluster: formed.cluster,
+                sender: bootstrap.own,
+                ownBoots: replyEncoder.ownBoots,
+                client: client,
+                addresses: addresses,
+                configuration: configuration,
+                onIndexLag: { [throttle, heartbeat = configuration.settings.heartbeatInterval] in
+                    throttle.peerLags(until: Clocks.monotonic() + heartbeat * 2)
+                },
+                report: { [inbox] in inbox.send(.replica(.rpcCompletion($0))) }
+            ),
+            scrubber: scrubber,
+            view: view,
+            feed: feed,
+            reader: reader,
+            ownAddress: AddressProbe(own: bootstrap.own, start: directory.recovered.boots.latest, client: client),
+            inbox: inbox,
+            logger: logger
+        )
+        // Looks up the peers' host names now, so that they are known when there is something to send.
+        for member in try directory.everyKnownMember() { _ = addresses[member.url].known }
+        var settings = configuration.replica
+        settings.isNewCluster = formed.isNew
+        let (now, wall) = Clocks.now()
+        let core = try ReplicaCore(
+            settings: settings,
+            cluster: formed.cluster,
+            identity: bootstrap.own,
+            directory: directory,
+            lastIndexed: view?.position,
+            health: published.status().health,
+            shell: shell,
+            now: now,
+            wall: wall
+        )
+        if formed.campaignsAtOnce { core.campaign() }
+        return ReplicaLoop(core: core, shell: shell, published: published, inbox: inbox, answers: answers)
+    }
+
+    /// What this node knows about itself and its cluster. At once, from any thread.
+    package var status: ReplicaStatus { published.status() }
+
+    /// The same with measured values, which take some ten microseconds: the kernel's clock, and the disk's speed.
+    package func measuredStatus() -> ReplicaStatus { published.measuredStatus(directory: directory) }
+}

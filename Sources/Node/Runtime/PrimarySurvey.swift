@@ -1,0 +1,65 @@
+import HTTPClient
+import HTTPTypes
+import Raft
+import Synchronization
+
+/// Asks the other members which primary they know, before one node goes on alone. A node that is cut off, or runs on a
+/// copy, may know of none although the others have one.
+struct PrimarySurvey: Sendable {
+    let client: HTTPClient
+    let cluster: ClusterID
+
+    private static let timeout = Duration.seconds(1)
+
+    /// The part of `/status` that matters here; every release has it.
+    private struct Report: Decodable {
+        struct Cluster: Decodable { var id: String? }
+        struct Leader: Decodable { var id: String }
+
+        var cluster: Cluster
+        var leader: Leader?
+    }
+
+    /// The replies received so far.
+    private struct Replies: Sendable {
+        var missing: Int
+        var reached = 0
+        var leaders: [NodeID: Int] = [:]
+    }
+
+    /// Calls back with the primary that a majority of the answering members know; nil if there is none.
+    func ask(_ urls: [String], completion: @escaping @Sendable (NodeID?) -> Void) {
+        guard !urls.isEmpty else { return completion(nil) }
+        let answers = Collector(Replies(missing: urls.count))
+        for url in urls {
+            let request = HTTPClientRequest(
+                method: .get,
+                url: url + "/status",
+                timeout: Self.timeout,
+                connectTimeout: Self.timeout,
+                responseBytesMax: 1 << 20
+            )
+            client.send(request) { result in
+                let report = (try? result.get()).flatMap { try? WireJSON.decoded(Report.self, from: $0.body) }
+                let isOver = answers.value.withLock { answers in
+                    answers.missing -= 1
+                    if let report, report.cluster.id == cluster.description {
+                        answers.reached += 1
+                        if let leader = report.leader { answers.leaders[NodeID(leader.id), default: 0] += 1 }
+                    }
+                    return answers.missing == 0
+                }
+                guard isOver else { return }
+                let (reached, leaders) = answers.value.withLock { ($0.reached, $0.leaders) }
+                completion(leaders.first { $0.value > reached / 2 }?.key)
+            }
+        }
+    }
+
+    /// Collects replies from any thread.
+    private final class Collector: Sendable {
+        let value: Mutex<Replies>
+
+        init(_ answers: Replies) { value = Mutex(answers) }
+    }
+}

@@ -1,0 +1,123 @@
+import HTTPClient
+import Logging
+import Messaging
+import Raft
+import Replica
+import Storage
+
+/// What a replica needs from this machine: its disk, its network, and the readers of applied messages.
+final class ServerShell: ReplicaShell {
+    private let directory: DataDirectory
+    private let writer: LogWriter
+    private let transport: PeerTransport
+    private let scrubber: LogScrubber
+    /// Nil if there is no index of recipients and senders.
+    private let view: BackgroundIndexer?
+    private let feed: MessageFeed
+    let reader: MessageReader
+    private let ownAddress: AddressProbe
+    private let inbox: Inbox<ThreadInput>
+    private let logger: Logger
+    /// A queue of its own, so that peers that need entries don't wait for work that may take longer.
+    private let entriesQueue = WorkerQueue(name: "catch-up")
+    private let startsQueue = WorkerQueue(name: "start-notes")
+    private let choresQueue = WorkerQueue(name: "chores")
+
+    private var queues: [WorkerQueue] { [entriesQueue, startsQueue, choresQueue] }
+
+    init(
+        directory: DataDirectory,
+        transport: PeerTransport,
+        scrubber: LogScrubber,
+        view: BackgroundIndexer?,
+        feed: MessageFeed,
+        reader: MessageReader,
+        ownAddress: AddressProbe,
+        inbox: Inbox<ThreadInput>,
+        logger: Logger
+    ) {
+        self.directory = directory
+        self.transport = transport
+        self.scrubber = scrubber
+        self.view = view
+        self.feed = feed
+        self.reader = reader
+        self.ownAddress = ownAddress
+        self.inbox = inbox
+        self.logger = logger
+        writer = LogWriter(directory: directory) { inbox.send(.replica($0)) }
+    }
+
+    func start() {
+        writer.start()
+        for queue in queues { queue.start() }
+    }
+
+    /// Waits for the work under way. Not called after a failure: a disk that hangs would keep the thread, and the
+    /// process ends anyway.
+    func stop() {
+        for queue in queues { queue.stop() }
+        writer.stop()
+    }
+
+    func send(_ message: OutboundRPC) { transport.send(message) }
+
+    func write(_ persist: Persist) { writer.write(persist) }
+
+    func begin(_ work: DiskWork) {
+        let run: @Sendable () -> Void = { [directory, scrubber, inbox] in
+            inbox.send(.replica(.diskWork(work.run(in: directory, reportCorruption: scrubber.reportCorruption))))
+        }
+        switch work {
+        case .readEntries, .readBase: entriesQueue.async(run)
+        case .persistBoot: startsQueue.async(run)
+        case .readKeys, .findExcess, .trim: choresQueue.async(run)
+        }
+    }
+
+    func reportCorruption() { scrubber.reportCorruption() }
+
+    func ask(whoIsAt url: String) {
+        choresQueue.async { [ownAddress, inbox] in
+            inbox.send(.replica(.ownAddress(ownAddress.ask(at: url), at: url)))
+        }
+    }
+
+    // MARK: Readers
+
+    var wantsMessages: Bool { feed.isWanted }
+
+    /// Has clients go on elsewhere, or here again, with ids of the new epoch.
+    func restartStreams() { feed.cutOff() }
+
+    func advance(to index: UInt64, _ messages: [Message]?) {
+        feed.advance(to: index, messages)
+        view?.advance(to: LogIndex(index))
+    }
+
+    func forget(through id: UInt64, upTo entry: LogIndex) {
+        reader.forget(through: id)
+        view?.forget(through: entry)
+    }
+
+    var isClockSynchronized: Bool { KernelClock.read()?.isSynchronized ?? false }
+
+    func setTime(_ microseconds: Int64, at now: Instant) { reader.time.set(microseconds, at: now) }
+
+    func log(_ level: LogLevel, _ text: String, _ details: [String: String]) {
+        let metadata = Logger.Metadata(uniqueKeysWithValues: details.map { ($0, .string($1)) })
+        logger.log(level: Logger.Level(level), "\(text)", metadata: metadata)
+    }
+}
+
+extension Logger.Level {
+    fileprivate init(_ level: LogLevel) {
+        switch level {
+        case .debug: self = .debug
+        case .info: self = .info
+        case .notice: self = .notice
+        case .warning: self = .warning
+        case .error: self = .error
+        }
+    }
+}

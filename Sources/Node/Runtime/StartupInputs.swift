@@ -1,0 +1,116 @@
+import Raft
+import Replica
+
+/// Handles inputs that arrive before the cluster is bootstrapped or the log is repaired.
+struct StartupInputs {
+    private let published: PublishedStatus
+    private let heldMax: Int
+    private var held: [ThreadInput] = []
+    /// The answer for clients that wait in vain.
+    private var reason = NotAccepted.forming
+
+    init(published: PublishedStatus, heldMax: Int) {
+        self.published = published
+        self.heldMax = heldMax
+    }
+
+    /// How the waiting ends.
+    enum End {
+        case formed(FormedCluster)
+        /// Everything in the log can be read.
+        case whole
+        case stopped
+        case failed(String)
+    }
+
+    /// Waits until the cluster exists.
+    mutating func waitForCluster(_ inbox: Inbox<ThreadInput>) -> End { wait(inbox) }
+
+    /// Waits until the log is whole. With a damaged log, this node can't tell what it has promised, so it takes part in
+    /// nothing.
+    mutating func waitForRepair(of cluster: ClusterID, _ inbox: Inbox<ThreadInput>) -> End {
+        reason = .repairing
+        published.update { status in
+            status.role = .follower
+            status.clusterID = cluster
+        }
+        return wait(inbox)
+    }
+
+    /// Holds clients' requests, each for its time, and refuses those of peers.
+    private mutating func wait(_ inbox: Inbox<ThreadInput>) -> End {
+        var inputs: [ThreadInput] = []
+        while true {
+            inbox.receive(into: &inputs, until: held.compactMap(\.deadline).min())
+            for (position, input) in inputs.enumerated() {
+                let rest = inputs[(position + 1)...]
+                switch input {
+                case .formed(let cluster):
+                    held += rest
+                    return .formed(cluster)
+                case .stop:
+                    for input in held + rest { input.refuse(.stopping) }
+                    return .stopped
+                case .bootstrapProblems(let problems): published.update { $0.problems = problems }
+                case .replica(.health(let health)):
+                    published.update { status in
+                        status.health = health
+                        status.problems = [health.problem].compactMap { $0 }
+                    }
+                    guard health.isIntact else { continue }
+                    held += rest
+                    return .whole
+                case .replica(.failed(let reason)): return .failed(reason)
+                case .replica:
+                    guard input.deadline != nil else {
+                        input.refuse(reason)
+                        continue
+                    }
+                    if held.count < heldMax { held.append(input) } else { input.refuse(.overloaded) }
+                }
+            }
+            inputs.removeAll(keepingCapacity: true)
+            let now = Clocks.monotonic()
+            held.removeAll { input in
+                guard let deadline = input.deadline, deadline <= now else { return false }
+                input.refuse(reason)
+                return true
+            }
+        }
+    }
+
+    /// The held inputs, and those that arrived together with the news that the cluster exists.
+    mutating func takeHeld() -> [ThreadInput] {
+        defer { held = [] }
+        return held
+    }
+}
+
+extension ThreadInput {
+    /// Until when a client wants to wait.
+    fileprivate var deadline: Instant? {
+        switch self {
+        case .replica(.write(let write)): write.holdUntil
+        case .replica(.read(let read)): read.holdUntil
+        case .replica(.whenApplied(let waiter)): waiter.until
+        case .replica(.awaitPrimary(let waiter)): waiter.until
+        default: nil
+        }
+    }
+
+    fileprivate func refuse(_ reason: NotAccepted) {
+        switch self {
+        case .replica(.write(let write)): write.completion(.notAccepted(reason))
+        case .replica(.read(let read)): read.completion(.notAccepted(reason))
+        case .replica(.whenApplied(let waiter)): waiter.completion(false)
+        case .replica(.awaitPrimary(let waiter)): waiter.completion(nil)
+        case .replica(.transfer(_, let completion)): completion(.notAccepted(reason))
+        case .replica(.change(_, let completion)): completion(.notAccepted(reason))
+        case .replica(.promote(_, let completion)): completion(.notAccepted(reason))
+        case .replica(.retain(_, let completion)): completion(.notAccepted(reason))
+        case .replica(.inboundRPC(let request)):
+            request.respond(.unavailable("this node takes no part yet: \(reason)"))
+        default: break
+        }
+    }
+}

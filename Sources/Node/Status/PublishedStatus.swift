@@ -1,0 +1,110 @@
+import Logging
+import Raft
+import Replica
+import Storage
+import Synchronization
+
+/// The latest status of the replica, which any thread may read at once.
+final class PublishedStatus: Sendable {
+    private struct State {
+        var status: ReplicaStatus
+        var leaderContact: Instant?
+        var problems = ProblemLog()
+    }
+
+    private let state: Mutex<State>
+    private let view: BackgroundIndexer?
+    private let logger: Logger
+
+    /// - Parameter view: nil if there is no index of recipients and senders.
+    init(
+        configuration: NodeConfiguration,
+        kind: Membership.Member.Kind,
+        incarnation: Incarnation,
+        view: BackgroundIndexer?,
+        logger: Logger
+    ) {
+        self.view = view
+        var status = ReplicaStatus(
+            nodeID: configuration.id,
+            url: configuration.url,
+            kind: kind,
+            role: .forming
+        )
+        status.incarnation = incarnation
+        state = Mutex(State(status: status))
+        self.logger = logger
+    }
+
+    var leader: Primary? { state.withLock { $0.status.leader } }
+
+    func update(_ change: (inout ReplicaStatus) -> Void) {
+        alter { change(&$0.status) }
+    }
+
+    func publish(_ status: ReplicaStatus, leaderContact: Instant?) {
+        alter { state in
+            state.status = status
+            state.leaderContact = leaderContact
+        }
+    }
+
+    private func alter(_ body: (inout State) -> Void) {
+        let lines = state.withLock { state in
+            body(&state)
+            return state.problems.note(state.status.problems, now: Clocks.monotonic())
+        }
+        for line in lines { line.write(to: logger) }
+    }
+
+    /// The status as of now.
+    func status() -> ReplicaStatus {
+        var (status, leaderContact) = state.withLock { ($0.status, $0.leaderContact) }
+        if status.role == .leader {
+            status.sinceLeaderContactMilliseconds = 0
+        } else if let leaderContact {
+            let elapsed = Clocks.sinceBoot().since(leaderContact)
+            status.sinceLeaderContactMilliseconds = Int(elapsed.wholeNanoseconds / 1_000_000)
+        }
+        switch view?.condition {
+        case .near, nil: break
+        case .beingMade:
+            status.isIndexing = true
+            status.problems.append(.indexing)
+        case .stuck(let reason): status.problems.append(.notIndexing(reason))
+        }
+        return status
+    }
+
+    /// The status with values that take some time to measure.
+    func measuredStatus(directory: DataDirectory) -> ReplicaStatus {
+        var status = status()
+        status.kernelClock = KernelClock.read()
+        if directory.lacksReserve { status.problems.append(.noReserve) }
+        status.syncs = directory.syncLatencies.counts
+        status.fsyncMillisecondsP99 = directory.syncLatencies.quantile(0.99).map { Double($0.wholeNanoseconds) / 1e6 }
+        return status
+    }
+}
+
+extension ReplicaStatus.Problem {
+    fileprivate static let indexing = Self(
+        name: .indexing,
+        detail: "The index of recipients and senders is being made: until it is there, lists for one of them are "
+            + "refused."
+    )
+
+    fileprivate static func notIndexing(_ reason: String) -> Self {
+        Self(
+            name: .indexing,
+            detail: "The index of recipients and senders can't be made, and lists for one of them take long and many "
+                + "pages. It is tried again all the time. \(reason)"
+        )
+    }
+
+    fileprivate static let noReserve = Self(
+        name: .noReserve,
+        detail: "The reserve file is missing, for want of room: should the disk fill up, this node may not be able to "
+            + "give room back. Make room and restart it."
+    )
+}

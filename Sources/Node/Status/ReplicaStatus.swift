@@ -1,0 +1,131 @@
+package import Messaging
+package import Raft
+package import Replica
+package import Storage
+
+/// What a node knew about itself and its cluster at one moment.
+package struct ReplicaStatus: Sendable {
+    /// The node's role in consensus; `forming` until the cluster exists.
+    package enum Role: String, Sendable {
+        case forming
+        case follower
+        case preCandidate
+        case candidate
+        case leader
+    }
+
+    /// A member as this node sees it. Only a leader knows the others' match indexes.
+    package struct Member: Sendable {
+        package var id: NodeID
+        package var incarnation = Incarnation(0)
+        package var url: String
+        package var kind: Membership.Member.Kind
+        package var matchIndex: UInt64?
+        package var lagEntries: UInt64?
+        package var lastContactMilliseconds: Int?
+        /// How far the member's wall clock is ahead of this node's.
+        package var clockOffsetMilliseconds: Double?
+        package var reachable: Bool?
+    }
+
+    /// Something an operator should know.
+    package struct Problem: Hashable, Sendable {
+        /// The name of the problem for operators and their tools. Each is explained under `/problems/`.
+        package enum Name: String, CaseIterable, Sendable {
+            case clockOff = "clock-off"
+            case degraded
+            case differentMembers = "different-members"
+            case diskFilling = "disk-filling"
+            case diskFull = "disk-full"
+            case forming
+            case historyDiffers = "history-differs"
+            case indexing
+            case joining
+            case memberUnreachable = "member-unreachable"
+            case mixedVersions = "mixed-versions"
+            case noPrimary = "no-primary"
+            case noReserve = "no-reserve"
+            case notAMember = "not-a-member"
+            case overloaded
+            case promotedApart = "promoted-apart"
+            case repairing
+        }
+
+        package var name: Name
+        /// A sentence: what is wrong and what to do.
+        package var detail: String
+        /// The member that the problem is about; some problems can exist once for each member.
+        package var member: NodeID?
+
+        package init(name: Name, detail: String, member: NodeID? = nil) {
+            self.name = name
+            self.detail = detail
+            self.member = member
+        }
+    }
+
+    package var nodeID: NodeID
+    package var incarnation = Incarnation(0)
+    package var url: String
+    package var kind: Membership.Member.Kind
+    package var clusterID: ClusterID?
+    /// How often an operator let one node go on alone.
+    package var epoch: UInt64 = 0
+    /// The last entry that this epoch shares with the one before.
+    package var fork: UInt64 = 0
+    /// The latest format that every member can read; nil until the cluster is formed.
+    package var format: Format?
+    package var role: Role
+    package var term: UInt64 = 0
+    package var leader: Primary?
+    package var lastIndex: UInt64 = 0
+    package var lastTerm: UInt64 = 0
+    package var commitIndex: UInt64 = 0
+    package var appliedIndex: UInt64 = 0
+    package var firstID: UInt64?
+    package var lastID: UInt64?
+    /// 0 on a witness, which only counts what the others hold.
+    package var messageCount: UInt64 = 0
+    /// Messages up to this id are no longer kept.
+    package var forgottenThrough: UInt64 = 0
+    package var retention = RetentionPolicy()
+    /// Whether this node serves: a primary has committed in its term, and a backup follows one and has applied what it
+    /// knows to be committed.
+    package var isReady = false
+    package var members: [Member] = []
+    /// Whether the members are known to be committed. If not, a change is under way, which may still fail.
+    package var areMembersSettled = true
+    /// How many idempotency keys are known.
+    package var keyCount = 0
+    /// At least so many of the latest keys are known.
+    package static let keysMax = KeyTable.usualCapacity
+    package var hlc = HybridTimestamp.zero
+    /// Only in a measured status.
+    package var kernelClock: KernelClock?
+    /// How long ago this node last heard from a primary; zero on the primary itself.
+    package var sinceLeaderContactMilliseconds: Int?
+    package var storageBytes: UInt64 = 0
+    package var freeBytes: UInt64?
+    /// Only in a measured status.
+    package var fsyncMillisecondsP99: Double?
+    /// The durations of all syncs of the log since the start. Only in a measured status.
+    package var syncs = LatencyHistogram()
+    /// How long each turn of the replica's thread took.
+    package var turns = LatencyHistogram()
+    package var metrics = ReplicaMetrics.zero
+    package var diskFull = false
+    package var degraded = false
+    package var health = LogHealth()
+    /// Whether the index of recipients and senders is being made, and much of the log is still to be read for it.
+    package var isIndexing = false
+    /// Whether this node's history differs from the others', or it is not known whose is right. The node then serves
+    /// nothing.
+    package var historyDiffers = false
+    package var problems: [Problem] = []
+
+    /// Whether this node knows what it has. It does not while its log waits for a repair since the start.
+    package var isRestored: Bool { health.isIntact || appliedIndex > 0 }
+
+    /// Whether this node has not heard of a primary for so long that the others may have gone on without it.
+    package var isCutOff: Bool { role != .leader && sinceLeaderContactMilliseconds ?? .max > 3000 }
+}

@@ -1,0 +1,15 @@
+import HTTPClient
+import Synchronization
+
+/// Caches the IP address of each peer URL for all connections to that peer.
+final class PeerDNSCache: Sendable {
+    private let addresses = Mutex<[String: HostAddress]>([:])
+
+    subscript(url: String) -> HostAddress {
+        addresses.withLock { addresses in
+            let address = addresses[url] ?? HostAddress(url: url)
+            addresses[url] = address
+            return address
+        }
+    }
+}

@@ -1,0 +1,13 @@
+package import Raft
+
+/// The HTTP response of an internal endpoint.
+package enum PeerHTTPResponse: Sendable {
+    /// 200 with this JSON. `sender` is the peer that asked; its connection is remembered under that name.
+    case answer([UInt8], sender: NodeID)
+    /// 400: the request does not follow this protocol.
+    case malformed(String)
+    /// 409: this node is not in the cluster that the request names, or does not know its sender.
+    case foreign(String)
+    /// 503: this node is not ready for it.
+    case unavailable(String)
+}

@@ -1,0 +1,248 @@
+import Dispatch
+import FoundationEssentials
+import HTTPClient
+import HTTPTypes
+import Messaging
+import Raft
+import Replica
+import Storage
+
+/// Sends requests to peers, and hands back their answers, as JSON over HTTP.
+final class PeerTransport: Sendable {
+    private let cluster: ClusterID
+    private let sender: MemberIdentity
+    private let ownBoots: EncodedBoots
+    private let client: HTTPClient
+    private let addresses: PeerDNSCache
+    /// The address of this node.
+    private let ownURL: String
+    private let controlTimeout: Duration
+    private let voteTimeout: Duration
+    private let appendStallTimeout: Duration
+    /// Called when a peer reports that writes outpace its message index.
+    private let onIndexLag: @Sendable () -> Void
+    private let report: @Sendable (RPCCompletion) -> Void
+
+    /// An append has no time limit as long as bytes move: over a slow line, a large one takes its time.
+    private static let appendTimeout = Duration.seconds(3600)
+    /// What a peer decodes and writes to its disk in a second, at least. No byte moves meanwhile.
+    private static let bytesPerSecondMin = 4 << 20
+
+    /// - Parameter report: called exactly once for each request with its outcome, from any thread.
+    init(
+        cluster: ClusterID,
+        sender: MemberIdentity,
+        ownBoots: EncodedBoots,
+        client: HTTPClient,
+        addresses: PeerDNSCache,
+        configuration: NodeConfiguration,
+        onIndexLag: @escaping @Sendable () -> Void,
+        report: @escaping @Sendable (RPCCompletion) -> Void
+    ) {
+        self.cluster = cluster
+        self.sender = sender
+        self.ownBoots = ownBoots
+        self.client = client
+        self.addresses = addresses
+        ownURL = configuration.url
+        controlTimeout = configuration.settings.electionTimeout
+        voteTimeout = configuration.settings.voteTimeout
+        appendStallTimeout = configuration.appendStallTimeout
+        self.onIndexLag = onIndexLag
+        self.report = report
+    }
+
+    /// Sends without waiting.
+    func send(_ message: OutboundRPC) {
+        guard message.request.isLarge else { return encodeAndSend(message) }
+        CodecWorkers.queue.async { [self] in encodeAndSend(message) }
+    }
+
+    private func encodeAndSend(_ message: OutboundRPC) {
+        let clock = message.clock.map { PeerClock(sent: Clocks.wallMicroseconds(), note: $0) }
+        let address = addresses[message.url]
+        func undelivered(_ reason: String) { report(RPCCompletion(of: message, .undelivered(reason: reason))) }
+        let outgoing: HTTPClientRequest
+        do {
+            outgoing = try httpRequest(for: message, clock: clock)
+        } catch is HostNotFound {
+            return undelivered("the host name is being looked for")
+        } catch {
+            return undelivered("can't be encoded: \(error)")
+        }
+        client.send(outgoing) { [self] result in
+            switch result {
+            case .success(let response) where response.status == .ok:
+                let times = clock.map { (sent: $0.sent, returned: Clocks.wallMicroseconds()) }
+                do {
+                    report(try answer(to: message, response, times))
+                } catch {
+                    report(RPCCompletion(of: message, .undelivered(reason: "the answer can't be read: \(error)")))
+                }
+            case .success(let response):
+                // The address may belong to another node now.
+                if response.status == .conflict { address.doubt() }
+                let text = String(decoding: response.body.prefix(300), as: UTF8.self)
+                let reason = "answered \(response.status.code): \(text)"
+                let isPeer = response.status == .serviceUnavailable
+                report(RPCCompletion(of: message, isPeer ? .notReady(reason: reason) : .undelivered(reason: reason)))
+            case .failure(let error):
+                address.doubt()
+                let outcome: RPCCompletion.Outcome =
+                    error.code == .refused ? .refused(reason: error.message) : .undelivered(reason: error.message)
+                report(RPCCompletion(of: message, outcome))
+            }
+        }
+    }
+
+    // MARK: Requests
+
+    private func httpRequest(for message: OutboundRPC, clock: PeerClock?) throws -> HTTPClientRequest {
+        let ipAddress = try findHost(of: message.url)
+        let path: String
+        let body: [UInt8]
+        switch message.request {
+        case .appendEntries(let append):
+            path = PeerPath.replicate
+            let entries = message.takesBytes ? EntryCoding.encode(append.entries) : nil
+            body = try encode(ReplicateBody(append, entryBytes: entries?.count), message, clock) + (entries ?? [])
+        case .heartbeat(let heartbeat):
+            path = PeerPath.replicate
+            body = try encode(ReplicateBody(heartbeat), message, clock)
+        case .requestVote(let vote):
+            path = PeerPath.vote
+            body = try encode(VoteBody(vote), message, clock)
+        case .readIndex(let question):
+            path = PeerPath.readIndex
+            body = try encode(ReadIndexBody(question), message, clock)
+        case .timeoutNow(let handOver):
+            path = PeerPath.takeOver
+            body = try encode(TimeoutNowBody(handOver), message, clock)
+        case .installSnapshot(let snapshot):
+            path = PeerPath.snapshot
+            body = try encode(SnapshotBody(snapshot, cluster: cluster), message, clock)
+        }
+        let isAppend = message.request.lane == .append
+        let answerTimeout = message.request.asksForVote ? voteTimeout : controlTimeout
+        return .toPeer(
+            at: message.url,
+            address: ipAddress,
+            path,
+            body,
+            // The time for connecting, if there is no connection, and then for the answer.
+            timeout: isAppend ? Self.appendTimeout : controlTimeout + answerTimeout,
+            connectTimeout: controlTimeout,
+            stallTimeout: isAppend
+                ? appendStallTimeout + .milliseconds(1000 * body.count / Self.bytesPerSecondMin) : answerTimeout
+        )
+    }
+
+    /// Nil if the URL itself has an IP address.
+    private func findHost(of url: String) throws(HostNotFound) -> String? {
+        switch addresses[url].known {
+        case .inURL: nil
+        case .found(let address): address
+        case .notFound: throw HostNotFound()
+        }
+    }
+
+    private struct HostNotFound: Error {}
+
+    private func encode(
+        _ body: some WireValue,
+        _ message: OutboundRPC,
+        _ clock: PeerClock?
+    ) throws -> [UInt8] {
+        let envelope = RequestEnvelope(
+            cluster: cluster.description,
+            from: WireIdentity(sender),
+            to: WireIdentity(message.receiver),
+            epoch: EpochMetadata(message.epoch),
+            boot: ownBoots.history.count,
+            knownBoot: message.known?.count ?? 0,
+            boots: ownBoots.note(known: message.known, isNoted: message.knowsBoot),
+            hlc: message.hlc,
+            clock: clock,
+            url: clock == nil ? nil : ownURL,
+            addresses: message.addresses,
+            body: body
+        )
+        return try WireJSON.encode(envelope)
+    }
+
+    // MARK: Answers
+
+    private typealias Times = (sent: Int64, returned: Int64)
+
+    private func answer(
+        to message: OutboundRPC,
+        _ response: HTTPClientResponse,
+        _ times: Times?
+    ) throws -> RPCCompletion {
+        switch message.request {
+        case .appendEntries, .heartbeat:
+            let answer = try WireJSON.decode(ReplyEnvelope<ReplicateReplyBody>.self, from: response)
+            return try report(of: message, answer, answer.body?.reply, times)
+        case .requestVote:
+            let answer = try WireJSON.decode(ReplyEnvelope<VoteReplyBody>.self, from: response)
+            return try report(of: message, answer, answer.body?.reply, times)
+        case .readIndex:
+            let answer = try WireJSON.decode(ReplyEnvelope<ReadIndexReplyBody>.self, from: response)
+            return try report(of: message, answer, answer.body?.reply, times)
+        case .timeoutNow:
+            let answer = try WireJSON.decode(ReplyEnvelope<TimeoutNowBody>.self, from: response)
+            return try report(of: message, answer, answer.body?.reply, times)
+        case .installSnapshot:
+            let answer = try WireJSON.decode(ReplyEnvelope<SnapshotReplyBody>.self, from: response)
+            return try report(of: message, answer, answer.body?.reply, times)
+        }
+    }
+
+    private func report<Body>(
+        of message: OutboundRPC,
+        _ answer: ReplyEnvelope<Body>,
+        _ reply: RPCReply?,
+        _ times: Times?
+    ) throws -> RPCCompletion {
+        guard let from = answer.from.identity, let epoch = EpochMetadata.epoch(answer.epoch) else {
+            throw WireJSON.Incomplete()
+        }
+        let known = BootMetadata.known(answer.boots, count: answer.knownBoot)
+        func report(_ outcome: RPCCompletion.Outcome) -> RPCCompletion {
+            RPCCompletion(of: message, knowsBoot: known == ownBoots.history.latest, outcome)
+        }
+        if answer.removed == true { return report(.removed(by: from)) }
+        if answer.besideAnother == true { return report(.besideAnother(by: from)) }
+        if answer.body == nil, let known, ownBoots.history.lacks(known) { return report(.outdated(known, by: from)) }
+        if answer.body == nil { return report(.otherEpoch(epoch, from: from)) }
+        guard let reply else { throw WireJSON.Incomplete() }
+        if answer.indexLags == true { onIndexLag() }
+        let exchange = times.flatMap { times in
+            answer.clock.map { clock in
+                ClockExchange(
+                    sent: times.sent,
+                    received: clock.received,
+                    answered: clock.answered,
+                    returned: times.returned
+                )
+            }
+        }
+        return report(
+            .answered(
+                InboundReply(
+                    reply: reply,
+                    from: from,
+                    epoch: epoch,
+                    boots: BootMetadata.history(answer.boots, count: answer.boot),
+                    hlc: answer.hlc,
+                    diskFull: answer.diskFull,
+                    roomBytes: answer.roomBytes ?? .max,
+                    addresses: answer.addresses ?? [:],
+                    // A later release may read formats that this one does not know.
+                    reads: answer.reads.map { Format(rawValue: $0) ?? .latest } ?? .first,
+                    exchange: exchange
+                )
+            )
+        )
+    }
+}

@@ -1,0 +1,59 @@
+import Raft
+import Storage
+
+/// The boot ids of both nodes in an RPC or reply. Releases that only count boots omit it.
+package struct BootMetadata: WireObject, Hashable {
+    /// The random numbers of the sender's starts, newest first, 16 hexadecimal digits each. All that it keeps; only the
+    /// newest if the receiver has recorded that one.
+    package var own: [String]
+    /// The number of the receiver's latest start that the sender has recorded; absent if it has recorded none.
+    package var known: String?
+
+    init(own: [String], known: String?) {
+        self.own = own
+        self.known = known
+    }
+
+    package init(_ members: WireFieldReader) throws {
+        own = try members.required("own")
+        known = try members.optional("known")
+    }
+
+    package func write(to members: inout WireFieldWriter) throws {
+        try members.write("own", own)
+        try members.write("known", known)
+    }
+
+    /// The receiver's latest start that the sender has recorded; nil if it has recorded none.
+    static func known(_ note: BootMetadata?, count: UInt64?) -> KnownBoot? {
+        guard let count, count > 0 else { return nil }
+        return KnownBoot(count: count, id: note?.known.flatMap { UInt64($0, radix: 16) } ?? 0)
+    }
+
+    /// The sender's starts.
+    static func history(_ note: BootMetadata?, count: UInt64) -> BootHistory {
+        let ids = note?.own.prefix(BootHistory.idsMax).map { UInt64($0, radix: 16) ?? 0 } ?? []
+        return BootHistory(count: count, ids: ids)
+    }
+}
+
+/// This node's boot history, encoded for RPCs.
+struct EncodedBoots: Sendable {
+    let history: BootHistory
+    private let all: [String]
+    private let latest: [String]
+
+    init(_ history: BootHistory) {
+        self.history = history
+        all = history.ids.map(\.hexadecimal)
+        latest = Array(all.prefix(1))
+    }
+
+    /// - Parameters:
+    ///   - known: the receiver's latest start that was recorded here.
+    ///   - isNoted: whether the receiver has recorded this node's latest start.
+    func note(known: KnownBoot?, isNoted: Bool) -> BootMetadata {
+        let id = known.flatMap { $0.id == 0 ? nil : $0.id.hexadecimal }
+        return BootMetadata(own: isNoted ? latest : all, known: id)
+    }
+}

@@ -1,0 +1,115 @@
+import Messaging
+import Raft
+import Replica
+
+extension InboundRPC {
+    /// Why an internal request is not passed on to the replica.
+    struct Refusal: Error {
+        var response: PeerHTTPResponse
+    }
+
+    /// The receiving node. It refuses requests for any other one, so that a wrong URL does no harm.
+    struct Receiver: Sendable {
+        var cluster: ClusterID
+        var member: MemberIdentity
+    }
+
+    /// The context and the callback needed to reply to an RPC.
+    struct ReplyTarget: Sendable {
+        let coding: ReplyEncoder
+        /// When the request arrived, in microseconds since 1970.
+        let received: Int64
+        let respond: @Sendable (PeerHTTPResponse) -> Void
+    }
+
+    /// Decodes the body of a request to any of the paths that carry an RPC.
+    static func decode(
+        path: String,
+        body: [UInt8],
+        receiver: Receiver,
+        answering: ReplyTarget
+    ) -> Result<InboundRPC, Refusal> {
+        do {
+            switch path {
+            case PeerPath.replicate:
+                let (envelope, entries) = try WireJSON.decodeHead(RequestEnvelope<ReplicateBody>.self, of: body)
+                guard let request = envelope.body.request(followedBy: entries) else {
+                    return .failure(Refusal(response: .malformed("neither entries nor a heartbeat")))
+                }
+                return passOn(envelope, request, receiver, answering)
+            case PeerPath.vote:
+                let envelope = try WireJSON.decode(RequestEnvelope<VoteBody>.self, from: body)
+                return passOn(envelope, envelope.body.request, receiver, answering)
+            case PeerPath.readIndex:
+                let envelope = try WireJSON.decode(RequestEnvelope<ReadIndexBody>.self, from: body)
+                return passOn(envelope, envelope.body.request, receiver, answering)
+            case PeerPath.takeOver:
+                let envelope = try WireJSON.decode(RequestEnvelope<TimeoutNowBody>.self, from: body)
+                return passOn(envelope, envelope.body.request, receiver, answering)
+            case PeerPath.snapshot:
+                let envelope = try WireJSON.decode(RequestEnvelope<SnapshotBody>.self, from: body)
+                guard let request = envelope.body.request else {
+                    return .failure(Refusal(response: .malformed("the membership can't be read")))
+                }
+                return passOn(envelope, request, receiver, answering)
+            default:
+                return .failure(Refusal(response: .malformed("\(path) is not an internal path")))
+            }
+        } catch {
+            return .failure(Refusal(response: .malformed("not an internal request: \(error)")))
+        }
+    }
+
+    private static func passOn<Body>(
+        _ envelope: RequestEnvelope<Body>,
+        _ request: RPCRequest,
+        _ receiver: Receiver,
+        _ answering: ReplyTarget
+    ) -> Result<InboundRPC, Refusal> {
+        if let refusal = refusal(of: envelope, receiver) { return .failure(refusal) }
+        guard let from = envelope.from.identity else {
+            return .failure(Refusal(response: .malformed("an incarnation has up to 16 hexadecimal digits")))
+        }
+        guard let epoch = EpochMetadata.epoch(envelope.epoch) else {
+            return .failure(Refusal(response: .malformed("no such epoch can be")))
+        }
+        let question = ReplyEncoder.RequestContext(
+            sender: from,
+            received: envelope.clock.map { _ in answering.received },
+            hasBootMetadata: envelope.boots != nil
+        )
+        return .success(
+            InboundRPC(
+                request: request,
+                from: from,
+                boots: BootMetadata.history(envelope.boots, count: envelope.boot),
+                recordedBoot: BootMetadata.known(envelope.boots, count: envelope.knownBoot),
+                epoch: epoch,
+                hlc: envelope.hlc,
+                clock: envelope.clock?.note,
+                url: envelope.url,
+                addresses: envelope.addresses,
+                respond: { answering.respond(answering.coding.response($0, to: question)) }
+            )
+        )
+    }
+
+    /// Why a request is not for this node; nil if it is.
+    static func refusal<Body>(of envelope: RequestEnvelope<Body>, _ receiver: Receiver) -> Refusal? {
+        guard envelope.cluster == receiver.cluster.description else {
+            return Refusal(response: .foreign("this node belongs to cluster \(receiver.cluster)"))
+        }
+        guard let to = envelope.to.identity else {
+            return Refusal(response: .malformed("an incarnation has up to 16 hexadecimal digits"))
+        }
+        guard to == receiver.member else {
+            let (here, there) = (WireIdentity(receiver.member), envelope.to)
+            return Refusal(
+                response: .foreign(
+                    "this node is \(here.id) (\(here.incarnation)), not \(there.id) (\(there.incarnation))"
+                )
+            )
+        }
+        return nil
+    }
+}

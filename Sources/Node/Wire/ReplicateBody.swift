@@ -1,0 +1,205 @@
+import Raft
+
+/// The content of `POST /replicate`: entries, or a heartbeat.
+package struct ReplicateBody: WireObject {
+    package struct Append: WireObject {
+        package var term: UInt64
+        package var previousTerm: UInt64
+        package var previousIndex: UInt64
+        package var previousChain: UInt32?
+        package var commit: UInt64
+        /// The entries in `EntryCoding`; nil if they follow the JSON as they are, which takes less time.
+        package var entries: Base64Bytes?
+        /// How many bytes of entries follow the JSON; nil if `entries` has them.
+        package var entryBytes: Int?
+    }
+
+    package struct Heartbeat: WireObject {
+        package var term: UInt64
+        package var commit: UInt64
+        /// What the sender has committed; absent from earlier releases.
+        package var leaderCommit: UInt64?
+        package var round: UInt64
+        /// How many microseconds longer than usual the next heartbeat may take; absent for none.
+        package var pause: UInt64?
+        /// A mark of the sender's log, to be compared.
+        package var mark: HistoryMarkBody?
+        /// `open`, `majority` or `nobody`: what the other voters have there.
+        package var verdict: String?
+    }
+
+    package var append: Append?
+    package var heartbeat: Heartbeat?
+
+    /// No primary is silent for longer, in microseconds. More is damage, which must not keep a backup from taking over.
+    private static let pauseMax: UInt64 = 1_000_000
+}
+
+/// An entry, and the chain value of everything up to it.
+package struct HistoryMarkBody: WireObject {
+    package var term: UInt64
+    package var index: UInt64
+    package var chain: UInt32
+
+    init(_ mark: HistoryMark) {
+        term = mark.entry.term.rawValue
+        index = mark.entry.index.rawValue
+        chain = mark.chain.rawValue
+    }
+
+    var mark: HistoryMark {
+        HistoryMark(entry: EntryID(term: Term(term), index: LogIndex(index)), chain: ChainValue(chain))
+    }
+}
+
+/// The content of the answer to `POST /replicate`.
+package struct ReplicateReplyBody: WireObject {
+    package struct Append: WireObject {
+        package var term: UInt64
+        /// Everything up to here is on disk and equals the sender's log; absent after a conflict.
+        package var match: UInt64?
+        package var rejected: UInt64?
+        package var hintTerm: UInt64?
+        package var hintIndex: UInt64?
+    }
+
+    package struct Heartbeat: WireObject {
+        package var term: UInt64
+        package var round: UInt64
+        /// Up to here the history is the same as that of the request's `mark`.
+        package var equalThrough: UInt64?
+        /// A mark of the primary at which this node has another chain value, `own`.
+        package var different: HistoryMarkBody?
+        package var own: UInt32?
+        /// The end of this node's log, if it does not reach `mark`.
+        package var end: HistoryMarkBody?
+    }
+
+    package var append: Append?
+    package var heartbeat: Heartbeat?
+}
+
+extension ReplicateBody {
+    /// - Parameter entryBytes: the size of the entries if they are sent behind the JSON. Nodes that read only the first
+    ///   format can't read that.
+    init(_ append: AppendEntries, entryBytes: Int? = nil) {
+        self.append = Append(
+            term: append.term.rawValue,
+            previousTerm: append.previous.term.rawValue,
+            previousIndex: append.previous.index.rawValue,
+            previousChain: append.previousChain?.rawValue,
+            commit: append.commit.rawValue,
+            entries: entryBytes == nil ? Base64Bytes(EntryCoding.encode(append.entries)) : nil,
+            entryBytes: entryBytes
+        )
+    }
+
+    init(_ heartbeat: Raft.Heartbeat) {
+        self.heartbeat = Heartbeat(
+            term: heartbeat.term.rawValue,
+            commit: heartbeat.commit.rawValue,
+            leaderCommit: heartbeat.leaderCommit?.rawValue,
+            round: heartbeat.round,
+            pause: heartbeat.pause > .zero ? heartbeat.pause.wholeNanoseconds / 1000 : nil,
+            mark: heartbeat.mark.map { HistoryMarkBody($0) },
+            verdict: heartbeat.mark == nil ? nil : heartbeat.verdict.rawValue
+        )
+    }
+
+    /// The request in this body; nil if it has none.
+    ///
+    /// - Parameter bytes: what follows the JSON.
+    func request(followedBy bytes: ArraySlice<UInt8> = []) -> RPCRequest? {
+        guard append?.entryBytes.map({ $0 == bytes.count }) ?? WireFieldReader.isBlank(bytes) else { return nil }
+        switch (append, heartbeat) {
+        case (let append?, nil):
+            guard (append.entries == nil) != (append.entryBytes == nil),
+                let entries = EntryCoding.decode(append.entries?.bytes[...] ?? bytes)
+            else { return nil }
+            return .appendEntries(
+                AppendEntries(
+                    term: Term(append.term),
+                    previous: EntryID(term: Term(append.previousTerm), index: LogIndex(append.previousIndex)),
+                    previousChain: append.previousChain.map { ChainValue($0) },
+                    entries: entries,
+                    commit: LogIndex(append.commit)
+                )
+            )
+        case (nil, let heartbeat?):
+            guard let verdict = HistoryVerdict(rawValue: heartbeat.verdict ?? HistoryVerdict.open.rawValue)
+            else { return nil }
+            return .heartbeat(
+                Raft.Heartbeat(
+                    term: Term(heartbeat.term),
+                    commit: LogIndex(heartbeat.commit),
+                    leaderCommit: heartbeat.leaderCommit.map { LogIndex($0) },
+                    round: heartbeat.round,
+                    pause: .microseconds(min(heartbeat.pause ?? 0, Self.pauseMax)),
+                    mark: heartbeat.mark?.mark,
+                    verdict: verdict
+                )
+            )
+        case (nil, nil), (.some, .some):
+            return nil
+        }
+    }
+}
+
+extension ReplicateReplyBody {
+    init(_ reply: AppendEntries.Reply) {
+        switch reply.outcome {
+        case .accepted(let match):
+            append = Append(term: reply.term.rawValue, match: match.rawValue)
+        case .conflict(let rejected, let hint):
+            append = Append(
+                term: reply.term.rawValue,
+                rejected: rejected.rawValue,
+                hintTerm: hint.term.rawValue,
+                hintIndex: hint.index.rawValue
+            )
+        }
+    }
+
+    init(_ reply: Raft.Heartbeat.Reply) {
+        heartbeat = Heartbeat(
+            term: reply.term.rawValue,
+            round: reply.round,
+            equalThrough: reply.history.equalThrough?.rawValue,
+            different: reply.history.different.map { HistoryMarkBody($0) },
+            own: reply.history.own?.rawValue,
+            end: reply.history.end.map { HistoryMarkBody($0) }
+        )
+    }
+
+    /// The reply in this body; nil if it has none.
+    var reply: RPCReply? {
+        switch (append, heartbeat) {
+        case (let append?, nil):
+            if let match = append.match {
+                return .appendEntries(
+                    AppendEntries.Reply(term: Term(append.term), outcome: .accepted(match: LogIndex(match)))
+                )
+            }
+            guard let rejected = append.rejected, let hintTerm = append.hintTerm, let hintIndex = append.hintIndex
+            else { return nil }
+            let hint = EntryID(term: Term(hintTerm), index: LogIndex(hintIndex))
+            return .appendEntries(
+                AppendEntries.Reply(
+                    term: Term(append.term),
+                    outcome: .conflict(rejected: LogIndex(rejected), hint: hint)
+                )
+            )
+        case (nil, let heartbeat?):
+            var history = Raft.Heartbeat.Comparison()
+            history.equalThrough = heartbeat.equalThrough.map { LogIndex($0) }
+            history.different = heartbeat.different?.mark
+            history.own = heartbeat.own.map { ChainValue($0) }
+            history.end = heartbeat.end?.mark
+            return .heartbeat(
+                Raft.Heartbeat.Reply(term: Term(heartbeat.term), round: heartbeat.round, history: history)
+            )
+        case (nil, nil), (.some, .some):
+            return nil
+        }
+    }
+}

@@ -1,0 +1,82 @@
+import Raft
+import Replica
+import Storage
+
+/// Encodes RPC replies.
+struct ReplyEncoder: Sendable {
+    let own: MemberIdentity
+    let ownBoots: EncodedBoots
+    let reads: Format
+    var isIndexOverloaded: @Sendable () -> Bool = { false }
+
+    /// The fields of a request that are needed to encode its reply.
+    struct RequestContext: Sendable {
+        let sender: MemberIdentity
+        /// When the request arrived, in microseconds since 1970; nil if its sender compares no clocks.
+        let received: Int64?
+        /// Whether the sender knows start notes; older releases only count starts.
+        let hasBootMetadata: Bool
+    }
+
+    func response(_ reply: RPCDisposition, to question: RequestContext) -> PeerHTTPResponse {
+        switch reply {
+        case .foreign(let reason): return .foreign(reason)
+        case .unavailable(let reason): return .unavailable(reason)
+        case .answer(let answer):
+            if !question.hasBootMetadata, let reason = answer.content.reasonToEnd { return .foreign(reason) }
+            do {
+                return .answer(try encode(answer, question), sender: question.sender.id)
+            } catch {
+                return .unavailable("the answer can't be encoded: \(error)")
+            }
+        }
+    }
+
+    private func encode(_ answer: OutboundReply, _ question: RequestContext) throws -> [UInt8] {
+        func encode(_ body: (some WireValue)?) throws -> [UInt8] {
+            var coded = ReplyEnvelope(
+                from: WireIdentity(own),
+                epoch: EpochMetadata(answer.epoch),
+                boot: ownBoots.history.count,
+                knownBoot: answer.known?.count,
+                boots: ownBoots.note(known: answer.known, isNoted: answer.knowsBoot),
+                hlc: answer.hlc,
+                diskFull: answer.diskFull,
+                roomBytes: answer.roomBytes,
+                reads: reads.rawValue,
+                body: body
+            )
+            switch answer.content {
+            case .reply:
+                coded.addresses = answer.addresses
+                if isIndexOverloaded() { coded.indexLags = true }
+                coded.clock = question.received.map { received in
+                    PeerClock.ReplyMetadata(received: received, answered: Clocks.wallMicroseconds())
+                }
+            case .removed: coded.removed = true
+            case .besideAnother: coded.besideAnother = true
+            case .otherEpoch, .outdated: break
+            }
+            return try WireJSON.encode(coded)
+        }
+        guard case .reply(let reply) = answer.content else { return try encode(VoteReplyBody?.none) }
+        return switch reply {
+        case .appendEntries(let reply): try encode(ReplicateReplyBody(reply))
+        case .heartbeat(let reply): try encode(ReplicateReplyBody(reply))
+        case .requestVote(let reply): try encode(VoteReplyBody(reply))
+        case .readIndex(let reply): try encode(ReadIndexReplyBody(reply))
+        case .timeoutNow(let reply): try encode(TimeoutNowBody(reply))
+        case .installSnapshot(let reply): try encode(SnapshotReplyBody(reply))
+        }
+    }
+}
+
+extension OutboundReply.Content {
+    /// Why the sender's process must end: it is not the node that it claims to be.
+    fileprivate var reasonToEnd: String? {
+        switch self {
+        case .besideAnother(let reason), .outdated(let reason): reason
+        case .reply, .otherEpoch, .removed: nil
+        }
+    }
+}

@@ -1,0 +1,61 @@
+import FoundationEssentials
+import HTTPClient
+import HTTPTypes
+
+/// Encodes and decodes the JSON of RPCs.
+enum WireJSON {
+    static let headers: HTTPFields = [.contentType: "application/json"]
+
+    /// The header fields of an internal request with this content.
+    static func headers(for content: [UInt8]) -> HTTPFields {
+        var headers = headers
+        headers[ContentDigest.fieldName] = ContentDigest.fieldValue(of: content)
+        return headers
+    }
+
+    /// An answer without a value that must be there.
+    struct Incomplete: Error {}
+
+    /// An answer that was damaged on its way.
+    struct Damaged: Error, CustomStringConvertible {
+        var description: String
+    }
+
+    /// JSON of any type, for seldom messages.
+    static func coded(_ value: some Encodable) throws -> [UInt8] {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = .withoutEscapingSlashes
+        return Array(try encoder.encode(value))
+    }
+
+    static func encode(_ value: some WireValue) throws -> [UInt8] {
+        var json: [UInt8] = []
+        json.reserveCapacity(512)
+        try value.write(to: &json)
+        return json
+    }
+
+    static func decode<Value: WireValue>(_ type: Value.Type = Value.self, from bytes: [UInt8]) throws -> Value {
+        try Value(json: bytes[...])
+    }
+
+    /// Reads the object that a content begins with, and gives what follows it.
+    static func decodeHead<Value: WireObject>(
+        _ type: Value.Type,
+        of bytes: [UInt8]
+    ) throws -> (Value, following: ArraySlice<UInt8>) {
+        let (members, end) = try WireFieldReader.first(in: bytes[...])
+        return (try Value(members), bytes[end...])
+    }
+
+    /// Reads the answer to an internal request.
+    static func decode<Value: WireValue>(_ type: Value.Type, from response: HTTPClientResponse) throws -> Value {
+        let digest = response.headers[ContentDigest.fieldName]
+        if let reason = ContentDigest.mismatch(of: response.body, with: digest) { throw Damaged(description: reason) }
+        return try decode(type, from: response.body)
+    }
+
+    static func decoded<Value: Decodable>(_ type: Value.Type = Value.self, from bytes: [UInt8]) throws -> Value {
+        try JSONDecoder().decode(type, from: Data(bytes))
+    }
+}

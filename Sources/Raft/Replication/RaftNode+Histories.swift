@@ -1,0 +1,230 @@
+/// A node whose history differs from that of a majority stops. Each entry's chain value names the whole history up to
+/// it, and heartbeats compare these values. A stopped node takes, sends and serves nothing.
+///
+/// Histories are compared at entries with the same index and term whose chain values both sides still know. While two
+/// voters differ and no third one decides between them, the leader replicates nothing, because a follower that took its
+/// entries would no longer be an independent witness.
+extension RaftNode {
+    /// Why this node must not be believed: another history was seen, and stopped it or is yet to be judged.
+    package var historyDifference: HistoryDifference? { stopped ?? doubt?.difference ?? leadersDoubt }
+
+    /// The point at which a follower's history appears to differ from the leader's.
+    struct SuspectedMismatch: Hashable, Sendable {
+        let difference: HistoryDifference
+        let term: Term
+
+        /// The mark as the leader gave it.
+        var mark: HistoryMark { HistoryMark(entry: difference.entry, chain: difference.there) }
+    }
+
+    /// Whether histories may be compared. After a fork, entries of two epochs can have the same index and term. A
+    /// member has removed its own ones when it joined the epoch; others can't tell.
+    var mayCompare: Bool { !isJoining || isMember }
+
+    // MARK: The follower compares
+
+    /// How the history here compares with the one that the leader's mark names.
+    func compare(_ mark: HistoryMark?) -> Heartbeat.Comparison {
+        var comparison = Heartbeat.Comparison()
+        guard let mark, mayCompare else { return comparison }
+        guard log.contains(mark.entry), let own = log.chain(at: mark.entry.index) else {
+            let last = log.lastEntry(atOrBelow: mark.entry.index, termAtMost: mark.entry.term)
+            comparison.end = log.chain(at: last.index).map { HistoryMark(entry: last, chain: $0) }
+            return comparison
+        }
+        if own == mark.chain {
+            comparison.equalThrough = mark.entry.index
+        } else {
+            comparison.different = mark
+            comparison.own = own
+        }
+        return comparison
+    }
+
+    /// The mark at which an append shows another history than this node's; nil if it continues this history, or if that
+    /// can't be told.
+    func difference(in request: AppendEntries) -> HistoryMark? {
+        guard mayCompare else { return nil }
+        let previous = request.previousChain.map { HistoryMark(entry: request.previous, chain: $0) }
+        if let previous, compare(previous).different != nil { return previous }
+        return request.entries.lazy.map { HistoryMark(entry: $0.id, chain: $0.chain) }
+            .first { compare($0).different != nil }
+    }
+
+    /// Compares, and draws the consequences.
+    mutating func compareHistory(with leader: NodeID, _ request: Heartbeat) -> Heartbeat.Comparison {
+        var comparison = compare(request.mark)
+        if let equal = comparison.equalThrough, let doubt, doubt.mark.entry.index <= equal { self.doubt = nil }
+        if let mark = comparison.different { recordHistory(mark, of: leader, verdict: request.verdict) }
+        // The difference was seen in an append, of which the leader can't know.
+        if comparison.different == nil, let doubt, doubt.term == term, doubt.difference.peer == leader {
+            comparison.different = doubt.mark
+            comparison.own = doubt.difference.here
+        }
+        return comparison
+    }
+
+    /// Notes that the leader of this term has another history.
+    mutating func recordHistory(_ mark: HistoryMark, of leader: NodeID, verdict: HistoryVerdict) {
+        guard let here = log.chain(at: mark.entry.index) else { return }
+        let difference = HistoryDifference(
+            peer: leader,
+            entry: mark.entry,
+            here: here,
+            there: mark.chain,
+            verdict: verdict
+        )
+        guard verdict == .open else { return stop(difference) }
+        if let doubt, doubt.term == term, doubt.mark.entry <= mark.entry { return }
+        doubt = SuspectedMismatch(difference: difference, term: term)
+    }
+
+    /// From now on this node takes, sends and serves nothing.
+    private mutating func stop(_ difference: HistoryDifference) {
+        stopped = difference
+        cancelTransfer()
+        becomeFollower()
+        forgetOutbound()
+    }
+
+    /// A stopped node still answers comparisons, so that others know why it is silent.
+    mutating func replyWhileStopped(
+        _ request: RPCRequest,
+        from sender: NodeID,
+        _ theirs: Epoch,
+        token: ReplyToken
+    ) {
+        guard case .heartbeat(let heartbeat) = request, theirs == epoch else { return dropped.append(token) }
+        let reply = Heartbeat.Reply(
+            term: heartbeat.term,
+            round: heartbeat.round,
+            history: compare(heartbeat.mark)
+        )
+        announcements.append(.reply(.heartbeat(reply), to: sender, token: token))
+    }
+
+    // MARK: The leader asks
+
+    /// The entry at which a peer's history is compared: the last one it is known to have, or else the one this
+    /// leadership began with or has committed, or an earlier one if the peer has others there. If the histories differ
+    /// there, the last entry that another voter is known to share, to find out who is right.
+    func historyMark(for peer: Progress, in leading: Leadership) -> HistoryMark? {
+        if let different = peer.history.different { return lowerMark(for: peer, of: leading.peers) ?? different }
+        let start = max(commit, leading.termStart.previous)
+        return mark(at: min(peer.match, commit)) ?? mark(at: min(peer.history.sharedAtMost ?? start, start))
+    }
+
+    private func lowerMark(for peer: Progress, of peers: [Progress]) -> HistoryMark? {
+        guard let different = peer.history.different else { return nil }
+        let others = peers.filter { $0.id != peer.id && $0.isVoter }.compactMap(\.history.agreedThrough)
+        return others.filter { $0 < different.entry.index && $0 > peer.history.equalThrough ?? .zero }.max()
+            .flatMap { mark(at: $0) }
+    }
+
+    private func mark(at index: LogIndex) -> HistoryMark? {
+        guard index > .zero, let term = log.term(at: index), let chain = log.chain(at: index) else { return nil }
+        return HistoryMark(entry: EntryID(term: term, index: index), chain: chain)
+    }
+
+    /// What the voters' chain values say about this node's value at `index`.
+    ///
+    /// - Parameter peer: the one to be judged; its earlier agreement does not count.
+    func verdict(at index: LogIndex, against peer: NodeID, of peers: [Progress]) -> HistoryVerdict {
+        let others = peers.count { $0.id != peer && $0.isVoter && $0.history.agreedThrough ?? .zero >= index }
+        let agreeing = others + (isVoter ? 1 : 0)
+        if agreeing >= quorum { return .majority }
+        return membership.voters.count - agreeing < quorum ? .nobody : .open
+    }
+
+    // MARK: The leader judges
+
+    /// Notes how a peer's history compares with that of this node, which leads.
+    mutating func recordHistory(_ comparison: Heartbeat.Comparison, of place: Int) {
+        if let equal = comparison.equalThrough { leadership?.peers[place].history.equal(through: equal) }
+        if let end = comparison.end {
+            // The next heartbeat asks there, if this log lacks the entry as well.
+            leadership?.peers[place].history.sharedAtMost =
+                log.lastEntry(atOrBelow: end.entry.index, termAtMost: end.entry.term).index
+            if log.contains(end.entry), let own = log.chain(at: end.entry.index) {
+                if own == end.chain {
+                    leadership?.peers[place].history.equal(through: end.entry.index)
+                } else {
+                    let mark = HistoryMark(entry: end.entry, chain: own)
+                    leadership?.peers[place].history.differs(at: mark, there: end.chain)
+                }
+            }
+        }
+        if let different = comparison.different, let there = comparison.own, log.contains(different.entry) {
+            leadership?.peers[place].history.differs(at: different, there: there)
+        }
+        stopIfOutvoted()
+    }
+
+    /// Stops this node if so many voters differ from it that no majority can agree with it.
+    private mutating func stopIfOutvoted() {
+        let differing = leadership?.peers.filter { $0.isVoter && $0.history.different != nil } ?? []
+        guard let first = differing.first, membership.voters.count - differing.count < quorum,
+            let difference = difference(from: first, differing.count >= quorum ? .majority : .nobody)
+        else { return }
+        let lastWords = lastHeartbeats()
+        stop(difference)
+        announcements += lastWords
+    }
+
+    /// Heartbeats for peers that must stop too, and would wait for this node to tell them.
+    private func lastHeartbeats() -> [Outbound] {
+        guard var leading = leadership else { return [] }
+        return leading.peers.indices.compactMap { place in
+            let peer = leading.peers[place]
+            guard let mark = peer.history.different,
+                verdict(at: mark.entry.index, against: peer.id, of: leading.peers) != .open
+            else { return nil }
+            return heartbeat(to: place, of: &leading)
+        }
+    }
+
+    private func difference(from peer: Progress, _ verdict: HistoryVerdict) -> HistoryDifference? {
+        guard let mark = peer.history.different, let there = peer.history.there else { return nil }
+        return HistoryDifference(peer: peer.id, entry: mark.entry, here: mark.chain, there: there, verdict: verdict)
+    }
+
+    /// The difference between this leader and a voter, if no majority has decided between them yet.
+    var leadersDoubt: HistoryDifference? {
+        guard let peers = leadership?.peers else { return nil }
+        for peer in peers where peer.isVoter {
+            guard let mark = peer.history.different,
+                verdict(at: mark.entry.index, against: peer.id, of: peers) == .open
+            else { continue }
+            return difference(from: peer, .open)
+        }
+        return nil
+    }
+}
+
+/// Whether a peer's log history matches the leader's.
+struct HistoryAgreement: Hashable, Sendable {
+    /// The histories were the same up to here.
+    private(set) var equalThrough: LogIndex?
+    /// The leader's mark at which the peer's history differs, and the peer's chain value there.
+    private(set) var different: HistoryMark?
+    private(set) var there: ChainValue?
+    /// The two logs have no entry in common after this one, as their terms show.
+    var sharedAtMost: LogIndex?
+
+    /// Up to where the peer supports the leader's history; nil if it differs.
+    var agreedThrough: LogIndex? { different == nil ? equalThrough : nil }
+
+    mutating func equal(through index: LogIndex) {
+        equalThrough = max(equalThrough ?? .zero, index)
+        guard let different, different.entry.index <= index else { return }
+        self.different = nil
+        there = nil
+    }
+
+    mutating func differs(at mark: HistoryMark, there chain: ChainValue) {
+        if let equalThrough, equalThrough >= mark.entry.index { self.equalThrough = nil }
+        if let different, different.entry.index <= mark.entry.index { return }
+        different = mark
+        there = chain
+    }
+}

@@ -1,0 +1,141 @@
+/// Clients' entries: taken, appended, settled.
+extension RaftNode {
+    mutating func propose(_ proposal: Proposal) {
+        precondition(!proposal.payloads.isEmpty, "proposal \(proposal.ticket.rawValue) is empty")
+        let bytes = proposal.payloads.reduce(0) { $0 + $1.count + Entry.overhead }
+        if let rejection = rejection(of: proposal, bytes: bytes) {
+            return settled.append(.rejected(proposal.ticket, rejection))
+        }
+        let first = log.lastIndex.next
+        append(proposal.payloads, as: proposal.kind)
+        proposals.append(
+            PendingProposals.Pending(
+                ticket: proposal.ticket,
+                indexes: first...log.lastIndex,
+                term: term,
+                copies: proposal.copies,
+                bytes: bytes
+            )
+        )
+    }
+
+    mutating func confirm(_ ticket: Ticket, _ indexes: ClosedRange<LogIndex>, copies: Int) {
+        precondition(indexes.upperBound <= handedOut, "\(indexes) is confirmed before it is committed")
+        guard leadership != nil else {
+            return settled.append(.rejected(ticket, .notLeader(leader: election.leader)))
+        }
+        settle(PendingProposals.Pending(ticket: ticket, indexes: indexes, term: term, copies: copies, bytes: 0))
+    }
+
+    /// Refuses at once a proposal that could only wait. The client can then try another node, or the same one later.
+    private func rejection(of proposal: Proposal, bytes: Int) -> Rejection? {
+        guard let leadership else { return .notLeader(leader: election.leader) }
+        guard transfer == nil else { return .transferring }
+        guard isQuorumAvailable, canCommit(leadership) else { return .noQuorum }
+        // A witness votes but holds no messages: it is no copy.
+        let copies = leadership.peers.count { isCopyAvailable($0, leadership) } + (isVoter ? 1 : 0)
+        guard copies >= proposal.copies else { return .tooFewCopies(available: copies) }
+        // A14: a leader that can't commit must not collect proposals without limit.
+        let isFirst = proposals.current.isEmpty
+        guard isFirst || proposals.bytes + bytes <= settings.uncommittedBytesMax else { return .overloaded }
+        guard proposal.copies <= copiesOfACommit || mayAwaitCopies(bytes: bytes) else { return .overloaded }
+        return nil
+    }
+
+    /// Proposals that need extra copies never delay the others.
+    private func mayAwaitCopies(bytes: Int) -> Bool {
+        let isFirst = proposals.awaitingCount == 0
+        return isFirst
+            || proposals.awaitingCount < PendingProposals.waitingMax
+                && proposals.awaitingBytes + bytes <= settings.uncommittedBytesMax
+    }
+
+    /// The memory of the entries that this node proposed and does not know to be committed.
+    package var uncommittedBytes: Int { proposals.bytes }
+
+    var isQuorumAvailable: Bool {
+        guard let leadership, leadersDoubt == nil else { return false }
+        return leadership.peers.count { $0.isVoter && isAvailable($0) } + (isVoter ? 1 : 0) >= quorum
+    }
+
+    func isAvailable(_ peer: Progress) -> Bool { peer.isAvailable(within: settings.electionTimeout, now: now) }
+
+    /// §5.3: "The leader appends the command to its log as a new entry". One batch: all but the last continue.
+    private mutating func append(_ payloads: [[UInt8]], as kind: Entry.Kind) {
+        for (place, payload) in payloads.enumerated() {
+            log.append(
+                Entry(
+                    id: EntryID(term: term, index: log.lastIndex.next),
+                    kind: kind,
+                    continues: place < payloads.count - 1,
+                    payload: payload,
+                    after: log.lastChain
+                )
+            )
+        }
+    }
+
+    // MARK: Settling
+
+    /// Settles proposals whose entries were handed out as committed. One that waits for more copies does not hold back
+    /// those behind it.
+    mutating func settleProposals() {
+        guard !proposals.isEmpty else { return }
+        // The proposals of earlier leaderships come first. They have the lower indexes, and a lane of waiting proposals
+        // is in the order of indexes.
+        for pending in proposals.popOrphaned(through: handedOut, in: log.term(at: handedOut) ?? .zero) {
+            // An entry committed with the same term is the same entry (Log Matching). If the term differs, the proposal
+            // can never be committed.
+            if log.term(at: pending.indexes.lowerBound) == pending.term {
+                settle(pending)
+            } else {
+                settled.append(.overwritten(pending.ticket))
+            }
+        }
+        while let pending = proposals.popCurrent(through: handedOut) { settle(pending) }
+        settleAwaitingCopies()
+    }
+
+    private mutating func settle(_ pending: PendingProposals.Pending) {
+        let copies = copies(of: pending.indexes.upperBound)
+        guard copies >= pending.copies else { return proposals.awaitCopies(pending) }
+        settled.append(.committed(pending.ticket, indexes: pending.indexes, copies: copies))
+    }
+
+    private mutating func settleAwaitingCopies() {
+        guard leadership?.copiesMayHaveGrown == true else { return }
+        leadership?.copiesMayHaveGrown = false
+        guard proposals.awaitingCount > 0 else { return }
+        let held = (durableOnVoters + (isVoter ? [log.durableIndex] : [])).sorted(by: >)
+        for pending in proposals.popAwaitingCopies(held: held) { settle(pending) }
+    }
+
+    /// How far each of the other voters with messages is known to have the log on disk.
+    private var durableOnVoters: [LogIndex] {
+        leadership.map { $0.peers.filter { $0.kind == .voter }.map(\.match) } ?? []
+    }
+
+    /// The least number of copies of a committed entry: a quorum, less the witness, which holds no messages.
+    private var copiesOfACommit: Int { max(1, quorum - membership.members.count { $0.kind == .witness }) }
+
+    /// How many voters are known to have a committed entry on disk.
+    private func copies(of index: LogIndex) -> Int {
+        guard let leadership else { return copiesOfAnOrphan(at: index) }
+        let isHere = isVoter && log.durableIndex >= index
+        return leadership.peers.count { $0.kind == .voter && $0.match >= index } + (isHere ? 1 : 0)
+    }
+
+    /// How many copies there are at least of an entry that this node proposed as an earlier leader. This node has it on
+    /// disk, which counts if it votes. More follows from the commit itself: it needed a quorum of the voters at that
+    /// entry, or of one fewer if the next change has not arrived here yet; a witness holds no copy. A promoted node
+    /// needed nobody else.
+    private func copiesOfAnOrphan(at index: LogIndex) -> Int {
+        let membership = memberships.membership(at: index)
+        let tookQuorum = membership.epoch == epoch || index <= committedLeading
+        let fewest = tookQuorum ? (membership.voters.count - 1) / 2 + 1 : 1
+        let isHere = membership.recognises(identity) && membership[identity.id]?.kind == .voter
+        let leaderVotes = leader.map { membership[$0]?.kind == .voter } ?? false
+        let isThereToo = isHere && leaderVotes && index > committedLeading
+        return max(isThereToo ? 2 : 1, fewest - membership.members.count { $0.kind == .witness })
+    }
+}

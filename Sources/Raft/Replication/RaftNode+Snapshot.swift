@@ -1,0 +1,104 @@
+/// Snapshots (Raft §7): what a leader sends to peers whose next entries it has removed, and what a follower does with
+/// them.
+extension RaftNode {
+    /// Notes that a durable state covers everything up to this entry, and that earlier entries are no longer kept. If
+    /// the entry was not applied here, the state came from another member that had it committed.
+    mutating func trimmed(through last: EntryID, chain: ChainValue) {
+        if last.index > handedOut {
+            precondition(log.contains(last), "entry \(last) is not in the log and cannot be removed")
+            commit = max(commit, last.index)
+            handedOut = last.index
+        }
+        log.trim(through: last, chain: chain)
+    }
+
+    /// Whether the log may be trimmed now.
+    ///
+    /// After a promotion that may have lost messages, returning voters of the former epoch compare their logs with this
+    /// one. Until they are back or removed, nothing they could compare is trimmed.
+    package var mayTrim: Bool { membership.returning.isEmpty || memberships.epochLacksNothing }
+
+    // MARK: The leader sends
+
+    /// The snapshot for a peer whose next entry was removed.
+    func snapshotRequest(to peer: inout Progress) -> Outbound {
+        peer.sentSnapshot(through: log.base.index, now: now)
+        return .requestFromBase(term: term, to: peer.id)
+    }
+
+    // MARK: The follower answers
+
+    /// No log grows that long, so a higher index is damage.
+    private static let indexMax = LogIndex(1 << 62)
+
+    mutating func receive(_ request: InstallSnapshot, from leader: NodeID, token: ReplyToken) {
+        guard request.term >= term else { return sendReply(match: .zero, to: leader, token: token) }
+        guard request.snapshot.last.term <= request.term, request.snapshot.last.index < Self.indexMax else {
+            corruptAppends += 1
+            return dropped.append(token)
+        }
+        adopt(request.term)
+        follow(leader)
+        guard fault == nil else { return }
+        let last = request.snapshot.last
+        let mark = HistoryMark(entry: last, chain: request.snapshot.chain)
+        if compare(mark).different != nil {
+            recordHistory(mark, of: leader, verdict: .open)
+            return dropped.append(token)
+        }
+        // §7: "If existing log entry has same index and term as snapshot's last included entry, retain log entries
+        // following it". What is committed here is the same anyway.
+        if last.index > commit {
+            if log.contains(last) {
+                learnCommit(last.index)
+            } else {
+                // Up to the fork, a state covers only what the voters had committed before the promotion. Beyond it,
+                // this node can't tell whether the state includes the entries of its own log.
+                guard
+                    !isJoining || !isMember || memberships.takesAllVoters(commit: commit)
+                        || last.index <= epoch.fork
+                else {
+                    return divergeWhileJoining(from: leader, token: token)
+                }
+                install(request.snapshot)
+            }
+        } else if last.index >= log.base.index, !log.contains(last) {
+            return refuseCommittedConflict(with: last, of: leader, token: token)
+        }
+        sendReply(match: last.index, to: leader, token: token)
+    }
+
+    /// §7: "discard the entire log", and "reset state machine using snapshot contents".
+    private mutating func install(_ snapshot: Snapshot) {
+        log.reset(to: snapshot.last, chain: snapshot.chain)
+        memberships.reset(to: MembershipVersion(index: snapshot.last.index, membership: snapshot.membership))
+        membershipChanged()
+        pendingSnapshot = snapshot
+        commit = snapshot.last.index
+        handedOut = snapshot.last.index
+        // This node can no longer tell whether proposals of an earlier leadership are part of the snapshot.
+        proposals.forgetOrphans(through: snapshot.last.index)
+    }
+
+    /// The answer is a promise: it waits until the snapshot is on disk, because that is when the entries it replaces
+    /// are gone.
+    private mutating func sendReply(match: LogIndex, to leader: NodeID, token: ReplyToken) {
+        promises.append(
+            .reply(.installSnapshot(InstallSnapshot.Reply(term: term, match: match)), to: leader, token: token)
+        )
+    }
+
+    // MARK: The leader counts
+
+    mutating func receive(_ reply: InstallSnapshot.Reply, from peer: NodeID) {
+        if reply.term > term { return adopt(reply.term) }
+        // Nothing matched, because the request was of an earlier term.
+        guard reply.term == term, reply.match > .zero, reply.match <= log.lastIndex,
+            let place = leadership?.place(of: peer)
+        else { return }
+        leadership?.peers[place].heard(now: now)
+        leadership?.peers[place].accepted(reply.match)
+        leadership?.copiesMayHaveGrown = true
+        advanceLeaderCommit()
+    }
+}

@@ -1,0 +1,71 @@
+/// The pair with a witness: two voters that hold messages, and one that only votes. It is an ordinary Raft cluster of
+/// three, whose leader never lets the witness be the only one with an entry.
+extension RaftNode {
+    /// Checks the backup's standing again. Called once after a batch of events, before anything is sent.
+    mutating func updateBackup() {
+        guard var leading = leadership, var backup = leading.backup, let place = leading.place(of: backup.id)
+        else { return }
+        let before = backup.phase
+        let around = BackupSyncState.Conditions(
+            lastIndex: log.lastIndex,
+            termStart: leading.termStart,
+            isWitnessAvailable: leading.peers.contains { $0.kind == .witness && isAvailable($0) },
+            settings: settings,
+            now: now
+        )
+        backup.update(leading.peers[place], around)
+        leading.backup = backup
+        leadership = leading
+        // The entries that both voters have, or now the leader and the witness, may be enough to commit.
+        if backup.phase != before { advanceLeaderCommit() }
+        leadership?.backup?.beat(commit: commit, settings: settings, now: now)
+    }
+
+    /// The last entry that may be sent to this peer now; nil for none. Beside a single voter, the witness is needed for
+    /// every commit, just as when the backup is out. A leader that leaves the cluster can't be elected again, so the
+    /// witness is then sent what the remaining voter has.
+    func sendLimit(for peer: Progress, voterMatch: LogIndex?, backup: BackupSyncState?) -> LogIndex? {
+        guard peer.kind == .witness else { return log.lastIndex }
+        guard isVoter else { return voterMatch.map { min($0, log.durableIndex) } }
+        guard let backup else { return log.durableIndex }
+        return backup.witnessLimit(durable: log.durableIndex)
+    }
+
+    /// When the backup, or what the witness may be sent, must be checked next.
+    func backupDeadline(_ leading: Leadership) -> Instant? {
+        guard let backup = leading.backup, let place = leading.place(of: backup.id) else { return nil }
+        var deadline = backup.deadline(leading.peers[place], settings: settings, now: now)
+        if case .in = backup.phase, backup.witnessGoal < commit {
+            deadline = min(deadline ?? backup.nextWitnessBeat, backup.nextWitnessBeat)
+        }
+        return deadline
+    }
+
+    /// The last entry on both voters' disks, which is what commits while the backup is in, whatever the witness has.
+    func reachedByBoth(_ leading: Leadership) -> LogIndex? {
+        guard let backup = leading.backup, case .in = backup.phase, let place = leading.place(of: backup.id)
+        else { return nil }
+        return min(log.durableIndex, leading.peers[place].match)
+    }
+
+    /// Whether the members needed to commit can be reached: a quorum, and, while the backup is out, the witness.
+    func canCommit(_ leading: Leadership) -> Bool {
+        guard leading.backup?.phase == .out else { return true }
+        return leading.peers.contains { $0.kind == .witness && isAvailable($0) }
+    }
+
+    /// Whether a peer's copy may be counted on for a new proposal.
+    func isCopyAvailable(_ peer: Progress, _ leading: Leadership) -> Bool {
+        guard peer.kind == .voter, isAvailable(peer) else { return false }
+        return peer.id != leading.backup?.id || leading.backup?.phase != .out
+    }
+}
+
+extension Leadership {
+    /// The backup of a pair with a witness, as a new leader sees it; nil in any other cluster.
+    static func backup(among peers: [Progress], settings: RaftSettings, now: Instant) -> BackupSyncState? {
+        let voters = peers.filter { $0.kind == .voter }
+        guard voters.count == 1, peers.contains(where: { $0.kind == .witness }) else { return nil }
+        return BackupSyncState(id: voters[0].id, settings: settings, now: now)
+    }
+}

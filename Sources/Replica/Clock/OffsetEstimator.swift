@@ -1,0 +1,37 @@
+import Raft
+
+/// Estimates the offset of one peer's clock from timed RPC exchanges.
+///
+/// A delay on one way only looks like an offset. Fast exchanges have little room for it, so the estimate is the median
+/// of the fastest quarter.
+struct OffsetEstimator {
+    private struct Sample {
+        var offset: Int64
+        var roundTrip: Int64
+        var at: Instant
+    }
+
+    private var samples: [Sample] = []
+    private var estimated: Int64 = 0
+
+    private static let samplesMax = 32
+    /// Exchanges older than this are ignored, because clocks drift and are set.
+    private static let age = Duration.seconds(10)
+
+    /// Adds an exchange that this machine began, or, if `mirrored`, the other machine.
+    mutating func add(_ exchange: ClockExchange, mirrored: Bool = false, now: Instant) {
+        guard exchange.isPlausible else { return }
+        if samples.count == Self.samplesMax { samples.removeFirst() }
+        let offset = mirrored ? -exchange.offset : exchange.offset
+        samples.append(Sample(offset: offset, roundTrip: exchange.roundTrip, at: now))
+        samples.removeAll { now.since($0.at) > Self.age }
+        let fast = samples.sorted { $0.roundTrip < $1.roundTrip }.prefix(max(1, samples.count / 4))
+        estimated = fast.map(\.offset).sorted()[fast.count / 2]
+    }
+
+    /// The offset in microseconds; nil without a recent exchange.
+    func estimate(now: Instant) -> Int64? {
+        guard let last = samples.last, now.since(last.at) <= Self.age else { return nil }
+        return estimated
+    }
+}

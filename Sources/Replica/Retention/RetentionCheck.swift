@@ -1,0 +1,142 @@
+package import Messaging
+package import Raft
+package import Storage
+
+/// Finds the messages that exceed the retention policy. Runs on the primary.
+package struct RetentionCheck: Sendable {
+    private let log: SegmentedLog
+    private let broker: Broker
+    private let policy: RetentionPolicy
+    private let now: Timestamp?
+    private let expiredStay: Duration
+
+    /// - Parameters:
+    ///   - broker: the state after the applied entries; all of them are in the log.
+    ///   - now: the wall clock; nil if it may be wrong: then nothing is removed for its age.
+    ///   - expiredStay: how long expired messages stay in the log.
+    package init(
+        log: SegmentedLog,
+        broker: Broker,
+        policy: RetentionPolicy,
+        now: Timestamp?,
+        expiredStay: Duration = .zero
+    ) {
+        self.log = log
+        self.broker = broker
+        self.policy = policy
+        self.now = now
+        self.expiredStay = expiredStay
+    }
+
+    /// The last entry that is to go; nil if all are to stay. Reads a few entries of the log.
+    ///
+    /// - Throws: `StorageError` if an entry can't be read.
+    package func excess() throws(StorageError) -> UInt64? {
+        var last = broker.keptAfter
+        if let most = policy.maxMessages { last = max(last, broker.excess(over: most)) }
+        if let most = policy.maxBytes { last = max(last, excess(overBytes: most)) }
+        if let now {
+            if let age = policy.maxAge, age < now.millisecondsSinceEpoch {
+                let oldest = Timestamp(millisecondsSinceEpoch: now.millisecondsSinceEpoch - age)
+                last = max(last, try log.place(before: oldest, in: kept).rawValue)
+            }
+            let stay = UInt64(expiredStay / .milliseconds(1))
+            let milliseconds = now.millisecondsSinceEpoch
+            last = try endOfExpired(
+                after: last,
+                at: Timestamp(millisecondsSinceEpoch: milliseconds - min(milliseconds, stay))
+            )
+        }
+        last = try endOfBatch(LogIndex(last)).rawValue
+        // Other entries alone are no reason: the removal would be one more of them, and the next reason.
+        guard let first = broker.firstID, last >= first else { return nil }
+        return last > broker.keptAfter ? last : nil
+    }
+
+    /// So many entries, and so many bytes of them, are checked for expiry at a time, and the rest of a batch. The next
+    /// check does more.
+    private static let (expiredMax, expiredBytesMax) = (1 << 16, 128 << 20)
+    /// The first read is small, because mostly nothing has expired, and each further one larger.
+    private static let (bytesMin, bytesMax) = (4 << 10, 4 << 20)
+
+    /// The end of the expired messages at the beginning of the log. Others wait until those before them are gone.
+    private func endOfExpired(after first: UInt64, at now: Timestamp) throws(StorageError) -> UInt64 {
+        var end = first
+        var next = LogIndex(first).next
+        var (checked, checkedBytes, bytes) = (0, 0, Self.bytesMin)
+        var isInBatch = false
+        while next.rawValue <= broker.appliedIndex {
+            let entries = try log.entries(from: next, through: LogIndex(broker.appliedIndex), bytesMax: bytes)
+            guard let last = entries.last else { return end }
+            for entry in entries {
+                if checked >= Self.expiredMax || checkedBytes >= Self.expiredBytesMax, !isInBatch { return end }
+                (checked, checkedBytes) = (checked + 1, checkedBytes + entry.payload.count)
+                isInBatch = entry.continues
+                guard entry.kind == .command else { continue }
+                guard case .message(let draft, let hlc)? = try? Command(payload: entry.payload),
+                    Message(draft, id: entry.index.rawValue, hlc: hlc).hasExpired(at: now)
+                else { return end }
+                end = entry.index.rawValue
+            }
+            (next, bytes) = (last.index.next, min(bytes * 4, Self.bytesMax))
+        }
+        return end
+    }
+
+    /// Messages that were stored together go together, because they share an idempotency key.
+    private func endOfBatch(_ index: LogIndex) throws(StorageError) -> LogIndex {
+        var index = index
+        while index > kept.lowerBound, try log.entry(at: index).continues { index = index.previous }
+        return index
+    }
+
+    /// The entries to decide about, beginning with the last one that is gone already.
+    private var kept: ClosedRange<LogIndex> {
+        let applied = LogIndex(broker.appliedIndex)
+        return min(max(LogIndex(broker.keptAfter), log.summary.base.index), applied)...applied
+    }
+
+    private func excess(overBytes most: UInt64) -> UInt64 {
+        var (low, high) = (kept.lowerBound, kept.upperBound)
+        while low < high {
+            let middle = LogIndex(low.rawValue + (high.rawValue - low.rawValue) / 2)
+            if log.bytes(of: middle.next...kept.upperBound) <= most { high = middle } else { low = middle.next }
+        }
+        return low.rawValue
+    }
+}
+
+extension SegmentedLog {
+    /// Finds the last entry before the messages since a moment. Times never go back along the log.
+    ///
+    /// - Parameter range: begins with the entry before the first one to check; all others are in the log.
+    package func place(before moment: Timestamp, in range: ClosedRange<LogIndex>) throws(StorageError) -> LogIndex {
+        let stamp = HybridTimestamp(millisecondsSinceEpoch: moment.millisecondsSinceEpoch)
+        var earlier = range.lowerBound
+        var later = range.upperBound.next
+        while earlier.next < later {
+            let middle = LogIndex(earlier.rawValue + (later.rawValue - earlier.rawValue) / 2)
+            switch try lastStamp(after: earlier, through: middle) {
+            // Other entries have no time: they count with the message before them.
+            case nil: earlier = middle
+            case (_, let found)? where found < stamp: earlier = middle
+            case (let place, _)?: later = place
+            }
+        }
+        return earlier
+    }
+
+    /// The last message in a part of the log, and its clock reading.
+    package func lastStamp(
+        after first: LogIndex,
+        through last: LogIndex
+    ) throws(StorageError) -> (LogIndex, HybridTimestamp)? {
+        var index = last
+        while index > first {
+            let entry = try entry(at: index)
+            if entry.kind == .command, let stamp = Command.stamp(of: entry.payload) { return (index, stamp) }
+            index = index.previous
+        }
+        return nil
+    }
+}

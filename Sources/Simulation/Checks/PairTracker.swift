@@ -1,0 +1,55 @@
+import Raft
+
+/// The oracle's record of one leadership in a pair with a witness, used to check which members the leader may count.
+struct PairTracker {
+    let term: Term
+    /// The index of this term's no-op.
+    let start: LogIndex
+    /// When the leadership began, by the leader's clock.
+    let began: Instant
+    var isDegraded = false
+    /// The highest entry sent to the witness in this term.
+    private(set) var sentToWitness = LogIndex.zero
+    /// Since when the backup has lacked entries without getting any; nil while it has all.
+    private(set) var behindSince: Instant?
+    private var match = LogIndex.zero
+    /// Whether the backup has had everything it needs to be in.
+    private var hasPassed = false
+
+    init(term: Term, start: LogIndex, began: Instant) {
+        self.term = term
+        self.start = start
+        self.began = began
+    }
+
+    /// A backup that has this entry can be elected whatever the witness has.
+    var goal: LogIndex { max(start, sentToWitness) }
+
+    /// Whether the witness may have been sent this entry before there was a backup, so that its answer commits the
+    /// entry.
+    func isOlder(_ entry: EntryID) -> Bool { !hasPassed && entry.index < start }
+
+    mutating func sent(through last: LogIndex) { sentToWitness = max(sentToWitness, last) }
+
+    mutating func note(_ backup: RaftStatus.Peer, last: LogIndex, now: Instant) {
+        if backup.match >= last {
+            behindSince = nil
+        } else if behindSince == nil || backup.match > match {
+            behindSince = now
+        }
+        match = backup.match
+        hasPassed = hasPassed || match >= goal
+    }
+
+    /// Rule 3: whether the backup refuses connections, is silent, or is behind without progress. Rule 5: a new leader
+    /// waits less for a backup that it never heard, and not for ever for one that never had this term's no-op.
+    func isOut(_ backup: RaftStatus.Peer, _ settings: RaftSettings, now: Instant) -> Bool {
+        let patience = settings.degradeAfter
+        if backup.isRefused || now >= (backup.silentSince ?? began) + patience { return true }
+        guard hasPassed else {
+            let silence = backup.lastContact == nil ? min(patience, settings.electionTimeout * 2) : patience
+            return now >= began + silence
+        }
+        return behindSince.map { now >= $0 + patience } ?? false
+    }
+}

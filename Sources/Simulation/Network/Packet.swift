@@ -1,0 +1,37 @@
+import Raft
+import Replica
+import Storage
+
+/// An RPC in flight between two simulated processes.
+final class Packet {
+    let number: UInt64
+    let from: Int
+    let fromBoot: Int
+    let to: Int
+    /// The machine that gets it, which is not `to` if the address led elsewhere.
+    let line: Int
+    let sender: MemberIdentity
+    /// The starts of the sender.
+    let boots: BootHistory
+    /// The address of the sender.
+    let senderURL: String
+    let message: OutboundRPC
+    /// When it was sent, by the sender's wall clock, in microseconds since 1970.
+    let sent: Int64
+
+    init(number: UInt64, from replica: SimulatedReplica, to: Int, line: Int, _ message: OutboundRPC, sent: Int64) {
+        self.number = number
+        from = replica.machine.number
+        fromBoot = replica.boot
+        self.to = to
+        self.line = line
+        sender = replica.machine.identity
+        boots = replica.directory.recovered.boots
+        senderURL = replica.machine.address
+        self.message = message
+        self.sent = sent
+    }
+
+    var request: RPCRequest { message.request }
+    var lane: RPCRequest.Lane { message.request.lane }
+}

@@ -1,0 +1,70 @@
+import Messaging
+import Raft
+import Replica
+import Storage
+
+/// An event in the simulation. Machines and clients are identified by number, and a machine's processes by `boot`.
+enum SimulationEvent {
+    /// A process handles its inputs.
+    case turn(machine: Int, boot: Int)
+    /// A process's deadline may have come.
+    case wake(machine: Int, boot: Int)
+    /// The current write ends, a full disk is checked again, or the log is sealed.
+    case writer(machine: Int, boot: Int, call: Int)
+    /// Work that a replica wanted done on its disk happens now.
+    case diskWork(machine: Int, boot: Int, DiskWork)
+    /// The keeper of a process continues.
+    case scrubber(machine: Int, boot: Int, call: Int)
+    /// A node asks who is at the address where the cluster lists it.
+    case addressAsked(machine: Int, boot: Int, String)
+    /// A process that ended by itself is started again.
+    case restart(machine: Int, boot: Int)
+    /// A connection to the leader ended, and its machine is asked whether anybody listens.
+    case probe(machine: Int, boot: Int, leader: Int)
+    case requestArrives(Packet)
+    case replyArrives(Packet, DeliveryResult)
+    /// The oldest request of a lane may have timed out.
+    case laneTimeout(from: Int, boot: Int, to: Int, lane: RPCRequest.Lane)
+    case clientActs(Int)
+    case callArrives(ClientCall)
+    case callAnswered(ClientCall, CallOutcome)
+    case callExpires(ClientCall)
+    case adminTask(Int)
+    /// An operator asks a node to go on alone.
+    case promotion(SimulatedPromotion)
+    case administrationArrives(AdministrationCall)
+    case administrationAnswered(AdministrationCall, AdministrationOutcome)
+    case administrationExpires(AdministrationCall)
+    case fault(Int)
+    /// The faults end.
+    case heal
+    /// Messages from the time of the faults have arrived. Checks whether the remaining machines are enough.
+    case settleCore
+    /// Checks afterwards whether everything works again.
+    case inspect
+    case checkSplitBrain
+}
+
+/// The result of an RPC, as seen by its sender.
+enum DeliveryResult {
+    case replied(PacketReply)
+    /// Somebody else answered, or the connection ended.
+    case unserved(String)
+    /// The receiver said that it can't take part yet.
+    case notReady(String)
+    /// The connection was refused.
+    case refused
+}
+
+/// A member's reply to a `Packet`.
+struct PacketReply {
+    var answer: OutboundReply
+    var from: MemberIdentity
+    /// The starts of its sender.
+    var boots: BootHistory
+    /// The latest format that its sender reads.
+    var reads: Format
+    /// The sender's clock when the request came, in microseconds since 1970.
+    var received: Int64
+    var answered: Int64
+}

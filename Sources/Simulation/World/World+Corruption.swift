@@ -1,0 +1,112 @@
+import Raft
+import Replica
+import SimulatedDisk
+import Storage
+
+// Damaged disks: flipped bits, and processes whose log can't be read.
+extension World {
+    // MARK: Flips
+
+    /// Flips one bit on this machine's disk, unless that would lose something that no other disk has.
+    func flip(_ machine: Machine, _ target: InjectedFault.FlipTarget, _ number: Int) {
+        switch target {
+        case .log: flipLog(of: machine, number)
+        case .vote:
+            guard let bytes = machine.disk.bytes(of: "vote") else { return }
+            let copies = [bytes.prefix(512), bytes.dropFirst(4096)]
+            guard bytes.count == 4608, Array(copies[0]) == Array(copies[1]) else { return }
+            let offset = number % 1024
+            flip(machine, "vote", (offset < 512 ? 0 : 4096 - 512) + offset, number)
+        case .base:
+            let path = number % 2 == 0 ? "base" : "base.copy"
+            guard let bytes = machine.disk.bytes(of: path), bytes == machine.disk.bytes(of: "base"),
+                bytes == machine.disk.bytes(of: "base.copy")
+            else { return }
+            flip(machine, path, number / 2 % bytes.count, number)
+        case .derived:
+            let paths = machine.derivedFiles
+            guard !paths.isEmpty else { return }
+            let path = paths[number % paths.count]
+            guard let count = machine.disk.bytes(of: path)?.count, count > 0 else { return }
+            flip(machine, path, number / paths.count % count, number)
+        }
+    }
+
+    private func flip(_ machine: Machine, _ path: String, _ offset: Int, _ number: Int) {
+        statistics.count(.flip)
+        trace("\(machine.id): bit \(number % 8) of byte \(offset) of \(path) turns over")
+        machine.disk.flip(bit: number % 8, ofByte: offset, in: path)
+    }
+
+    /// Flips only bytes that a later batch vouches for, because damage to the last one can't be told from a torn write.
+    /// All of it must be committed, and on another good disk.
+    private func flipLog(of machine: Machine, _ number: Int) {
+        let last = oracle.lastStored(on: machine.number)
+        guard knobs.trimAfter == 0, oracle(of: machine).committed.holds(last), !machine.isWiped,
+            machines.contains(where: { other in
+                other.number != machine.number && other.kind != .witness && other.corruptAt == nil && !other.isWiped
+                    && oracle(of: machine).committed.membership.recognises(other.identity)
+                    && oracle.holds(last, on: other.number)
+            })
+        else { return }
+        let files = machine.vouched.sorted { $0.key < $1.key }.filter { $0.value > 0 }
+        let total = files.reduce(0) { $0 + $1.value }
+        guard total > 0 else { return }
+        var place = number % total
+        for (path, count) in files {
+            if place < count {
+                guard machine.disk.bytes(of: path)?.count ?? 0 > place else { return }
+                machine.corruptAt = now
+                return flip(machine, path, place, number)
+            }
+            place -= count
+        }
+    }
+
+    // MARK: Keepers
+
+    /// Whether both can reach each other.
+    func isConnected(_ one: Machine, _ other: Machine) -> Bool {
+        !links[one.number][other.number].isCut && !links[other.number][one.number].isCut
+    }
+
+    /// Begins to keep the log of a process that has opened its directory. Returns true if the process can take part at
+    /// once. With a damaged log, a node can't tell what it has promised.
+    func startScrubbing(_ machine: Machine, _ directory: DataDirectory) -> Bool {
+        let scrubber = SimulatedScrubber(world: self, machine: machine, directory: directory)
+        machine.scrubber = scrubber
+        // A start from a checkpoint has not read the whole log.
+        if !directory.recovered.corruption.isEmpty {
+            machine.vouched = [:]
+        } else if directory.recovered.checkpoint == nil {
+            machine.corruptAt = nil
+        }
+        let isIntact = directory.log.corruption.lostRanges.isEmpty
+        if !isIntact || knobs.scrub > 0 { scrubber.wake() }
+        return isIntact
+    }
+
+    /// Notes that other entries can be read than before.
+    func scrubberReports(_ scrubber: SimulatedScrubber) {
+        let machine = scrubber.machine
+        if let replica = machine.replica {
+            var health = LogHealth()
+            health.lost = scrubber.lost
+            replica.receive(.replica(.health(health)))
+        } else if scrubber.lost.isEmpty {
+            do throws(StorageError) {
+                try begin(machine, scrubber.directory)
+            } catch {
+                startFailed(machine, error)
+            }
+        }
+    }
+
+    func scrubberFailed(on machine: Machine, _ error: StorageError) {
+        if let replica = machine.replica {
+            replica.receive(.replica(.failed("the log can't be kept readable: \(error)")))
+        } else {
+            startFailed(machine, error)
+        }
+    }
+}

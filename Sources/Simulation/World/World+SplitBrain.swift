@@ -1,0 +1,25 @@
+import Raft
+
+// Two nodes that were promoted apart: neither is right, so both stop, and an operator chooses.
+extension World {
+    var acceptsLoss: Bool {
+        scenario.faults.contains { if case .promote(_, .acceptsLoss) = $0.fault { true } else { false } }
+    }
+
+    /// Checks that both know it once they can hear each other.
+    func checkSplitBrain() {
+        let newest = newestLines
+        let unaware = machines.filter { machine in
+            guard let replica = machine.replica else { return machine.isInUse && !machine.isLost }
+            return newest.contains { $0.epoch == replica.node.epoch } && replica.node.divergence == nil
+        }
+        if unaware.isEmpty {
+            statistics.promotedApart += 1
+            isOver = true
+        } else if now > apart + patience {
+            oracle.violation(.noConvergence, "\(unaware.map(\.id)) know nothing of \(newest.map(\.epoch))")
+        } else {
+            schedule(.checkSplitBrain, in: .milliseconds(10))
+        }
+    }
+}

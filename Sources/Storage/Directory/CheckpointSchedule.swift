@@ -1,0 +1,51 @@
+package import Raft
+
+/// Decides when to save a checkpoint, trading startup time against write overhead. One is also due after each
+/// membership change, so that a restarted node knows the change is committed without asking former members.
+package struct CheckpointSchedule: Sendable {
+    private let entriesMax: Int
+    private let bytesMax: Int
+
+    /// The last applied entry, and its chain value; nil before the first one since the start.
+    package private(set) var last: (id: EntryID, chain: ChainValue)?
+    private var entries = 0
+    private var bytes = 0
+    private var hasNewMembers = false
+    /// Whether the log begins later than at the last checkpoint, which makes that one useless.
+    private var hasNewBeginning = false
+
+    /// - Parameters:
+    ///   - entriesMax: a checkpoint is due after this many entries,
+    ///   - bytesMax: or after this many bytes of payload.
+    package init(entriesMax: Int = 50_000, bytesMax: Int = 32 << 20) {
+        self.entriesMax = entriesMax
+        self.bytesMax = bytesMax
+    }
+
+    package var isDue: Bool {
+        hasNewMembers || hasNewBeginning && last != nil || entries >= entriesMax || bytes >= bytesMax
+    }
+
+    /// Whether anything was applied since the last checkpoint.
+    package var hasNews: Bool { entries > 0 }
+
+    /// Counts an applied entry.
+    package mutating func add(_ entry: Entry) {
+        last = (entry.id, entry.chain)
+        entries += 1
+        bytes += entry.payload.count
+        if entry.kind == .membership { hasNewMembers = true }
+    }
+
+    package mutating func recordLogStart() { hasNewBeginning = true }
+
+    /// Notes that a checkpoint was made.
+    package mutating func begin() {
+        let last = last
+        self = CheckpointSchedule(entriesMax: entriesMax, bytesMax: bytesMax)
+        self.last = last
+    }
+
+    /// Starts over: the applied state comes from another node now.
+    package mutating func restart() { self = CheckpointSchedule(entriesMax: entriesMax, bytesMax: bytesMax) }
+}

@@ -1,0 +1,74 @@
+import Raft
+import Synchronization
+
+extension DataDirectory {
+    /// Lets the log begin after this base, which was made of the entries up to it, and frees the whole segments below.
+    /// Durable on return. After a crash at any point, the log begins there or where it did before.
+    ///
+    /// Throws `.outOfRange` if the log does not have the base's entry, `.diskFull` if there is no room for the base
+    /// itself.
+    package func trim(to base: StoredSnapshot) throws(StorageError) {
+        if base == self.base { return }
+        let (id, chain) = try log.identity(at: base.entry.index)
+        precondition(
+            (id, chain) == (base.entry, base.chain),
+            "a base at \(base.entry) with chain value \(base.chain), but the log has \(id) with \(chain)"
+        )
+        try begin(after: base)
+    }
+
+    /// The same, if the base's entry is known to be the log's although it can't be read there.
+    func begin(after base: StoredSnapshot) throws(StorageError) {
+        try guarded { state throws(StorageError) in
+            // Meanwhile the log may have been replaced by a snapshot, which goes on from a later base.
+            guard base.entry.index > log.summary.base.index else { return }
+            try log.recordReset()
+            try write(base, voidsThrough: nil, &state)
+            try log.trim(to: base.entry, base.chain)
+            published.withLock { $0.memberships.trim(through: base.entry.index) }
+            try remakeReserve(state)
+        }
+    }
+
+    /// Replaces everything in the log by this base, which another node made. Durable on return. After a crash at any
+    /// point, either nothing has changed, or the log is empty and continues after the base.
+    package func install(_ base: StoredSnapshot) throws(StorageError) {
+        try guarded { state throws(StorageError) in try install(base, &state) }
+    }
+
+    /// The same as part of a write. If that write is repeated because it found no room later on, the base is already
+    /// there.
+    func install(_ base: StoredSnapshot, _ state: inout State) throws(StorageError) {
+        if base == state.base?.base, log.summary.base == base.entry { return }
+        try raiseFormat(toRead: [base.membership])
+        let batch = log.lastBatch
+        try write(base, voidsThrough: batch, &state)
+        try log.replaceAll(with: base.entry, base.chain, voiding: batch)
+        published.withLock { $0.memberships = LoggedMemberships() }
+        try remakeReserve(state)
+    }
+
+    /// The cluster this node belongs to. Without one, it has no log.
+    var requiredCluster: ClusterID {
+        guard let cluster = identity.cluster else { preconditionFailure("a base for a node that has no cluster") }
+        return cluster
+    }
+
+    /// Keeps room for the next base, which will be about as large as this one.
+    private func remakeReserve(_ state: State) throws(StorageError) {
+        try reserve.remake(for: state.base.map { MirroredFile<SnapshotFile>.bytesNeeded(for: $0) } ?? 0)
+    }
+
+    private func write(_ base: StoredSnapshot, voidsThrough: UInt64?, _ state: inout State) throws(StorageError) {
+        let file = SnapshotFile(
+            cluster: requiredCluster,
+            incarnation: identity.incarnation,
+            number: (state.base?.number ?? 0) + 1,
+            voidsThrough: voidsThrough,
+            base: base
+        )
+        try reserve.withSpace { () throws(StorageError) in try MirroredFile<SnapshotFile>(disk: disk).write(file) }
+        state.base = file
+        published.withLock { $0.base = base }
+    }
+}

@@ -1,0 +1,79 @@
+import Raft
+
+/// A value that is stored in a `MirroredFile`.
+protocol MirroredFileContent: Hashable, Sendable {
+    static var path: String { get }
+    /// Of two contents, the one with the higher number counts.
+    var number: UInt64 { get }
+
+    func encoded() -> [UInt8]
+
+    /// Throws `.damaged` if the bytes are not what was written, `.foreign` or `.unsupported` if this node may not or
+    /// can't read them.
+    static func decode(_ bytes: [UInt8]) throws(StorageError) -> Self
+}
+
+/// A small, irreplaceable file that is stored twice. Each copy is replaced atomically, and a write is durable once both
+/// have it. After a crash, one copy has the last durable content or a newer one, and corruption of a single copy loses
+/// nothing.
+struct MirroredFile<Content: MirroredFileContent> {
+    let disk: any Disk
+
+    private var paths: [String] { [Content.path, Content.path + ".copy"] }
+
+    /// The newer of the contents that can be read, restored in both places; nil if neither file was ever made.
+    ///
+    /// - Parameter damage: gets what could not be read.
+    func open(noting corruption: inout [Corruption]) throws(StorageError) -> Content? {
+        var found: [Content] = []
+        var broken: [Corruption] = []
+        for path in paths {
+            guard let bytes = try disk.contents(of: path) else { continue }
+            do throws(StorageError) {
+                found.append(try Content.decode(bytes))
+            } catch {
+                guard case .damaged(let place) = error.code else { throw error }
+                broken.append(Corruption(file: path, offset: place.offset))
+            }
+        }
+        guard let content = found.max(by: { $0.number < $1.number }) else {
+            guard let first = broken.first else { return nil }
+            throw .damaged(first.file, at: first.offset, "neither it nor its copy can be read")
+        }
+        corruption += broken
+        if found != [content, content] { try restore(content) }
+        return content
+    }
+
+    /// How many bytes must be free to replace a content by a similar one.
+    static func bytesNeeded(for content: Content) -> Int { 2 * content.encoded().count }
+
+    /// Replaces the content. Durable on return.
+    ///
+    /// If the error is not final, the old content is unchanged. Everything that needs room comes first, because a copy
+    /// that was replaced can't be taken back.
+    func write(_ content: Content) throws(StorageError) {
+        let bytes = content.encoded()
+        do throws(StorageError) {
+            for path in paths { try disk.writeTemporary(for: path, bytes) }
+        } catch {
+            if !error.isFinal { for path in paths { try disk.remove(disk.temporary(of: path)) } }
+            throw error
+        }
+        try disk.finish { () throws(StorageError) in
+            for path in paths where try disk.size(disk.temporary(of: path)) != nil {
+                try disk.rename(disk.temporary(of: path), to: path)
+            }
+            try disk.syncDirectory("")
+        }
+    }
+
+    /// Without room, one readable file is enough until the next start.
+    private func restore(_ content: Content) throws(StorageError) {
+        do throws(StorageError) {
+            try write(content)
+        } catch {
+            guard error.isShortage else { throw error }
+        }
+    }
+}

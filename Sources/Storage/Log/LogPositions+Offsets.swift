@@ -1,0 +1,147 @@
+import Raft
+
+extension LogPositions {
+    /// Where the entries from `index` on are in one segment: as many as fit into `bytesMax`, but at least one. The
+    /// caller has checked that the log has `index...through`, and that they can be read.
+    func span(from index: LogIndex, through: LogIndex, bytesMax: Int) -> Span {
+        let segment = segments[place(of: index)]
+        let start = segment.first.distance(to: index)
+        let available = min(segment.offsets.count - start, index.distance(to: through) + 1)
+        let origin = Int(segment.offsets[start])
+        var low = 1
+        var high = available
+        while low < high {
+            let middle = (low + high + 1) / 2
+            // Not written as a sum, which could overflow.
+            if end(of: start + middle - 1, in: segment) - origin <= bytesMax { low = middle } else { high = middle - 1 }
+        }
+        return Span(
+            file: segment.file,
+            first: index,
+            offsets: Array(segment.offsets[start..<start + low]),
+            end: end(of: start + low - 1, in: segment)
+        )
+    }
+
+    /// The size of the records of these entries, as far as the log has them. An estimate if some can't be read.
+    func bytes(of range: ClosedRange<LogIndex>) -> Int {
+        segments.reduce(0) { sum, segment in
+            guard let held = self.range(of: segment), held.overlaps(range) else { return sum }
+            let part = held.clamped(to: range)
+            let last = segment.first.distance(to: part.upperBound)
+            let places = segment.offsets[segment.first.distance(to: part.lowerBound)...last]
+            guard let first = places.first(where: { $0 != Self.nowhere }) else { return sum }
+            return sum + end(of: last, in: segment) - Int(first)
+        }
+    }
+
+    /// The record of the entry at `index`, which the log has; nil if it can't be read.
+    func record(of index: LogIndex) -> (SegmentFile, offset: Int)? {
+        let segment = segments[place(of: index)]
+        let offset = segment.offsets[segment.first.distance(to: index)]
+        return offset == Self.nowhere ? nil : (segment.file, Int(offset))
+    }
+
+    /// The id and chain value of the entry at `index`, which the log has, if its record can't be read: the next segment
+    /// begins with them.
+    func identityBehindGap(at index: LogIndex) -> (EntryID, ChainValue)? {
+        guard let next = segments.first(where: { $0.first == index.next && !$0.offsets.isEmpty }),
+            next.start.id.index == index
+        else { return nil }
+        return (next.start.id, next.start.chain)
+    }
+
+    /// The oldest segment, if the log no longer needs anything in it and it is not the last one.
+    var emptied: SegmentFile? {
+        guard segments.count > 1 else { return nil }
+        let oldest = segments[0]
+        return oldest.offsets.isEmpty || oldest.next <= summary.base.index.next ? oldest.file : nil
+    }
+
+    /// The last entry of the segments that hold nothing after `index`. A log that begins after it needs none of them.
+    /// Nil if there is none beyond the present beginning.
+    func endOfWholeSegments(through index: LogIndex) -> LogIndex? {
+        let whole = segments.dropLast().prefix { $0.next <= index.next }
+        guard let end = whole.last?.next.previous, end > summary.base.index else { return nil }
+        return end
+    }
+
+    /// Notes that the `emptied` segment was removed.
+    mutating func removeEmptied() {
+        segments.removeFirst()
+    }
+
+    /// The segment with the entry at `index`.
+    func place(of index: LogIndex) -> Int {
+        var low = 0
+        var high = segments.count
+        while high - low > 1 {
+            let middle = (low + high) / 2
+            if segments[middle].first <= index { low = middle } else { high = middle }
+        }
+        while segments[low].offsets.isEmpty { low -= 1 }
+        precondition(
+            index >= segments[low].first && index < segments[low].next,
+            "no segment holds entry \(index) of \(summary)"
+        )
+        return low
+    }
+
+    private func end(of place: Int, in segment: Segment) -> Int {
+        let behind = segment.offsets[(place + 1)...].first { $0 != Self.nowhere }
+        return behind.map { Int($0) } ?? segment.end
+    }
+
+    // MARK: Damage
+
+    /// The entries of this segment that belong to the log; nil if there are none.
+    func range(of segment: Segment) -> ClosedRange<LogIndex>? {
+        let first = max(segment.first, summary.base.index.next)
+        return first < segment.next ? first...segment.next.previous : nil
+    }
+
+    /// Everything that can't be read, by segment.
+    var corruption: [Corruption] {
+        segments.flatMap { segment -> [Corruption] in
+            let ranges = range(of: segment).map { held in
+                unreadable.ranges.filter { $0.overlaps(held) }.map { $0.clamped(to: held) }
+            }
+            guard let ranges, !ranges.isEmpty else {
+                return segment.corruptAt.map { [Corruption(file: segment.file.path, offset: $0)] } ?? []
+            }
+            return ranges.map { Corruption(file: segment.file.path, offset: place(of: $0, in: segment), entries: $0) }
+        }
+    }
+
+    /// The damage at the entry at `index`, which the log has.
+    func corruption(at index: LogIndex) -> Corruption {
+        let segment = segments[place(of: index)]
+        return Corruption(
+            file: segment.file.path,
+            offset: place(of: index...index, in: segment),
+            entries: index...index
+        )
+    }
+
+    /// Notes damage in the segment with this number, and the entries that can't be read because of it.
+    mutating func note(corruptionAt offset: Int, ofSegment sequence: UInt64, entries: ClosedRange<LogIndex>?) {
+        guard let position = segments.firstIndex(where: { $0.file.header.sequence == sequence }) else { return }
+        segments[position].corruptAt = min(segments[position].corruptAt ?? offset, offset)
+        if let entries { unreadable.insert(entries) }
+    }
+
+    /// Notes that this segment was rewritten, and holds these entries now.
+    mutating func replace(_ place: Int, with file: SegmentFile, _ rewrite: SegmentRewrite, _ entries: [Entry]) {
+        segments[place].file = file
+        segments[place].offsets = rewrite.offsets
+        segments[place].first = entries.first?.index ?? segments[place].first
+        segments[place].end = rewrite.content.count
+        segments[place].corruptAt = nil
+        fill(entries[...])
+    }
+
+    private func place(of range: ClosedRange<LogIndex>, in segment: Segment) -> Int {
+        let offset = segment.offsets[segment.first.distance(to: range.lowerBound)]
+        return offset == Self.nowhere ? segment.corruptAt ?? segment.end : Int(offset)
+    }
+}

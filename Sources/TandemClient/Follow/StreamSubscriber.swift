@@ -1,0 +1,134 @@
+import FoundationEssentials
+import HTTPClient
+import Messaging
+
+/// Delivers messages in order from a node's stream, and reconnects to another node after a failure.
+actor StreamSubscriber {
+    /// A node without messages sends a sign of life every 15 s.
+    static let streaming = HTTPClientRequest.Streaming(mediaType: "text/event-stream", silenceMax: .seconds(20))
+
+    private let client: TandemClient
+    private let recipient: String?
+    private let sender: String?
+    /// Messages up to here were fetched.
+    private var after: UInt64
+    /// The id of the last event, from which any node can continue.
+    private var lastEvent: String?
+    private var stream: HTTPClientStream?
+    private var events = EventReader()
+    /// Whether the current stream has brought a message.
+    private var isFruitful = false
+    private var fetched: ArraySlice<Message> = []
+    /// The error that follows the fetched messages.
+    private var failure: TandemError?
+    private var clusterTime = ClusterTimeEstimate()
+    /// A node has confirmed that the undelivered messages up to this id have expired.
+    private var expiredThrough: UInt64 = 0
+
+    init(client: TandemClient, recipient: String?, sender: String?, after: UInt64) {
+        self.client = client
+        self.recipient = recipient
+        self.sender = sender
+        self.after = after
+    }
+
+    /// The next message; nil if the task is cancelled.
+    func next() async throws -> Message? {
+        do {
+            while true {
+                while let message = fetched.first {
+                    let isExpired = try await hasExpired(message)
+                    fetched = fetched.dropFirst()
+                    if !isExpired { return message }
+                }
+                if let failure { throw failure }
+                try await fetch()
+                if let newest = fetched.last { clusterTime.advance(to: newest.timestamp) }
+            }
+        } catch let error as TandemError where error.code == .cancelled {
+            return nil
+        } catch is CancellationError {
+            return nil
+        }
+    }
+
+    /// Whether a message expired while it was buffered. The estimated time only prompts the question and a node
+    /// decides it, so a wrong local clock can't drop a live message.
+    private func hasExpired(_ message: Message) async throws -> Bool {
+        guard let expires = message.expires else { return false }
+        guard message.id > expiredThrough else { return true }
+        guard clusterTime.hasReached(expires) else { return false }
+        let live = try? await client.messages(
+            recipient: recipient,
+            sender: sender,
+            after: message.id - 1,
+            limit: 1,
+            consistency: .stale
+        )
+        try Task.checkCancellation()
+        // Without a verdict (an outage, or a 410), the message is delivered. Failing would lose the buffer.
+        if let live { expiredThrough = live.start }
+        guard message.id > expiredThrough else { return true }
+        clusterTime.rewind(before: expires)
+        return false
+    }
+
+    private func fetch() async throws {
+        guard let stream else { return try await begin() }
+        if let piece = await stream.next() { return try handle(events.read(piece)) }
+        self.stream = nil
+        try Task.checkCancellation()
+        guard !isFruitful else { return }
+        // The node stops, has lost its primary, or is a witness beside nodes without streams. This read waits until the
+        // cluster serves, or reports that it does not.
+        client.nodes.turnAway()
+        try await client.sleep(CallPlan.firstPause, because: "a node has ended its stream")
+        let page = try await client.messages(recipient: recipient, sender: sender, after: after)
+        // An event's name leads back to where an operator's promotion began anew; an id does not.
+        guard lastEvent == nil, !page.messages.isEmpty else { return }
+        after = page.next
+        fetched = page.messages[...]
+    }
+
+    private func begin() async throws {
+        let news = try await client.news(recipient: recipient, sender: sender, after: after, lastEvent: lastEvent)
+        // Ids can be reused after a forced promotion, which ends all streams.
+        expiredThrough = 0
+        switch news {
+        case .stream(let stream):
+            self.stream = stream
+            (events, isFruitful) = (EventReader(), false)
+        case .page(let page):
+            let isStuck = page.next == after || !page.hasMore
+            (after, lastEvent) = (page.next, nil)
+            fetched = page.messages[...]
+            if page.messages.isEmpty, isStuck { try await Task.sleep(for: client.configuration.pollInterval) }
+        }
+    }
+
+    private func handle(_ events: [EventReader.Event]) throws {
+        let decoder = JSONDecoder()
+        for event in events {
+            if let id = event.id {
+                lastEvent = id
+                after = UInt64(id.prefix { $0 != "." }) ?? after
+            }
+            guard !event.data.isEmpty else { continue }
+            switch event.name {
+            case "message":
+                do {
+                    fetched.append(try decoder.decode(Message.self, from: Data(event.data)))
+                } catch {
+                    throw TandemError(.invalidResponse, "an event of the stream is not a message: \(error)")
+                }
+                isFruitful = true
+            case "gap":
+                let problem = ProblemDetails(firstKept: after &+ 1)
+                failure = TandemError(.rejected, "\(problem.title): \(problem.detail ?? "")", problem: problem)
+                return
+            // Later releases may send other events.
+            default: break
+            }
+        }
+    }
+}

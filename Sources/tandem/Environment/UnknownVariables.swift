@@ -1,0 +1,38 @@
+import FoundationEssentials
+
+/// Finds environment variables that are meant for this program but match no option.
+enum UnknownVariables {
+    /// What to tell the user about this process's environment.
+    static func warnings() -> [String] {
+        find(in: ProcessInfo.processInfo.environment.keys, options: Tandem.options).map { name, meant in
+            let question = meant.map { "; \($0) may be meant" } ?? ""
+            return "\(name) in the environment is no option of tandem\(question)"
+        }
+    }
+
+    /// A variable that was probably meant to name the members of the cluster.
+    static var ofMembers: (name: String, meant: String)? {
+        for case (let name, let meant?) in find(in: ProcessInfo.processInfo.environment.keys, options: Tandem.options)
+        where ["TANDEM_VOTER", "TANDEM_WITNESS", "TANDEM_JOIN"].contains(meant) { return (name, meant) }
+        return nil
+    }
+
+    /// - Parameters:
+    ///   - names: of all variables in the environment.
+    ///   - options: of all subcommands, without their dashes.
+    /// - Returns: each stray variable, and the one that was probably meant.
+    static func find(in names: some Sequence<String>, options: Set<String>) -> [(name: String, meant: String?)] {
+        let known = options.map(EnvironmentArguments.variable)
+        return names.filter { $0.hasPrefix("TANDEM_") && !known.contains($0) && !isOfKubernetes($0) }.sorted().map {
+            name in
+            let distances = known.map { (name: $0, distance: $0.difference(from: name).count) }
+            let nearest = distances.filter { $0.distance < 4 }.min { ($0.distance, $0.name) < ($1.distance, $1.name) }
+            return (name, nearest?.name)
+        }
+    }
+
+    /// Kubernetes tells every pod about services such as `tandem` and `tandem-lb`.
+    private static func isOfKubernetes(_ name: String) -> Bool {
+        name.contains(/_SERVICE_(HOST|PORT)/) || name.hasSuffix("_PORT") || name.contains(/_PORT_\d/)
+    }
+}

@@ -1,0 +1,75 @@
+import HTTPClient
+import Logging
+import Node
+import Raft
+import Replica
+
+/// The first phase of a graceful shutdown, while the node still serves. A primary transfers leadership, which avoids an
+/// election timeout, and every write gets a response.
+struct ShutdownDrain {
+    let replica: NodeRuntime
+    let logger: Logger
+
+    /// How long a primary waits for a backup that may soon be able to take over: one that has just started, or lags.
+    /// Also how long a former primary waits for the next one.
+    private static let patience = Duration.seconds(3)
+    /// The same if no backup can be reached: enough for one that is being restarted.
+    private static let patienceWithoutBackup = Duration.milliseconds(500)
+    private static let pause = Duration.milliseconds(20)
+
+    func run() async {
+        await nameSuccessor()
+        await awaitOutcomes()
+    }
+
+    /// Returns once another node leads, or none can take over. Returns at once on a node that does not lead.
+    private func nameSuccessor() async {
+        let start = ContinuousClock.now
+        while true {
+            switch await transfer() {
+            case .transferred(let successor):
+                return logger.notice("handed over", metadata: ["to": "\(successor)"])
+            case .notAccepted:
+                return
+            case .noSuccessor, .timedOut, .alreadyUnderWay, nil:
+                let backups = replica.status.members.filter { $0.kind == .voter && $0.id != replica.status.nodeID }
+                guard !backups.isEmpty else { return }
+                guard ContinuousClock.now - start < Self.patience(with: backups) else {
+                    return logger.warning("stopping without a successor: no other voter could take over in time")
+                }
+                try? await Task.sleep(for: Self.pause)
+            }
+        }
+    }
+
+    /// Nil if there is no outcome in time: this node is no longer the primary, and no other is known.
+    private func transfer() async -> TransferOutcome? {
+        await outcome { replica.transferLeadership(to: nil, completion: $0) }
+    }
+
+    /// Writes that this node took as the primary and did not commit are decided by the first entry of the next primary,
+    /// whether that is the successor named here or another node. It can tell this node only while this node listens.
+    private func awaitOutcomes() async {
+        let end = ContinuousClock.now + Self.patience
+        while replica.status.role != .leader, replica.status.metrics.pendingWrites > 0, ContinuousClock.now < end {
+            try? await Task.sleep(for: Self.pause)
+        }
+    }
+
+    private static func patience(with backups: [ReplicaStatus.Member]) -> Duration {
+        let areGone = backups.allSatisfy { PortProbe.probe(url: $0.url, timeout: .milliseconds(100)) == .refused }
+        return areGone ? patienceWithoutBackup : patience
+    }
+
+    /// The replica's answer; nil after a second.
+    private func outcome<Value: Sendable>(of ask: (@escaping @Sendable (Value) -> Void) -> Void) async -> Value? {
+        let (answers, answer) = AsyncStream.makeStream(of: Value.self)
+        ask { answer.yield($0) }
+        let limit = Task {
+            try await Task.sleep(for: .seconds(1))
+            answer.finish()
+        }
+        defer { limit.cancel() }
+        return await answers.first { _ in true }
+    }
+}

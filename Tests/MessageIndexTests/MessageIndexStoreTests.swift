@@ -1,0 +1,307 @@
+import Foundation
+import GRDB
+import Raft
+import SimulatedDisk
+import Storage
+import XCTest
+
+@testable import MessageIndex
+
+final class MessageIndexStoreTests: XCTestCase {
+    private var directory = ""
+    private var path: String { directory + "/view.db" }
+
+    override func setUpWithError() throws {
+        directory = FileManager.default.temporaryDirectory.path + "/tandem-view-\(UInt64.random(in: 0 ... .max))"
+        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    }
+
+    override func tearDownWithError() throws {
+        try FileManager.default.removeItem(atPath: directory)
+    }
+
+    func testFindsByRecipientAndSenderInOrder() throws {
+        let view = open()
+        try feed(view, [(2, "alice", "bob"), (3, "carol", "bob"), (5, "alice", "dave"), (6, "alice", "bob")])
+        XCTAssertEqual(try ids(view, recipient: "bob"), [2, 3, 6])
+        XCTAssertEqual(try ids(view, sender: "alice"), [2, 5, 6])
+        XCTAssertEqual(try ids(view, recipient: "bob", sender: "alice"), [2, 6])
+        XCTAssertEqual(try ids(view, recipient: "nobody"), [])
+        XCTAssertEqual(try ids(view, recipient: "bob", after: 2, through: 5), [3])
+        XCTAssertEqual(try ids(view, recipient: "bob", limit: 2), [2, 3])
+        XCTAssertEqual(try ids(view, recipient: "bob", newestFirst: true, limit: 2), [6, 3])
+        XCTAssertEqual(try ids(view, recipient: "bob", sender: "alice", after: 2, newestFirst: true), [6])
+        XCTAssertEqual(view.position, IndexPosition(index: 6, chain: ChainValue(6)))
+    }
+
+    func testB20GoesOnWhereItWasClosed() throws {
+        let view = open()
+        try feed(view, [(2, "alice", "bob")])
+        try view.close()
+        var asked: IndexPosition?
+        let again = open { position in
+            asked = position
+            return true
+        }
+        XCTAssertEqual(asked, IndexPosition(index: 2, chain: ChainValue(2)))
+        try feed(again, [(3, "alice", "bob")])
+        XCTAssertEqual(try ids(again, recipient: "bob"), [2, 3])
+    }
+
+    func testIsMadeAnewForAnotherHistory() throws {
+        let view = open()
+        try feed(view, [(2, "alice", "bob")])
+        try view.close()
+        let again = open { _ in false }
+        XCTAssertEqual(again.position, .start)
+        XCTAssertEqual(try ids(again, recipient: "bob"), [])
+    }
+
+    func testIsMadeAnewWhereTheFileIsNoDatabase() throws {
+        try Data("this is not a database, and long enough to be read as one header or another".utf8)
+            .write(to: URL(filePath: path))
+        let view = open()
+        try feed(view, [(2, "alice", "bob")])
+        XCTAssertEqual(try ids(view, recipient: "bob"), [2])
+    }
+
+    func testNamesThatLookAlikeAreTwo() throws {
+        let (composed, decomposed) = ("Zo\u{EB}", "Zoe\u{308}")
+        let view = open()
+        try feed(view, [(2, "alice", composed), (3, "alice", decomposed)])
+        try feed(view, [(4, decomposed, "bob"), (5, composed, "bob")])
+        XCTAssertEqual(try ids(view, recipient: composed), [2])
+        XCTAssertEqual(try ids(view, recipient: decomposed), [3])
+        XCTAssertEqual(try ids(view, sender: decomposed), [4])
+        XCTAssertEqual(try ids(view, sender: composed), [5])
+    }
+
+    func testIsMadeAnewWhereAnotherVersionMadeIt() throws {
+        let view = open()
+        try feed(view, [(2, "alice", "bob")])
+        try view.close()
+        let file = try DatabaseQueue(path: path)
+        try file.writeWithoutTransaction { try $0.execute(sql: "PRAGMA user_version = 3") }
+        try file.close()
+        XCTAssertEqual(open().position, .start)
+    }
+
+    /// For want of room, or because it may not write there.
+    func testAViewThatCantBeMadeIsEmptyUntilItCan() throws {
+        try Data([1]).write(to: URL(filePath: directory + "/file"))
+        let view = MessageIndexStore.open(path: directory + "/file/view.db") { _ in true }
+        XCTAssertEqual(view.position, .start)
+        XCTAssertThrowsError(try view.restore())
+        XCTAssertThrowsError(try feed(view, [(2, "alice", "bob")]))
+        try FileManager.default.removeItem(atPath: directory + "/file")
+        try FileManager.default.createDirectory(atPath: directory + "/file", withIntermediateDirectories: true)
+        try view.restore()
+        try feed(view, [(2, "alice", "bob")])
+        XCTAssertEqual(try ids(view, recipient: "bob"), [2])
+    }
+
+    func testAViewFoundDamagedIsMadeAnew() throws {
+        let view = open()
+        try feed(view, (2...4000).map { ($0, "alice", "bob \($0)") })
+        try view.close()
+        let file = try FileHandle(forUpdating: URL(filePath: path))
+        let size = try file.seekToEnd()
+        // All but the first pages, which say what the tables are and how far the view has come.
+        try file.seek(toOffset: 8 * 4096)
+        try file.write(contentsOf: Data(repeating: 0xAA, count: Int(size) - 8 * 4096))
+        try file.close()
+        let damaged = open()
+        XCTAssertThrowsError(try ids(damaged, recipient: "bob 7"))
+        XCTAssertEqual(damaged.position, .start)
+        try damaged.restore()
+        try feed(damaged, [(2, "alice", "bob")])
+        XCTAssertEqual(try ids(damaged, recipient: "bob"), [2])
+    }
+
+    /// A page with a wrong id would lack a message, or have one twice.
+    func testNoDamagedRowIsRead() throws {
+        let row = IndexRow(party: 7, postings: [Posting(id: 3), Posting(id: 300, expires: 9), Posting(id: 70_001)])
+        let steps = row.steps
+        XCTAssertEqual(try IndexRow(party: 7, last: 70_001, steps: steps).postings, row.postings)
+        for bit in 0..<steps.count * 8 {
+            var damaged = steps
+            damaged[bit / 8] ^= 1 << (bit % 8)
+            XCTAssertThrowsError(try IndexRow(party: 7, last: 70_001, steps: damaged), "bit \(bit)")
+        }
+        XCTAssertThrowsError(try IndexRow(party: 8, last: 70_001, steps: steps))
+        XCTAssertThrowsError(try IndexRow(party: 7, last: 70_002, steps: steps))
+        XCTAssertThrowsError(try IndexRow(party: 7, last: 70_001, steps: steps.prefix(3)))
+    }
+
+    func testFeedingTheSameMessagesAgainChangesNothing() throws {
+        let view = open()
+        try feed(view, [(2, "alice", "bob"), (3, "alice", "bob")])
+        try feed(view, [(3, "alice", "bob")])
+        XCTAssertEqual(try ids(view, recipient: "bob"), [2, 3])
+    }
+
+    /// What is newest is in memory until there is enough of it, or until the view is closed.
+    func testFindsWhatIsInMemoryAndWhatIsInTheFiles() throws {
+        let view = open()
+        try feed(view, (1...10).map { ($0, "alice", $0 % 2 == 0 ? "even" : "odd") })
+        try view.write()
+        XCTAssertEqual(view.writtenPosition, position(10))
+        try feed(view, (11...20).map { ($0, "carol", $0 % 2 == 0 ? "even" : "odd") })
+        XCTAssertEqual(view.writtenPosition, position(10))
+        XCTAssertEqual(try ids(view, recipient: "even", after: 6), [8, 10, 12, 14, 16, 18, 20])
+        XCTAssertEqual(try ids(view, recipient: "even", after: 6, limit: 3), [8, 10, 12])
+        XCTAssertEqual(try ids(view, recipient: "even", after: 6, through: 14), [8, 10, 12, 14])
+        XCTAssertEqual(try ids(view, recipient: "even", newestFirst: true, limit: 7), [20, 18, 16, 14, 12, 10, 8])
+        XCTAssertEqual(try ids(view, recipient: "even", newestFirst: true, limit: 2), [20, 18])
+        XCTAssertEqual(try ids(view, recipient: "odd", sender: "alice", after: 5), [7, 9])
+        XCTAssertEqual(try ids(view, recipient: "odd", sender: "carol"), [11, 13, 15, 17, 19])
+        // A crash: the files are opened as they are.
+        XCTAssertEqual(open().position, position(10))
+        try view.close()
+        XCTAssertEqual(open().position, position(20))
+    }
+
+    /// Any page of any view is what a filter over all messages gives.
+    func testEveryPageIsAsAFilterOverAllMessagesGives() throws {
+        var random = SeededGenerator(seed: 4711)
+        let view = open()
+        var all: [(UInt64, String, String)] = []
+        // Few parties with many messages, so that they fill several rows each.
+        for _ in 1...12 {
+            let first = (all.last?.0 ?? 0) + .random(in: 1...1000, using: &random)
+            let batch = (0..<UInt64.random(in: 1...900, using: &random)).map { number in
+                let (from, to) = (Int.random(in: 0...2, using: &random), Int.random(in: 0...3, using: &random))
+                return (first + 3 * number, "s\(from)", "r\(to)")
+            }
+            all += batch
+            try feed(view, batch)
+            if Bool.random(using: &random) { try view.write() }
+        }
+        let last = try XCTUnwrap(all.last?.0)
+        for _ in 1...400 {
+            let sender = Bool.random(using: &random) ? "s\(Int.random(in: 0...3, using: &random))" : nil
+            let recipient = sender == nil || .random(using: &random) ? "r\(Int.random(in: 0...4, using: &random))" : nil
+            let after = UInt64.random(in: 0..<last, using: &random)
+            let through = UInt64.random(in: after + 1...last, using: &random)
+            let (newestFirst, limit) = (Bool.random(using: &random), Int.random(in: 1...700, using: &random))
+            let wanted = all.filter {
+                $0.0 > after && $0.0 <= through && (sender ?? $0.1) == $0.1 && (recipient ?? $0.2) == $0.2
+            }
+            let found = try ids(
+                view,
+                recipient: recipient,
+                sender: sender,
+                after: after,
+                through: through,
+                newestFirst: newestFirst,
+                limit: limit
+            )
+            let expected = (newestFirst ? wanted.reversed() : wanted).prefix(limit).map(\.0)
+            XCTAssertEqual(found, expected, "\(sender ?? "-") to \(recipient ?? "-") in \(after)...\(through)")
+        }
+    }
+
+    // MARK: Messages that are gone
+
+    private var files: [String] {
+        let files = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+        return files.filter { $0.hasSuffix(".db") }.sorted()
+    }
+
+    private func position(_ index: UInt64) -> IndexPosition {
+        IndexPosition(index: LogIndex(index), chain: ChainValue(UInt32(index)))
+    }
+
+    /// Batches of a thousand to two recipients, as they come in while all but the last of them are forgotten.
+    private func feed(_ view: MessageIndexStore, batches: ClosedRange<UInt64>, keeping kept: UInt64) throws {
+        for batch in batches {
+            let ids = (batch - 1) * 1000 + 1...batch * 1000
+            try feed(view, ids.map { ($0, "alice", $0 % 2 == 0 ? "even" : "odd") })
+            if ids.upperBound > kept { try view.forget(through: position(ids.upperBound - kept)) }
+        }
+    }
+
+    func testTheRoomOfMessagesThatAreGoneComesBack() throws {
+        let view = open()
+        try feed(view, batches: 1...160, keeping: 60_000)
+        let names = files
+        XCTAssertGreaterThan(names.count, 1)
+        XCTAssertLessThan(names.count, 5)
+        XCTAssertFalse(names.contains("view.db"), "the first part is gone: \(names)")
+        let expected = Array(stride(from: UInt64(140_002), through: 160_000, by: 2))
+        XCTAssertEqual(try ids(view, recipient: "even", after: 140_000, limit: 20_000), expected, "across the parts")
+        XCTAssertEqual(
+            try ids(view, recipient: "even", after: 140_000, newestFirst: true, limit: 20_000),
+            expected.reversed()
+        )
+        XCTAssertEqual(try ids(view, recipient: "odd", after: 143_000, through: 159_001, limit: 9000).count, 8001)
+
+        // All of it is there again after a start.
+        try view.close()
+        let again = open()
+        XCTAssertEqual(again.position, position(160_000))
+        XCTAssertEqual(try ids(again, recipient: "even", after: 140_000, limit: 20_000), expected)
+        try feed(again, batches: 161...190, keeping: 20_000)
+        XCTAssertEqual(
+            try ids(again, recipient: "even", after: 189_990),
+            [189_992, 189_994, 189_996, 189_998, 190_000]
+        )
+        XCTAssertEqual(Set(names).intersection(files), [], "all of them are gone by now")
+    }
+
+    /// One that was made before anybody thought of removing messages is in one file.
+    func testALargeViewWithLittleThatIsKeptIsMadeAnew() throws {
+        let view = open()
+        for batch in 1...70 as ClosedRange<UInt64> {
+            try feed(view, ((batch - 1) * 1000 + 1...batch * 1000).map { ($0, "alice", "bob") })
+        }
+        try view.forget(through: position(69_000))
+        XCTAssertEqual(view.position, position(69_000), "what is kept is fed again")
+        XCTAssertEqual(files, ["view-69000.db"])
+        try feed(view, (69_001...70_000).map { ($0, "alice", "bob") })
+        XCTAssertEqual(try ids(view, recipient: "bob", after: 69_000, limit: 2), [69_001, 69_002])
+    }
+
+    func testAPartThatIsMissingIsNotOverlooked() throws {
+        let view = open()
+        try feed(view, batches: 1...100, keeping: 40_000)
+        try view.close()
+        let names = files
+        XCTAssertGreaterThan(names.count, 2)
+        try FileManager.default.removeItem(atPath: directory + "/" + names[1])
+        XCTAssertEqual(open().position, .start)
+    }
+
+    private func open(isOfThisLog: (IndexPosition) -> Bool = { _ in true }) -> MessageIndexStore {
+        MessageIndexStore.open(path: path, isOfThisLog: isOfThisLog)
+    }
+
+    private func feed(_ view: MessageIndexStore, _ messages: [(UInt64, String, String)]) throws {
+        let last = try XCTUnwrap(messages.last?.0)
+        try view.feed(
+            messages.map { IndexedMessage(id: $0.0, sender: $0.1, recipient: $0.2) },
+            through: LogIndex(last),
+            chain: ChainValue(UInt32(last))
+        )
+    }
+
+    private func ids(
+        _ view: MessageIndexStore,
+        recipient: String? = nil,
+        sender: String? = nil,
+        after: UInt64 = 0,
+        through: UInt64? = nil,
+        newestFirst: Bool = false,
+        limit: Int = 100
+    ) throws -> [UInt64] {
+        let query = IndexQuery(
+            recipient: recipient,
+            sender: sender,
+            after: after,
+            through: through ?? view.position.index.rawValue,
+            newestFirst: newestFirst,
+            limit: limit
+        )
+        return try view.search(query).ids
+    }
+}

@@ -1,0 +1,91 @@
+import Foundation
+import Messaging
+import Raft
+import SimulatedDisk
+import XCTest
+
+@testable import MessageIndex
+
+/// Expiry, skipping and the row budget in index searches.
+final class SearchTests: XCTestCase {
+    private let now = Timestamp(millisecondsSinceEpoch: 1_800_000_000_000)
+
+    func testExpiredRowsAreNotRead() throws {
+        let view = try index(
+            (1...10_000).map {
+                IndexedMessage(id: $0, sender: "a", recipient: "inbox", expires: $0 == 5000 ? nil : now)
+            }
+        )
+        for newestFirst in [false, true] {
+            let matches = try view.search(query(view, sender: nil, newestFirst: newestFirst))
+            XCTAssertEqual(matches.ids, [5000])
+            XCTAssertLessThanOrEqual(matches.rowsRead, 2)
+        }
+    }
+
+    func testTheShorterListLeadsTheSearch() throws {
+        for (sender, recipient) in [("a", "inbox"), ("z", "other")] {
+            var records = (1...10_000).map { IndexedMessage(id: $0, sender: sender, recipient: recipient) }
+            records[4999] = IndexedMessage(id: 5000, sender: "z", recipient: "inbox")
+            let view = try index(records)
+            for newestFirst in [false, true] {
+                let matches = try view.search(query(view, sender: "z", newestFirst: newestFirst))
+                XCTAssertEqual(matches.ids, [5000])
+                XCTAssertLessThanOrEqual(matches.rowsRead, 4)
+            }
+        }
+    }
+
+    func testSearchesThatStopAtTheBudgetResumeWithoutLoss() throws {
+        var random = SeededGenerator(seed: 16)
+        var expected: [UInt64] = []
+        let records = (1...20_000 as ClosedRange<UInt64>).map { id in
+            let time = now.millisecondsSinceEpoch - 1 + UInt64.random(in: 0...2, using: &random)
+            let expires = Bool.random(using: &random) ? Timestamp(millisecondsSinceEpoch: time) : nil
+            let isMatch = Int.random(in: 0..<700, using: &random) == 0 || id > 19_990
+            if isMatch, expires ?? .latest > now { expected.append(id) }
+            let (sender, recipient) = isMatch ? ("z", "inbox") : id % 2 == 0 ? ("a", "inbox") : ("z", "other")
+            return IndexedMessage(id: id, sender: sender, recipient: recipient, expires: expires)
+        }
+        let view = try index(Array(records.prefix(19_000)))
+        try view.feed(records, through: 20_000, chain: .empty)
+        for newestFirst in [false, true] {
+            var query = query(view, sender: "z", newestFirst: newestFirst)
+            query.rowBudget = 4
+            var pages: [[UInt64]] = []
+            while pages.count < 1000 {
+                let matches = try view.search(query)
+                pages.append(matches.ids)
+                guard let last = matches.stoppedAt else { break }
+                if newestFirst { query.through = last - 1 } else { query.after = last }
+            }
+            XCTAssertGreaterThan(pages.count, 1)
+            XCTAssertEqual(pages.flatMap { $0 }, newestFirst ? expected.reversed() : expected)
+        }
+    }
+
+    private func query(_ view: MessageIndexStore, sender: String?, newestFirst: Bool) -> IndexQuery {
+        IndexQuery(
+            recipient: "inbox",
+            sender: sender,
+            after: 0,
+            through: view.position.index.rawValue,
+            newestFirst: newestFirst,
+            limit: 100,
+            now: now
+        )
+    }
+
+    private func index(_ records: [IndexedMessage]) throws -> MessageIndexStore {
+        let directory = FileManager.default.temporaryDirectory.path + "/tandem-search-\(UUID())"
+        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        let view = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
+        addTeardownBlock {
+            try view.close()
+            try FileManager.default.removeItem(atPath: directory)
+        }
+        try view.feed(records, through: LogIndex(UInt64(records.count)), chain: .empty)
+        try view.write()
+        return view
+    }
+}

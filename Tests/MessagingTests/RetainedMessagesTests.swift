@@ -1,0 +1,44 @@
+import XCTest
+
+@testable import Messaging
+
+final class RetainedMessagesTests: XCTestCase {
+    /// The same, one by one.
+    private struct Model {
+        var entries: [(index: UInt64, isMessage: Bool)] = []
+        var after: UInt64 = 0
+
+        var kept: [UInt64] { entries.filter { $0.isMessage && $0.index > after }.map(\.index) }
+        var lastForgotten: UInt64 { entries.last { $0.isMessage && $0.index <= after }?.index ?? 0 }
+    }
+
+    func testCountsAsIfEachWereLookedAt() {
+        for seed in 1...200 as ClosedRange<UInt64> {
+            var state = seed
+            func draw(_ count: UInt64) -> UInt64 {
+                state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
+                return (state >> 33) % count
+            }
+            var kept = RetainedMessages()
+            var model = Model()
+            for _ in 0..<100 {
+                if draw(8) == 0, kept.end > 0 {
+                    let last = draw(kept.end) + 1
+                    kept.forget(through: last)
+                    model.after = max(model.after, last)
+                } else {
+                    let isMessage = draw(3) > 0
+                    kept.add(isMessage: isMessage)
+                    model.entries.append((kept.end, isMessage))
+                }
+                XCTAssertEqual(kept.count, UInt64(model.kept.count), "seed \(seed)")
+                XCTAssertEqual(kept.first, model.kept.first, "seed \(seed)")
+                XCTAssertEqual(kept.lastForgotten, model.lastForgotten, "seed \(seed)")
+                let limit = draw(12) + 1
+                var trimmed = kept
+                trimmed.forget(through: kept.excess(over: limit))
+                XCTAssertEqual(trimmed.count, min(kept.count, limit), "seed \(seed)")
+            }
+        }
+    }
+}

@@ -1,0 +1,114 @@
+import Foundation
+import Messaging
+import Raft
+import Replica
+import SimulatedDisk
+import Synchronization
+import XCTest
+
+@testable import Node
+
+/// The forming of a new cluster on disks that fail.
+final class BootstrapTests: XCTestCase {
+    private var cluster: LocalCluster?
+
+    override func tearDownWithError() throws {
+        try cluster?.tearDown()
+        cluster = nil
+    }
+
+    /// A node that waited on, with a disk that lost what it promised, would be a danger and no use.
+    func testADiskThatFailsMeanwhileEndsTheNode() throws {
+        let cluster = try LocalCluster(2)
+        self.cluster = cluster
+        let (first, second) = (cluster.nodes[0], cluster.nodes[1])
+        let disk = FaultyDisk(seed: 1)
+        first.faultyDisk = disk
+        first.mayFail = true
+        try FileManager.default.createDirectory(atPath: first.path, withIntermediateDirectories: true)
+        try cluster.start(first)
+        disk.cutPower()
+        try cluster.start(second)
+        let reason = try cluster.eventually("the node ends") { first.endpoint.failure.withLock { $0 } }
+        XCTAssertTrue(reason.contains("the cluster can't be formed"), reason)
+        try cluster.stopWithoutItsDisk(first)
+    }
+
+    /// A node that waits for its cluster gets no messages, and others may have some.
+    func testFollowersOfANodeWithoutAClusterAreSentElsewhere() throws {
+        let cluster = try LocalCluster(2)
+        self.cluster = cluster
+        try cluster.start(cluster.nodes[0])
+        let replica = try XCTUnwrap(cluster.nodes[0].running?.replica)
+        let isCutOff = Mutex(false)
+        let subscription = replica.subscribe(to: MessageFilter()) { news in
+            if case .cutOff = news { isCutOff.withLock { $0 = true } }
+        }
+        defer { subscription.cancel() }
+        try cluster.eventually("it is told so") { isCutOff.withLock { $0 } ? true : nil }
+    }
+
+    /// What it wrote from then on would be gone with the process.
+    func testANodeWhoseDirectoryIsDeletedEnds() throws {
+        let cluster = try LocalCluster(1)
+        self.cluster = cluster
+        let node = cluster.nodes[0]
+        node.mayFail = true
+        try cluster.startAll()
+        _ = try cluster.send("before", to: cluster.primary())
+        try FileManager.default.removeItem(atPath: node.path)
+        node.running?.replica.propose(
+            [Command.unstampedPayload(of: Draft(sender: "a", recipient: "b", content: "after"))],
+            copies: 1,
+            hold: .zero
+        ) { outcome in
+            if case .committed = outcome { XCTFail("it is nowhere") }
+        }
+        let reason = try cluster.eventually("the node ends") { node.endpoint.failure.withLock { $0 } }
+        XCTAssertTrue(reason.contains("deleted"), reason)
+        try cluster.stopWithoutItsDisk(node)
+    }
+
+    /// The first voter would take an answer without complaint for a way to itself, and form the cluster.
+    func testNobodyAnswersTheFirstVoterBeforeLookingForIt() throws {
+        let cluster = try LocalCluster(2)
+        self.cluster = cluster
+        cluster.nodes[0].url = "http://127.0.0.1:1"
+        let replica = try cluster.open(cluster.nodes[1])
+        let bootstrap = replica.bootstrap
+        let question = BootstrapRequest(
+            from: "a",
+            list: bootstrap.configuration.members.map(BootstrapRequest.Listed.init)
+        )
+        func answer() throws -> PeerHTTPResponse { bootstrap.answer(try WireJSON.encode(question)) }
+        guard case .unavailable(let reason) = try answer() else { return XCTFail("it knows nothing of a yet") }
+        XCTAssertTrue(reason.contains("has just started"), reason)
+        replica.start()
+        let reply = try cluster.eventually("it has looked for a") { () -> BootstrapReply? in
+            guard case .answer(let body, _)? = try? answer() else { return nil }
+            return try? WireJSON.decode(BootstrapReply.self, from: body)
+        }
+        XCTAssertNotNil(reply.senderUnreachable)
+    }
+
+    /// Backups would lead every client and every message to an address where nobody answers.
+    func testNoClusterFormsAroundAWrongURLOfItsFirstVoter() throws {
+        let cluster = try LocalCluster(2)
+        self.cluster = cluster
+        let first = cluster.nodes[0]
+        let rightURL = first.url
+        first.url = "http://127.0.0.1:1"
+        try cluster.startAll()
+        let problem = try cluster.eventually("the first voter says what is wrong") {
+            first.running?.replica.status.problems.first { $0.detail.contains("can't reach this node") }
+        }
+        XCTAssertEqual(problem.name, .forming)
+        XCTAssert(problem.detail.contains("at http://127.0.0.1:1: b ("), problem.detail)
+        XCTAssertNil(first.running?.replica.status.clusterID)
+
+        try cluster.stopAll()
+        first.url = rightURL
+        try cluster.startAll()
+        XCTAssertEqual(try cluster.primary().id, "a")
+    }
+}

@@ -1,0 +1,99 @@
+import Foundation
+import MessageIndex
+import Messaging
+import Raft
+import Replica
+import Storage
+import XCTest
+
+@testable import Node
+
+/// Lists for one recipient while the view lacks more than can be read for one answer.
+final class IndexTests: XCTestCase {
+    private var cluster: LocalCluster?
+    private var directory = ""
+
+    override func tearDownWithError() throws {
+        try cluster?.tearDown()
+        cluster = nil
+        if !directory.isEmpty { try FileManager.default.removeItem(atPath: directory) }
+    }
+
+    func testAViewThatIsBeingMadeIsNamedAtOnce() throws {
+        let log = try makeLog()
+        let last = log.summary.last.index
+        let feeder = feeder(log, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
+        let reader = reader(log, feeder)
+        feeder.advance(to: last)
+        feeder.recordDistance()
+        guard case .beingMade = feeder.condition else { return XCTFail("\(feeder.condition)") }
+        guard case .failure(.indexing) = try page(reader, through: last) else { return XCTFail("an answer") }
+        // The end of the log is near enough to be read.
+        let late = try page(reader, after: last.rawValue - 5, through: last).get()
+        XCTAssertEqual(late.messages.map(\.content), ["at last"])
+        feeder.start()
+        defer { feeder.stop() }
+        try cluster?.eventually("the view is made") { feeder.position == last ? true : nil }
+        let found = try page(reader, through: last).get()
+        XCTAssertEqual(found.messages.map(\.content), ["at last"])
+        XCTAssertFalse(found.more)
+    }
+
+    func testAViewThatCantBeMadeIsDoneWithoutAndTriedAgain() throws {
+        let log = try makeLog()
+        let last = log.summary.last.index
+        // In the place of the directory that it belongs into.
+        try Data([1]).write(to: URL(fileURLWithPath: directory + "/obstacle"))
+        let feeder = feeder(log, MessageIndexStore.open(path: directory + "/obstacle/view.db") { _ in true })
+        let reader = reader(log, feeder)
+        feeder.start()
+        defer { feeder.stop() }
+        feeder.advance(to: last)
+        try cluster?.eventually("it can't be made") { if case .stuck = feeder.condition { true } else { nil } }
+        let first = try page(reader, through: last).get()
+        XCTAssertEqual(first.messages.count, 0)
+        XCTAssertTrue(first.more, "\(first.scannedThrough) of \(last) entries are too much for one page")
+        let second = try page(reader, after: first.scannedThrough, through: last).get()
+        XCTAssertEqual(second.messages.map(\.content), ["at last"])
+        try FileManager.default.removeItem(atPath: directory + "/obstacle")
+        try FileManager.default.createDirectory(atPath: directory + "/obstacle", withIntermediateDirectories: true)
+        try cluster?.eventually("the view is made, though nothing is written") { feeder.position == last ? true : nil }
+    }
+
+    /// One with more in it than is read for one page, all but the last message for others than bob.
+    private func makeLog() throws -> SegmentedLog {
+        directory = FileManager.default.temporaryDirectory.path + "/tandem-index-\(UUID().uuidString)"
+        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        let cluster = try LocalCluster(1)
+        self.cluster = cluster
+        try cluster.startAll()
+        let node = try cluster.primary()
+        let content = String(repeating: "x", count: 4 << 20)
+        for _ in 0...ScanBudget.bytesMax / content.utf8.count {
+            guard case .committed = try cluster.send(content, to: node, recipient: "carol") else {
+                throw LocalCluster.TimedOut(description: "a large message")
+            }
+        }
+        guard case .committed = try cluster.send("at last", to: node) else {
+            throw LocalCluster.TimedOut(description: "the last message")
+        }
+        return try XCTUnwrap(node.running?.directory.log)
+    }
+
+    private func feeder(_ log: SegmentedLog, _ view: MessageIndexStore) -> BackgroundIndexer {
+        BackgroundIndexer(log: log, view: view, logger: LocalCluster.logger, onCorruption: {})
+    }
+
+    private func reader(_ log: SegmentedLog, _ feeder: BackgroundIndexer) -> MessageReader {
+        MessageReader(log: log, view: feeder, threadsMax: 1, waitingMax: 9, onCorruption: {})
+    }
+
+    private func page(
+        _ reader: MessageReader,
+        after: UInt64 = 0,
+        through: LogIndex
+    ) throws -> Result<QueryResult, ReadFailure> {
+        let query = MessageQuery(MessageFilter(recipient: "bob"), after: after, through: through.rawValue, limit: 10)
+        return try XCTUnwrap(cluster).wait { done in reader.page(query, completion: done) }
+    }
+}

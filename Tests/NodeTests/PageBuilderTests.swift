@@ -1,0 +1,91 @@
+import Messaging
+import XCTest
+
+@testable import Node
+
+final class PageBuilderTests: XCTestCase {
+    func testStopsAtTheLimit() {
+        var builder = PageBuilder(query: query(through: 10, limit: 2))
+        builder.take(message(3))
+        XCTAssertFalse(builder.isFull)
+        builder.take(message(5))
+        XCTAssertTrue(builder.isFull)
+        XCTAssertFalse(builder.isDone)
+        builder.skip(to: 6)
+        builder.take(message(7))
+        XCTAssertTrue(builder.isDone)
+        XCTAssertEqual(builder.page.messages.map(\.id), [3, 5])
+        XCTAssertEqual(builder.page.scannedThrough, 6)
+        XCTAssertTrue(builder.page.more)
+    }
+
+    func testAFullPageIsTheLastWhereNothingFollows() {
+        var builder = PageBuilder(query: query(through: 10, limit: 1))
+        builder.take(message(3))
+        builder.skip(to: 10)
+        XCTAssertTrue(builder.isFull)
+        XCTAssertFalse(builder.page.more)
+    }
+
+    func testStopsAtTheBytes() {
+        var builder = PageBuilder(query: query(through: 10, limit: 100, bytesMax: 4))
+        builder.take(message(1))
+        XCTAssertTrue(builder.isFull)
+    }
+
+    func testThereIsNoMoreOnceEverythingWasLookedAt() {
+        var builder = PageBuilder(query: query(through: 10, limit: 2))
+        builder.take(message(3))
+        builder.skip(to: 10)
+        XCTAssertFalse(builder.page.more)
+        XCTAssertEqual(builder.page.scannedThrough, 10)
+    }
+
+    func testTheNewestFirst() {
+        var builder = PageBuilder(query: query(through: 10, order: .descending, limit: 2))
+        XCTAssertEqual(builder.page.scannedThrough, 11)
+        builder.take(message(9))
+        builder.skip(to: 6)
+        builder.take(message(5))
+        XCTAssertTrue(builder.isFull)
+        XCTAssertEqual(builder.remaining, 1...4)
+        XCTAssertEqual(builder.page.scannedThrough, 5)
+        XCTAssertTrue(builder.page.more)
+        builder.skip(to: 1)
+        XCTAssertFalse(builder.page.more)
+        XCTAssertEqual(builder.page.scannedThrough, 1)
+    }
+
+    func testWhatTheLogNoLongerHasIsNotLookedFor() {
+        for order in MessageQuery.Order.allCases {
+            var builder = PageBuilder(query: query(through: 10, order: order, limit: 2))
+            builder.forget(through: 7, lastMessage: 7)
+            XCTAssertEqual(builder.remaining, 8...10)
+            builder.forget(through: 12, lastMessage: 12)
+            XCTAssertFalse(builder.page.more)
+        }
+    }
+
+    /// Otherwise a client would not notice that messages in the middle are missing.
+    func testAPageHasNoHoleWhereMessagesAreRemovedMeanwhile() {
+        var builder = PageBuilder(query: query(through: 100, limit: 10))
+        for id in 1...4 as ClosedRange<UInt64> { builder.take(message(id)) }
+        builder.forget(through: 50, lastMessage: 50)
+        for id in 51...53 as ClosedRange<UInt64> { builder.take(message(id)) }
+        XCTAssertEqual(builder.page.messages.map(\.id), [51, 52, 53])
+        XCTAssertEqual(builder.page.forgottenThrough, 50)
+    }
+
+    private func query(
+        through: UInt64,
+        order: MessageQuery.Order = .ascending,
+        limit: Int,
+        bytesMax: Int = 1000
+    ) -> MessageQuery {
+        MessageQuery(after: 0, through: through, order: order, limit: limit, bytesMax: bytesMax)
+    }
+
+    private func message(_ id: UInt64) -> Message {
+        Message(id: id, sender: "alice", recipient: "bob", content: "12345", hlc: HybridTimestamp(rawValue: id))
+    }
+}

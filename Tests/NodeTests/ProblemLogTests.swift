@@ -1,0 +1,42 @@
+import Raft
+import XCTest
+
+@testable import Node
+
+final class ProblemLogTests: XCTestCase {
+    private let forming = ReplicaStatus.Problem(name: .forming, detail: "Start b.")
+
+    private func unreachable(_ member: NodeID) -> ReplicaStatus.Problem {
+        ReplicaStatus.Problem(name: .memberUnreachable, detail: "\(member) does not answer.", member: member)
+    }
+
+    private func time(_ seconds: Double) -> Instant { .zero + .milliseconds(Int(seconds * 1000)) }
+
+    func testAProblemIsLoggedOnceWhenItLastsAndOnceWhenItIsOver() {
+        var log = ProblemLog()
+        XCTAssertEqual(log.note([forming], now: time(0)), [])
+        XCTAssertEqual(log.note([forming], now: time(0.9)), [])
+        let begins = ProblemLog.Line(isOver: false, name: .forming, detail: "Start b.")
+        XCTAssertEqual(log.note([forming], now: time(1)), [begins])
+        XCTAssertEqual(log.note([.init(name: .forming, detail: "Start b, quickly.")], now: time(2)), [])
+        XCTAssertEqual(log.note([], now: time(3)), [ProblemLog.Line(isOver: true, name: .forming)])
+        XCTAssertEqual(log.note([], now: time(4)), [])
+    }
+
+    func testWhatPassesSoonIsNotLogged() {
+        var log = ProblemLog()
+        for second in 0..<9 {
+            XCTAssertEqual(log.note([forming], now: time(Double(second))), [])
+            XCTAssertEqual(log.note([], now: time(Double(second) + 0.5)), [])
+        }
+    }
+
+    func testEachMemberIsAProblemOfItsOwn() {
+        var log = ProblemLog()
+        _ = log.note([unreachable("b")], now: time(0))
+        XCTAssertEqual(log.note([unreachable("b"), unreachable("c")], now: time(1)).map(\.member), ["b"])
+        let lines = log.note([unreachable("c")], now: time(2))
+        XCTAssertEqual(lines.map(\.member), ["b", "c"])
+        XCTAssertEqual(lines.map(\.isOver), [true, false])
+    }
+}

@@ -1,0 +1,245 @@
+import Messaging
+import Raft
+import Storage
+import XCTest
+
+@testable import Node
+@testable import Replica
+
+final class WireCodingTests: XCTestCase {
+    private let sender = MemberIdentity(id: "a", incarnation: Incarnation(.max))
+    private let receiver = MemberIdentity(id: "b", incarnation: 7)
+    private let cluster = ClusterID(high: 1, low: 2)
+
+    func testRequestsSurviveTheWire() throws {
+        let entry = Entry(id: EntryID(term: 2, index: 5), kind: .command, payload: [7], after: .empty)
+        let append = AppendEntries(
+            term: 2,
+            previous: EntryID(term: 1, index: 4),
+            previousChain: ChainValue(.max),
+            entries: [entry],
+            commit: 3
+        )
+        try assertSurvives(.appendEntries(append), PeerPath.replicate, ReplicateBody(append))
+        let entries = EntryCoding.encode(append.entries)
+        try assertSurvives(
+            .appendEntries(append),
+            PeerPath.replicate,
+            ReplicateBody(append, entryBytes: entries.count),
+            followedBy: entries
+        )
+        // What follows must be what was announced.
+        let (inside, behind) = (ReplicateBody(append), ReplicateBody(append, entryBytes: entries.count))
+        XCTAssertNil(inside.request(followedBy: entries[...]), "entries inside and behind")
+        XCTAssertNil(behind.request(), "no entries at all")
+        XCTAssertNil(behind.request(followedBy: entries.dropLast()), "a part of the entries")
+        var silent = inside
+        silent.append?.entries = nil
+        XCTAssertNil(silent.request(), "an append that does not say where its entries are")
+        let heartbeat = Heartbeat(term: 9, commit: 8, round: 7)
+        try assertSurvives(.heartbeat(heartbeat), PeerPath.replicate, ReplicateBody(heartbeat))
+        let far = Heartbeat(term: 9, commit: 3, leaderCommit: 800, round: 7)
+        try assertSurvives(.heartbeat(far), PeerPath.replicate, ReplicateBody(far))
+        let idle = Heartbeat(term: 9, commit: 8, round: 7, pause: .milliseconds(150))
+        try assertSurvives(.heartbeat(idle), PeerPath.replicate, ReplicateBody(idle))
+        // No backup waits for ever, whatever it is told.
+        var endless = ReplicateBody(idle)
+        endless.heartbeat?.pause = .max
+        guard case .heartbeat(let bounded) = endless.request() else { return XCTFail("no heartbeat") }
+        XCTAssertEqual(bounded.pause, .seconds(1))
+        let mark = HistoryMark(entry: EntryID(term: 3, index: 8), chain: ChainValue(.max))
+        for verdict in [HistoryVerdict.open, .majority, .nobody] {
+            let marked = Heartbeat(term: 9, commit: 8, round: 7, mark: mark, verdict: verdict)
+            try assertSurvives(.heartbeat(marked), PeerPath.replicate, ReplicateBody(marked))
+        }
+        let last = EntryID(term: 3, index: 2)
+        for vote in [
+            RequestVote(term: 4, isPreVote: true, lastEntry: last),
+            RequestVote(term: 4, isPreVote: false, lastEntry: last, isTransfer: true),
+        ] {
+            try assertSurvives(.requestVote(vote), PeerPath.vote, VoteBody(vote))
+        }
+        let question = ReadIndex(term: 5, round: 1 << 52)
+        try assertSurvives(.readIndex(question), PeerPath.readIndex, ReadIndexBody(question))
+        let handOver = TimeoutNow(term: 5)
+        try assertSurvives(.timeoutNow(handOver), PeerPath.takeOver, TimeoutNowBody(handOver))
+        let snapshot = Snapshot(
+            last: EntryID(term: 3, index: 40),
+            chain: ChainValue(7),
+            membership: Membership([.init(id: "a", kind: .voter, incarnation: 1, url: "http://127.0.0.1:1")]),
+            state: [1, 2, 3]
+        )
+        let install = InstallSnapshot(term: 4, snapshot: snapshot)
+        let body = SnapshotBody(install, cluster: ClusterID(high: 1, low: 2))
+        try assertSurvives(.installSnapshot(install), PeerPath.snapshot, body)
+    }
+
+    func testRepliesSurviveTheWire() throws {
+        let accepted = AppendEntries.Reply(term: 2, outcome: .accepted(match: 7))
+        let conflict = AppendEntries.Reply(
+            term: 2,
+            outcome: .conflict(rejected: 9, hint: EntryID(term: 1, index: 3))
+        )
+        for reply in [accepted, conflict] {
+            let body = try roundTrip(ReplicateReplyBody(reply))
+            XCTAssertEqual(body.reply, .appendEntries(reply))
+        }
+        let heartbeat = Heartbeat.Reply(term: 3, round: 5)
+        XCTAssertEqual(try roundTrip(ReplicateReplyBody(heartbeat)).reply, .heartbeat(heartbeat))
+        var history = Heartbeat.Comparison()
+        history.equalThrough = 4
+        history.different = HistoryMark(entry: EntryID(term: 3, index: 8), chain: ChainValue(1))
+        history.own = ChainValue(2)
+        history.end = HistoryMark(entry: EntryID(term: 3, index: 9), chain: ChainValue(3))
+        let compared = Heartbeat.Reply(term: 3, round: 5, history: history)
+        XCTAssertEqual(try roundTrip(ReplicateReplyBody(compared)).reply, .heartbeat(compared))
+        let vote = RequestVote.Reply(term: 3, isPreVote: false, granted: true)
+        XCTAssertEqual(try roundTrip(VoteReplyBody(vote)).reply, .requestVote(vote))
+        for index in [LogIndex(9), nil] {
+            let answer = ReadIndex.Reply(term: 6, round: 1 << 52, index: index)
+            XCTAssertEqual(try roundTrip(ReadIndexReplyBody(answer)).reply, .readIndex(answer))
+        }
+        let tookOver = TimeoutNow.Reply(term: 6)
+        XCTAssertEqual(try roundTrip(TimeoutNowBody(tookOver)).reply, .timeoutNow(tookOver))
+    }
+
+    func testARequestOfAnotherClusterOrForAnotherNodeIsForeign() throws {
+        let body = try encoded(VoteBody(RequestVote(term: 1, isPreVote: false, lastEntry: .zero)), to: receiver)
+        let others = [
+            InboundRPC.Receiver(cluster: ClusterID(high: 1, low: 3), member: receiver),
+            InboundRPC.Receiver(cluster: cluster, member: MemberIdentity(id: "c", incarnation: 7)),
+            InboundRPC.Receiver(cluster: cluster, member: MemberIdentity(id: "b", incarnation: 8)),
+        ]
+        for receiver in others {
+            let result = decode(PeerPath.vote, body, for: receiver)
+            guard case .failure(let refusal) = result, case .foreign = refusal.response else {
+                return XCTFail("passed on for \(receiver)")
+            }
+        }
+    }
+
+    func testTheEpochOfASenderSurvivesTheWire() throws {
+        let vote = VoteBody(RequestVote(term: 1, isPreVote: false, lastEntry: .zero))
+        let here = InboundRPC.Receiver(cluster: cluster, member: receiver)
+        func received(_ note: EpochMetadata?) throws -> Epoch? {
+            let body = try encoded(vote, to: receiver, note)
+            return try? decode(PeerPath.vote, body, for: here).get().epoch
+        }
+        let epoch = Epoch(number: 3, id: .max, parent: 1 << 63, fork: LogIndex(1 << 40))
+        XCTAssertEqual(try received(EpochMetadata(epoch)), epoch)
+        XCTAssertEqual(try received(EpochMetadata(.initial)), .initial)
+        var damaged = try XCTUnwrap(EpochMetadata(epoch))
+        damaged.parent = "x"
+        XCTAssertNil(try received(damaged))
+    }
+
+    func testNonsenseIsMalformed() throws {
+        let empty = try encoded(ReplicateBody(), to: receiver)
+        for body in [[], Array("{}".utf8), Array("[1]".utf8), empty] {
+            let here = InboundRPC.Receiver(cluster: cluster, member: receiver)
+            let result = decode(PeerPath.replicate, body, for: here)
+            guard case .failure(let refusal) = result, case .malformed = refusal.response else {
+                return XCTFail("passed on: \(String(decoding: body, as: UTF8.self))")
+            }
+        }
+    }
+
+    func testAFoundingSurvivesTheWire() throws {
+        let membership = Membership([
+            .init(id: "b", kind: .voter, incarnation: Incarnation(.max), url: "http://127.0.0.1:2"),
+            .init(id: "a", kind: .witness, incarnation: 1, url: "http://127.0.0.1:1"),
+        ])
+        let founded = try roundTrip(BootstrapRequest.Announcement(cluster: cluster, membership: membership))
+        XCTAssertEqual(founded.membership?.0, cluster)
+        XCTAssertEqual(founded.membership?.1, membership)
+        var twice = founded
+        twice.members.append(founded.members[0])
+        XCTAssertNil(twice.membership)
+    }
+
+    func testAnAnswerSaysWhenItsRequestArrived() throws {
+        let answer = OutboundReply(
+            content: .reply(.timeoutNow(TimeoutNow.Reply(term: 6))),
+            epoch: .initial,
+            hlc: .zero,
+            known: KnownBoot(count: 3, id: 8),
+            knowsBoot: false,
+            diskFull: false,
+            roomBytes: 1 << 20
+        )
+        let question = ReplyEncoder.RequestContext(sender: sender, received: 55, hasBootMetadata: true)
+        guard case .answer(let body, sender.id) = coding.response(.answer(answer), to: question) else {
+            return XCTFail("no answer")
+        }
+        let decoded = try WireJSON.decode(ReplyEnvelope<TimeoutNowBody>.self, from: body)
+        XCTAssertEqual(decoded.clock?.received, 55)
+        XCTAssertEqual(decoded.knownBoot, 3)
+        XCTAssertEqual(decoded.boot, 4)
+    }
+
+    /// Releases that only count starts don't know what a process beside another is.
+    func testAnEarlierReleaseIsToldToEndInItsOwnWords() throws {
+        var answer = OutboundReply(
+            content: .besideAnother(reason: "another process"),
+            epoch: .initial,
+            hlc: .zero,
+            knowsBoot: false,
+            diskFull: false,
+            roomBytes: 0
+        )
+        let earlier = ReplyEncoder.RequestContext(sender: sender, received: nil, hasBootMetadata: false)
+        guard case .foreign("another process") = coding.response(.answer(answer), to: earlier) else {
+            return XCTFail("not told")
+        }
+        answer.content = .removed
+        guard case .answer = coding.response(.answer(answer), to: earlier) else { return XCTFail("not answered") }
+    }
+
+    private var coding: ReplyEncoder {
+        ReplyEncoder(own: receiver, ownBoots: EncodedBoots(BootHistory(count: 4, ids: [9])), reads: .latest)
+    }
+
+    private func decode(
+        _ path: String,
+        _ body: [UInt8],
+        for receiver: InboundRPC.Receiver
+    ) -> Result<InboundRPC, InboundRPC.Refusal> {
+        let answering = InboundRPC.ReplyTarget(coding: coding, received: 0) { _ in }
+        return InboundRPC.decode(path: path, body: body, receiver: receiver, answering: answering)
+    }
+
+    private func assertSurvives(
+        _ request: RPCRequest,
+        _ path: String,
+        _ body: some WireValue,
+        followedBy bytes: [UInt8] = [],
+        line: UInt = #line
+    ) throws {
+        let here = InboundRPC.Receiver(cluster: cluster, member: receiver)
+        let decoded = try decode(path, try encoded(body, to: receiver) + bytes, for: here).get()
+        XCTAssertEqual(decoded.request, request, line: line)
+        XCTAssertEqual(decoded.from, sender, line: line)
+        XCTAssertEqual(decoded.hlc, HybridTimestamp(rawValue: 77), line: line)
+    }
+
+    private func encoded(
+        _ body: some WireValue,
+        to receiver: MemberIdentity,
+        _ epoch: EpochMetadata? = nil
+    ) throws -> [UInt8] {
+        try WireJSON.encode(
+            RequestEnvelope(
+                cluster: cluster.description,
+                from: WireIdentity(sender),
+                to: WireIdentity(receiver),
+                epoch: epoch,
+                hlc: HybridTimestamp(rawValue: 77),
+                body: body
+            )
+        )
+    }
+
+    private func roundTrip<Value: WireValue>(_ value: Value) throws -> Value {
+        try WireJSON.decode(Value.self, from: try WireJSON.encode(value))
+    }
+}

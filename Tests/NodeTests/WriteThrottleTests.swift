@@ -1,0 +1,81 @@
+import Messaging
+import Raft
+import Replica
+import Synchronization
+import XCTest
+
+@testable import Node
+
+/// What happens when writes outpace a message index.
+final class WriteThrottleTests: XCTestCase {
+    private final class Record: Sendable {
+        let admitted = Mutex<[Int]>([])
+        let refused = Mutex<[String]>([])
+    }
+
+    private let record = Record()
+    /// Far enough ahead that the throttle's own timer admits nothing.
+    private let start = Clocks.monotonic() + .seconds(3600)
+
+    func testDelaysAreProportionalAndBounded() {
+        let throttle = throttle(holding: [1000, 2000, 10_000])
+        for (milliseconds, count) in [(99, 0), (100, 1), (299, 1), (300, 2), (999, 2), (1000, 3)] {
+            XCTAssertEqual(throttle.admitDue(at: start + .milliseconds(milliseconds)), count < 3)
+            XCTAssertEqual(record.admitted.withLock { $0 }, Array([1000, 2000, 10_000].prefix(count)))
+        }
+    }
+
+    func testWritesAreReleasedOnceTheIndexHasCaughtUp() {
+        let throttle = throttle(holding: [1000, 2000])
+        throttle.peerLags(until: start)
+        XCTAssertFalse(throttle.admitDue(at: start))
+        XCTAssertEqual(record.admitted.withLock { $0 }, [1000, 2000])
+    }
+
+    func testRefusedWritesAreNeverProposed() {
+        let throttle = throttle(holding: [1, 2, 3, 4])
+        throttle.stop()
+        XCTAssertFalse(throttle.admitDue(at: start + .seconds(9)))
+        XCTAssertEqual(record.refused.withLock { $0 }, ["overloaded", "stopping", "stopping", "stopping"])
+        XCTAssertEqual(record.admitted.withLock { $0 }, [])
+    }
+
+    func testABackupWithAStalledIndexStaysReadyAndSlowsThePrimary() throws {
+        let cluster = try LocalCluster(2)
+        cluster.replicaSettings = RaftSettings(electionTimeout: .seconds(3))
+        defer { XCTAssertNoThrow(try cluster.tearDown()) }
+        try cluster.startAll()
+        let node = try cluster.primary()
+        let primary = try XCTUnwrap(node.running?.replica)
+        let other = try XCTUnwrap(cluster.nodes.first { $0 !== node })
+        let backup = try XCTUnwrap(other.running?.replica)
+        let feeder = try XCTUnwrap(backup.view)
+        feeder.stop()
+        let content = String(repeating: "x", count: 1 << 20)
+        for _ in 0...ScanBudget.bytesMax >> 20 { _ = try cluster.send(content, to: node, recipient: "carol") }
+        try cluster.eventually("the backup reports its lag") { () -> Bool? in
+            feeder.recordDistance()
+            return primary.view?.isOverloaded == false && primary.throttle.isActive(at: Clocks.monotonic()) ? true : nil
+        }
+        XCTAssertFalse(backup.status.isIndexing)
+        guard case .committed(let ids, _, _) = try cluster.send("last", to: node) else { return XCTFail("not stored") }
+        XCTAssertEqual(try cluster.contents(on: other, recipient: "bob", through: ids.upperBound), ["last"])
+    }
+
+    private func throttle(holding counts: [Int]) -> WriteThrottle {
+        let throttle = WriteThrottle(
+            queuedMax: 3,
+            isIndexOverloaded: { false },
+            admit: { [record] write in record.admitted.withLock { $0.append(write.payloads.count) } }
+        )
+        throttle.peerLags(until: start + .seconds(60))
+        for count in counts {
+            let payloads = [[UInt8]](repeating: [0], count: count)
+            let write = ClientWrite(payloads: payloads, key: nil, copies: 1, holdUntil: start) { [record] outcome in
+                if case .notAccepted(let reason) = outcome { record.refused.withLock { $0.append("\(reason)") } }
+            }
+            throttle.delay(write, now: start)
+        }
+        return throttle
+    }
+}

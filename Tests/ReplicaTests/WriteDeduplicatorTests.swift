@@ -1,0 +1,84 @@
+import Messaging
+import Raft
+import Replica
+import XCTest
+
+/// What a primary does with writes that have a key.
+final class WriteDeduplicatorTests: XCTestCase {
+    private func key(_ text: String) throws -> IdempotencyKey { try XCTUnwrap(IdempotencyKey(text)) }
+
+    private func payload(_ text: String, count: Int = 1) throws -> [UInt8] {
+        let draft = Draft(sender: "a", recipient: "b", content: "c")
+        return Command.unstampedPayloads(of: Array(repeating: draft, count: count), key: try key(text))[0]
+    }
+
+    /// Leads since entry 10, and has applied it.
+    private func primary() -> WriteDeduplicator<Int> {
+        var keys = WriteDeduplicator<Int>()
+        keys.add(earlier: KeyTable())
+        XCTAssertEqual(keys.lead(since: 10), [])
+        return keys
+    }
+
+    func testAWriteIsProposedOnceAndThenKnown() throws {
+        var keys = primary()
+        XCTAssertEqual(keys.admit(try key("k"), 1, leadingSince: 10, applied: 10), .new)
+        XCTAssertEqual(keys.admit(try key("k"), 2, leadingSince: 10, applied: 10), .inFlight)
+        XCTAssertEqual(keys.admit(try key("other"), 3, leadingSince: 10, applied: 10), .new)
+        XCTAssertEqual(try keys.apply(try payload("k", count: 3), at: 11), [2], "who waited asks again")
+        XCTAssertEqual(keys.admit(try key("k"), 2, leadingSince: 10, applied: 13), .stored(11...13))
+    }
+
+    func testAWriteThatWasRefusedMayComeAgain() throws {
+        var keys = primary()
+        XCTAssertEqual(keys.admit(try key("k"), 1, leadingSince: 10, applied: 10), .new)
+        XCTAssertEqual(keys.admit(try key("k"), 2, leadingSince: 10, applied: 10), .inFlight)
+        XCTAssertEqual(keys.refuse(try key("k")), [2])
+        XCTAssertEqual(keys.admit(try key("k"), 2, leadingSince: 10, applied: 10), .new)
+    }
+
+    /// The log may hold what the last primary took and nobody has applied.
+    func testAPrimaryCanNotTellBeforeItHasAppliedItsOwnFirstEntry() throws {
+        var keys = primary()
+        XCTAssertEqual(keys.admit(try key("k"), 1, leadingSince: 10, applied: 9), .unknown)
+        XCTAssertEqual(keys.admit(try key("k"), 1, leadingSince: 12, applied: 12), .unknown, "another leadership")
+        XCTAssertEqual(keys.admit(try key("k"), 1, leadingSince: nil, applied: 12), .unknown)
+        var started = WriteDeduplicator<Int>()
+        XCTAssertEqual(started.lead(since: 10), [])
+        XCTAssertEqual(started.admit(try key("k"), 1, leadingSince: 10, applied: 10), .unknown, "keys are still read")
+    }
+
+    func testWhoWaitedIsToldWhenThePrimaryChanges() throws {
+        var keys = primary()
+        XCTAssertEqual(keys.admit(try key("k"), 1, leadingSince: 10, applied: 10), .new)
+        XCTAssertEqual(keys.admit(try key("k"), 2, leadingSince: 10, applied: 10), .inFlight)
+        XCTAssertEqual(keys.lead(since: nil), [2])
+        XCTAssertEqual(keys.lead(since: 20), [])
+        XCTAssertEqual(keys.admit(try key("k"), 2, leadingSince: 20, applied: 20), .new, "it was never committed")
+    }
+
+    /// Or else a client would be given the ids of messages that nobody has.
+    func testTheKeysOfMessagesThatAreGoneAreForgotten() throws {
+        var keys = primary()
+        for (text, id) in [("one", 11), ("two", 13)] as [(String, UInt64)] {
+            XCTAssertEqual(try keys.apply(try payload(text, count: 2), at: id), [])
+        }
+        keys.forget(through: 12)
+        XCTAssertEqual(keys.admit(try key("one"), 1, leadingSince: 10, applied: 14), .new)
+        XCTAssertEqual(keys.admit(try key("two"), 1, leadingSince: 10, applied: 14), .stored(13...14))
+    }
+
+    func testTheLatestKeysAreKept() throws {
+        var stored = KeyTable(capacity: 32)
+        for number in 1...100 { stored.record(StoredKey(key: try key("\(number)"), count: 1), at: UInt64(number)) }
+        XCTAssertGreaterThanOrEqual(stored.count, 32)
+        XCTAssertLessThanOrEqual(stored.count, 34)
+        for number in 69...100 { XCTAssertEqual(stored[try key("\(number)")], UInt64(number)...UInt64(number)) }
+        XCTAssertNil(stored[try key("1")])
+        var later = KeyTable(capacity: 32)
+        later.record(StoredKey(key: try key("101"), count: 1), at: 101)
+        later.add(earlier: stored)
+        XCTAssertEqual(later[try key("101")], 101...101)
+        XCTAssertEqual(later[try key("100")], 100...100)
+    }
+}

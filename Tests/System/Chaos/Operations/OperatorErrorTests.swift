@@ -1,0 +1,93 @@
+import Foundation
+import TandemClient
+import TandemTesting
+import XCTest
+
+/// Slips of operators that once cost messages or a node.
+final class OperatorErrorTests: ChaosTestCase {
+    /// Starts a node that is expected to end by itself.
+    private func serve(_ node: String, of cluster: ThrowawayCluster, data: URL, _ flags: String...) throws
+        -> Shell.Result
+    {
+        let address = String(cluster.url(of: node).dropFirst("http://".count))
+        let start = [
+            "timeout", "--signal=KILL", "60", try TandemBinary.locate(), "serve", "--listen", address, "--data",
+            data.path,
+        ]
+        return try Shell.result(of: start + flags)
+    }
+
+    func testANodeWhoseDirectoryIsEmptiedWhileItRunsEnds() async throws { try await checkEnds(without: "") }
+
+    func testANodeWhoseLogIsDeletedWhileItRunsEnds() async throws { try await checkEnds(without: "log") }
+
+    /// What it acknowledged from then on would be gone with the process.
+    private func checkEnds(without folder: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        _ = try await cluster.client().send(from: "alice", to: "bob", content: "before")
+        let data = cluster.dataDirectory(of: "a").appendingPathComponent(folder)
+        for name in try FileManager.default.contentsOfDirectory(atPath: data.path) {
+            try FileManager.default.removeItem(at: data.appendingPathComponent(name))
+        }
+        var configuration = TandemClient.Configuration()
+        configuration.timeout = .seconds(5)
+        let client = TandemClient(urls: [cluster.url(of: "a")], configuration: configuration)
+        defer { client.close() }
+        do {
+            _ = try await client.send(from: "alice", to: "bob", content: "after")
+            XCTFail("this was acknowledged, and is on no disk")
+        } catch {
+            XCTAssertTrue(cluster.log(of: "a").contains("deleted while it ran"), cluster.log(of: "a"))
+        }
+    }
+
+    /// Some clean up all files called *.log.
+    func testANodeWithoutItsLogSaysWhatToDo() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let load = Load(on: cluster.urls)
+        try await load.waitForAcknowledgements()
+        try await cluster.kill("a")
+        // In another term than the first.
+        try await load.waitForAcknowledgements()
+        try await cluster.restart("a")
+        try await load.waitForAcknowledgements()
+        try await load.stop()
+        try await cluster.kill("a")
+        let data = cluster.dataDirectory(of: "a")
+        for name in try FileManager.default.contentsOfDirectory(atPath: data.path + "/log") {
+            try FileManager.default.removeItem(at: data.appendingPathComponent("log/\(name)"))
+        }
+        let end = try serve("a", of: cluster, data: data, "--id", "a")
+        XCTAssertEqual(end.status, 1, end.errors)
+        XCTAssertTrue(end.errors.contains("--rejoin"), end.errors)
+    }
+
+    /// It would form a cluster of its own, for ever.
+    func testANodeDoesNotStartWithoutItsMisspeltMembers() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let data = cluster.directory.appendingPathComponent("other")
+        let end = try Shell.result(of: [
+            "env", "TANDEM_VOTERS=a=http://127.0.0.1:9,b=http://127.0.0.1:10", "timeout", "--signal=KILL", "60",
+            try TandemBinary.locate(), "serve", "--listen", "127.0.0.1:9", "--data", data.path,
+        ])
+        XCTAssertEqual(end.status, 2, end.errors)
+        XCTAssertTrue(end.errors.contains("write TANDEM_VOTER,"), end.errors)
+        XCTAssertFalse(FileManager.default.fileExists(atPath: data.path))
+    }
+
+    /// A mistyped name must not throw out a member that is well.
+    func testNobodyRejoinsInTheNameOfAMemberThatLives() async throws {
+        let cluster = try await startCluster(nodes: 2)
+        let members = try await cluster.client().members()
+        let data = cluster.directory.appendingPathComponent("other")
+        let reservation = try PortReservation(count: 1)
+        let end = try Shell.result(of: [
+            "timeout", "--signal=KILL", "60", try TandemBinary.locate(), "serve", "--id", "b", "--data", data.path,
+            "--listen", "127.0.0.1:\(reservation.ports[0])", "--join", cluster.url(of: "a"), "--rejoin",
+        ])
+        XCTAssertEqual(end.status, 1, end.errors)
+        XCTAssertTrue(end.errors.contains("another --id"), end.errors)
+        let left = try await cluster.client().members()
+        XCTAssertEqual(left, members)
+    }
+}
