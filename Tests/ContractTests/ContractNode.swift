@@ -43,6 +43,10 @@ final class ContractNode {
         router.handle(exchange)
         if exchange.response == nil { exchange.expire() }
         let response = try XCTUnwrap(exchange.response)
-        return Reply(status: response.status.code, headers: response.headers, body: response.body)
+        return Reply(
+            status: response.status.code,
+            headers: response.headers,
+            body: response.status == .notModified ? [] : response.body
+        )
     }
 }

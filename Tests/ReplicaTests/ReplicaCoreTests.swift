@@ -37,6 +37,18 @@ final class ReplicaCoreTests: XCTestCase {
         XCTAssertEqual(replica.core.applier.broker.messageCount, 1)
     }
 
+    func testStoppingNeverRefusesAProposedChange() throws {
+        var replica = try ReplicaOnPaper(["a"])
+        replica.core.campaign()
+        replica.turn()
+        try replica.writeAll()
+        let told = Told<MembershipOutcome>()
+        replica.turn(.change(.move("a", url: "http://elsewhere"), completion: told.record))
+        XCTAssertEqual(replica.shell.written.flatMap(\.entries).map(\.kind), [.membership])
+        replica.core.shutDown()
+        XCTAssertTrue(told.all.isEmpty, "\(told.all)")
+    }
+
     /// Votes reach the disk in order with entries: those would keep this node from voting.
     func testMessagesForAFullDiskAreTurnedAway() throws {
         var replica = try ReplicaOnPaper(["a", "b", "c"])

@@ -56,7 +56,9 @@ extension ReplicaCore {
         case .leader: status.isLeaderReady
         case .follower:
             status.leader.map { leader in
-                applier.broker.appliedIndex >= max(status.commit, receiver.primaryProgress.goal(under: leader)).rawValue
+                // Under load, the latest commits are always still on their way to this node's disk.
+                let goal = receiver.primaryProgress.goal(under: leader)
+                return applier.broker.appliedIndex >= (goal > .zero ? goal : status.commit).rawValue
             } ?? false
         case .preCandidate, .candidate: false
         }

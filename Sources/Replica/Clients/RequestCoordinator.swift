@@ -269,10 +269,9 @@ package final class RequestCoordinator: ReplicaComponent {
         for read in waiting.heldReads { read.completion(.notAccepted(.stopping)) }
         for asked in waiting.asked.values {
             switch asked {
-            case .write, .repeated, .promote, .retain: break
+            // These may still take effect, so their outcome is unknown.
+            case .write, .repeated, .promote, .retain, .transfer, .change: break
             case .read(let read): read.completion(.notAccepted(.stopping))
-            case .transfer(let completion): completion(.notAccepted(.stopping))
-            case .change(let completion): completion(.notAccepted(.stopping))
             }
         }
         for waiter in waiting.appliedWaiters { waiter.completion(false) }
