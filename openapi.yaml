@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: Tandem
-  version: 0.1.0
+  version: 0.2.0
   summary: A fault-tolerant messaging service.
   license: { name: Apache License 2.0, identifier: Apache-2.0 }
   description: |
@@ -13,82 +13,84 @@ info:
     curl -i 'http://127.0.0.1:12345/messages?recipient=bob'
     ```
 
-    **201 means stored**: on disk on as many machines as the header field `Durability` says.
+    **A 201 means that the message is on disk** on the number of nodes in the `Durability` header.
 
-    **Any node answers.** A node that is not the primary answers reads itself, linearizable ones once the primary has
-    told it how far they must see. It passes writes on to the primary (`--not-primary forward`, the default; the
-    answer then carries `Primary`), redirects to it (`redirect`: 307) or names it (`reject`: 421). While no primary is
-    known the request is held up to `--hold` (2 s), then refused (503); at once, where too few nodes can be reached to
-    elect one. A witness has no messages: it treats reads like writes, stale ones too; so does, with linearizable
-    ones, a node that is thousands of messages behind.
+    **Any node accepts any request.** A backup or learner serves reads itself; for a linearizable read, it first gets
+    the commit index from the primary. It forwards writes to the primary and adds a `Primary` header to the response.
+    With `--not-primary redirect` it returns 307 instead, and with `--not-primary reject`, 421. A witness stores no
+    messages, so it routes all reads like writes. A node that lags by thousands of messages does the same with
+    linearizable reads.
 
-    **Errors** are `application/problem+json` (RFC 9457). `type` leads to an explanation on the same node. On every
-    write `outcome` says what became of it: `not-accepted` (nothing is stored and nothing of it ever will be: safe to send
-    again) or `unknown`. **503 is always `not-accepted`, 504 is always `unknown`.**
+    **During an election**, a node holds requests for up to `--hold` (default 2 s), then returns 503. It returns 503
+    immediately if too few nodes are reachable to elect a primary.
 
-    **Sending again.** With an `Idempotency-Key` the same message is stored once, however often it is sent. Without one,
-    look whether it is there before you send again after 504.
+    **Errors** use `application/problem+json` (RFC 9457). `type` links to an explanation on the same node. A failed
+    write has an `outcome`: `not-accepted` (it will never be stored, so a retry is safe) or `unknown`. **503 is always
+    `not-accepted`, and 504 is always `unknown`.**
 
-    **Following.** `GET /messages` gives what there is; with `wait=20s` it waits for the next message; with `Accept:
-    text/event-stream` (or `follow=true`, as lines) messages come as they are stored, on any node.
+    **Retries.** A request with an `Idempotency-Key` is stored once, however often you retry it. Without a key, a retry
+    after a 504 can store a duplicate.
 
-    **Web pages** may use a node from their own origin, and from those given with `--cors-origin`.
+    **Subscribing.** `GET /messages` lists stored messages. Add `wait=20s` for a long poll, `follow=true` for an NDJSON
+    stream, or `Accept: text/event-stream` for server-sent events (SSE).
 
-    **Hosts.** A node answers for every IP address, and for the host names it knows: `localhost`, its advertised one and
-    those given with `--host`; for others 421. A web page elsewhere can't drive it by a name of its own.
+    **CORS.** A node accepts requests from web pages of its own origin and of the origins in `--cors-origin`.
 
-    **Methods.** Where there is GET there is HEAD. Everything answers OPTIONS with 204 and `Allow`, `/readyz` only while
-    the node is ready. Other methods: 405 and `Allow`. Paths that are not here: 404.
+    **Hosts.** The `Host` header must be an IP address, `localhost`, the advertised host or a name given with `--host`.
+    Other names get 421, which prevents DNS rebinding.
 
-    **Unknown parameters and fields** are errors (400, 422), never ignored.
+    **Methods.** Every GET endpoint supports HEAD. OPTIONS returns 204 with `Allow`; on `/readyz`, it does so only while
+    the node is ready. Unsupported methods return 405 with `Allow`, and unknown paths return 404.
 
-    **Limits of the server.** Every call lists what the server itself may answer before it looks at the path: 400 (not
-    HTTP; more than 100 parameters), 408 (not arrived within 30 s), 411, 413 (a body larger than any call takes), 414
-    (more than 8 KiB of URL), 431 (more than 100 header fields, or 16 KiB of them), 501 (a `Transfer-Encoding` other than
-    `chunked`), 503 `too-many-connections`, 505 (not HTTP/1.x). They are problems like all others, nothing is stored, and
-    most close the connection.
+    **Unknown parameters and fields** are rejected with 400 and 422.
 
-    **HTML.** On a connection that was used before, some requests that are not HTTP are answered by the HTTP library,
-    which then does not say whose request it refuses: 400 for a request line that is not HTTP/1.x and for a header line
-    without a colon, 414 beyond 32 KiB of URL, 505 for another version. Where several clients are in the middle of a
-    request at that moment, also 431 beyond the library's 32 KiB of memory, 400 and 413 for broken chunks. Their body is
-    HTML and the connection ends. A connection's first request never gets them.
+    **Server limits.** The server can reject a request before routing it: 400 (invalid HTTP, or more than 100
+    parameters), 408 (not received within 30 s), 411 (no length), 413 (body too large for any endpoint), 414 (URL over
+    8 KiB), 431 (more than 100 headers or 16 KiB), 501 (a `Transfer-Encoding` other than `chunked`), 503
+    `too-many-connections` or 505 (not HTTP/1.x). These errors use the same format and store nothing. Most close the
+    connection.
+
+    **HTML errors.** On a reused connection, libmicrohttpd rejects some malformed requests itself, with an HTML body,
+    and closes the connection: 400 for an invalid request line or a header without a colon, 414 for a URL over 32 KiB,
+    and 505 for another HTTP version. If several clients are sending requests at that moment, the same applies to 431
+    for headers over 32 KiB, and to 400 and 413 for invalid chunks. The first request on a connection never gets an HTML
+    error.
 
 servers:
   - url: http://127.0.0.1:12345
-    description: the primary, by convention
+    description: The first local node, usually the primary.
   - url: http://127.0.0.1:12346
-    description: the backup, by convention
+    description: The second local node, usually the backup.
 
 tags:
   - name: messages
-    description: What clients do.
+    description: Send, list and stream messages.
   - name: administration
-    description: What operators do. Each call names what it means to change; any node passes it on to the primary.
+    description: Manage members, leadership and retention. Nodes forward changes to the primary, except `/promote`.
   - name: operation
-    description: How the node and the cluster are.
+    description: Status, health checks and metrics.
   - name: documents
-    description: What this is and what errors mean.
+    description: The version, this specification and explanations of errors.
   - name: internal
     description: |
-      Between the nodes of one cluster only. The bodies are not a public interface and change between versions; each
-      names its cluster, its sender and its receiver, and a node that does not know them answers 409.
+      RPCs between the nodes of one cluster. The bodies are not a public interface and can change between versions. Each
+      identifies its cluster, sender and receiver; a node returns 409 if it does not recognize them.
 
 paths:
   /:
     get:
       operationId: getHome
       tags: [documents]
-      summary: What this is, how the node is, and a first command.
+      summary: Show a summary of the node and an example command.
       description: |
-        HTML for browsers, else text.
+        Returns HTML to browsers and plain text to other clients.
 
         ```
         curl -s http://127.0.0.1:12345/
         ```
       responses:
         '200':
-          description: A page.
+          description: The home page.
           headers:
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
             Content-Security-Policy: { $ref: '#/components/headers/Content-Security-Policy' }
@@ -112,11 +114,11 @@ paths:
     post:
       operationId: sendMessage
       tags: [messages]
-      summary: Send a message, or several at once.
+      summary: Send a message or a batch.
       description: |
-        Answers when the message is on disk on a majority of the voters, on `copies` of them and on at least
-        `--min-copies`. In a pair with a witness that is on both voters; while one of them is out for longer than
-        `--degrade-after`, on the other alone, and `Durability` says `copies=1`. Ask for `copies=2` to get 503 instead.
+        Returns 201 once the message is on disk on a majority of the voters, and on at least `copies` and `--min-copies`
+        of them. A pair with a witness writes to both voters. If one is unavailable for longer than `--degrade-after`,
+        the other continues alone, and `Durability` reports `copies=1`. Add `copies=2` to get 503 instead.
 
         ```
         curl -i http://127.0.0.1:12345/messages -H 'Content-Type: application/json' \
@@ -124,7 +126,7 @@ paths:
         curl -i 'http://127.0.0.1:12345/messages?sender=alice&recipient=bob' -H 'Content-Type: text/plain' \
              --data-binary @notes.txt
         ```
-        A batch (an array, or NDJSON) is stored atomically and gets consecutive ids.
+        A batch (an array, or NDJSON) is stored atomically and gets consecutive IDs.
 
         **With `sender` and `recipient` in the URL**, any UTF-8 body is the content, byte for byte, whatever its media
         type. Two types are special: with `application/x-ndjson`, each non-blank line is the content of one message, and
@@ -135,9 +137,9 @@ paths:
 
         Any body can be sent with `Content-Encoding: gzip`. The size limit also applies after decompression.
 
-        **With an `Idempotency-Key`**, sending the same again gives the same reply, after a failover or a restart too,
-        with `Idempotency-Replayed: true`; something else under the same key is refused. The cluster knows the last
-        1 000 000 keys; after a restart of a node, those in the last GiB of its log. One key covers all messages of a
+        **With an `Idempotency-Key`**, a retry returns the original result with `Idempotency-Replayed: true`, even after
+        a failover or a restart. A different request with the same key fails with 422. The cluster remembers the last
+        1,000,000 keys; a restarted node remembers those in the last GiB of its log. One key covers all messages of a
         request. All senders share one set of keys: use UUIDs, or prefix each key with the sender's name.
       parameters:
         - $ref: '#/components/parameters/copies'
@@ -149,8 +151,8 @@ paths:
       requestBody:
         required: true
         description: |
-          At most six times `--max-message` (1 MiB) and 16 KiB: room for a greatest message with every byte escaped. At
-          most `--max-batch` (1000) messages.
+          The size limit is six times `--max-message` (default 1 MiB) plus 16 KiB, which fits the largest message with
+          every byte escaped. A batch has at most `--max-batch` messages (default 1,000).
         content:
           application/json:
             schema:
@@ -161,7 +163,7 @@ paths:
           application/x-ndjson:
             schema:
               type: array
-              description: One message a line.
+              description: One message per line.
               minItems: 1
               maxItems: 10000
               items: { $ref: '#/components/schemas/Draft' }
@@ -169,11 +171,11 @@ paths:
               - { sender: alice, recipient: bob, content: hello }
               - { sender: alice, recipient: bob, content: "are you there?" }
           text/plain:
-            schema: { type: string, description: 'The content, as it is.' }
+            schema: { type: string, description: The message content. }
             example: hello
       responses:
         '201':
-          description: Stored.
+          description: The message or batch is stored.
           headers:
             Location: { $ref: '#/components/headers/Location' }
             Durability: { $ref: '#/components/headers/Durability' }
@@ -198,7 +200,7 @@ paths:
                     timestamp: '2026-11-23T18:36:54.120Z'
                     hlc: 019ab1f3c2580000
                 minimal:
-                  summary: 'with Prefer: return=minimal'
+                  summary: 'With Prefer: return=minimal'
                   value: { id: 1042 }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '400': { $ref: '#/components/responses/BadRequest' }
@@ -221,7 +223,7 @@ paths:
     get:
       operationId: receiveMessages
       tags: [messages]
-      summary: Read messages, in the order of their ids or the newest first.
+      summary: List, wait for or stream messages.
       description: |
         ```
         curl -i 'http://127.0.0.1:12345/messages?recipient=bob&after=1042&limit=10'
@@ -230,17 +232,20 @@ paths:
         curl -N 'http://127.0.0.1:12345/messages?recipient=bob&follow=true'
         curl -N 'http://127.0.0.1:12345/messages?recipient=bob&after=latest' -H 'Accept: text/event-stream'
         ```
-        `next` is where to go on, with everything else as it was asked for. In ascending order that holds also when
-        `more` is false: ask it later for what has come since. A page may hold fewer messages than `limit`, even none,
-        and still say `more`: where 100 000 entries were looked at in vain.
+        Messages are sorted by ID. `next` links to the next page with the same parameters. In ascending order, you can
+        poll it for new messages even if `more` is false. A request scans at most 100,000 entries, so a page can be
+        short or empty although `more` is true.
 
-        **Event streams** (`Accept: text/event-stream`) and lines without end (`follow=true`) give what is stored, then
-        each message as it is committed, with the filters and a beginning (`after`, `since`), and no other parameters.
-        Each event is named `message`, has the message as its data and a name of its own as its `id`: sent back in
-        `Last-Event-ID`, as browsers do by themselves, any node goes on after it, with nothing lost and nothing twice. An
-        event `gap`, or a line `{"gap":{"through":1042}}`, says that messages up to that id were removed meanwhile. Every
-        15 s of silence brings a comment, or an empty line.
-        A node that stops, or has not heard of a primary for 3 s, ends its streams: go on at another one.
+        **Streams** (`Accept: text/event-stream` for SSE, or `follow=true` for NDJSON) deliver the stored messages, then
+        each new one as it is committed. They accept the filters, a starting position (`after`, `since` or
+        `lastEventId`) and, for NDJSON, `positions`. Each SSE `message` event has a message as its data and an opaque
+        `id`. To resume on any node without loss or duplicates, send that ID in `Last-Event-ID`, as browsers do
+        automatically.
+
+        A `gap` event, or the line `{"gap":{"through":1042}}`, means that messages up to that ID were deleted, and that
+        you may have missed some. An idle stream sends a keep-alive every 15 s: an SSE comment or an empty line. A node
+        closes its streams when it shuts down or has not heard from a primary for 3 s; reconnect to another node. A HEAD
+        request for a stream returns the headers and closes the connection.
       parameters:
         - $ref: '#/components/parameters/recipient'
         - $ref: '#/components/parameters/sender'
@@ -258,7 +263,7 @@ paths:
         - $ref: '#/components/parameters/Last-Event-ID'
       responses:
         '200':
-          description: A page of messages.
+          description: A page or a stream of messages.
           headers:
             Link: { $ref: '#/components/headers/Link' }
             Consistency: { $ref: '#/components/headers/Consistency' }
@@ -288,7 +293,7 @@ paths:
                 data: {"id":1043,"sender":"alice","recipient":"bob","content":"hello", …}
 
             application/x-ndjson:
-              schema: { type: string, description: One message a line. }
+              schema: { type: string, description: One message per line. }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '400': { $ref: '#/components/responses/BadRequest' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
@@ -308,10 +313,10 @@ paths:
     get:
       operationId: receiveMessage
       tags: [messages]
-      summary: Read one message.
+      summary: Get one message.
       description: |
-        Messages never change: any node that has this one answers. A node that has not makes sure before it says 404,
-        unless `consistency=stale`. A witness has none, and always asks the primary.
+        Messages are immutable, so any node that has the message returns it. Before it returns 404, a node confirms that
+        it is up to date, unless you set `consistency=stale`. A witness always routes the request to the primary.
 
         ```
         curl -i http://127.0.0.1:12345/messages/1042
@@ -359,16 +364,16 @@ paths:
     get:
       operationId: listMembers
       tags: [administration]
-      summary: Who belongs to the cluster.
+      summary: List the members of the cluster.
       description: |
-        As the log of the node asked has it. A change counts as soon as it is in the log.
+        Returns the membership in this node's log. A change takes effect as soon as it is appended.
 
         ```
         curl -s http://127.0.0.1:12345/members
         ```
       responses:
         '200':
-          description: The members, by name.
+          description: The members, sorted by name.
           headers:
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
           content:
@@ -392,13 +397,13 @@ paths:
     post:
       operationId: setMember
       tags: [administration]
-      summary: Add a member, promote or demote it, or say where it is reached now.
+      summary: Add a member, or change its role or URL.
       description: |
-        The body says what the member named in it is to be, and may leave out what is to stay. One step a request:
-        202 where it was made and another one is left, such as making a voter of the learner that was added; then send
-        the same again. Sending what is so already does no harm.
+        The body describes the desired state of the member; omitted fields stay unchanged. Each request performs one
+        step. A 202 means that another step remains, such as promoting a new learner to a voter: repeat the request. The
+        request is idempotent.
 
-        A node started with `tandem serve --join URL` asks this by itself.
+        A node started with `tandem serve --join URL` sends this request itself.
 
         ```
         curl -i http://127.0.0.1:12345/members -H 'Content-Type: application/json' -d '{"id":"d","kind":"voter"}'
@@ -411,7 +416,7 @@ paths:
             example: { id: d, kind: voter, url: 'http://127.0.0.1:12348', incarnation: 91c7a3c05f0d2e4b }
       responses:
         '200':
-          description: The member is as wished, now or already.
+          description: The member is in the requested state.
           headers:
             Primary: { $ref: '#/components/headers/Primary' }
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
@@ -422,7 +427,7 @@ paths:
                 cluster: 3f9a1c0e5b7d42688a0f3e21c4d5b697
                 member: { id: d, kind: learner, url: 'http://127.0.0.1:12348', incarnation: 91c7a3c05f0d2e4b }
         '201':
-          description: It was added, and is as wished.
+          description: The member was added and is in the requested state.
           headers:
             Primary: { $ref: '#/components/headers/Primary' }
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
@@ -433,7 +438,7 @@ paths:
                 cluster: 3f9a1c0e5b7d42688a0f3e21c4d5b697
                 member: { id: d, kind: learner, url: 'http://127.0.0.1:12348', incarnation: 91c7a3c05f0d2e4b }
         '202':
-          description: One step is made, and another is left.
+          description: One step is complete. Repeat the request for the next step.
           headers:
             Primary: { $ref: '#/components/headers/Primary' }
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
@@ -466,8 +471,8 @@ paths:
       tags: [administration]
       summary: Remove a member.
       description: |
-        For good: the node removed goes on answering stale reads until it is stopped, but takes no part any more. Also
-        the primary can be removed: it hands over.
+        Removal is permanent. The removed node serves stale reads until you stop it, but no longer replicates or votes.
+        If you remove the primary, it transfers leadership.
 
         ```
         curl -i -X DELETE http://127.0.0.1:12345/members -H 'Content-Type: application/json' -d '{"id":"d"}'
@@ -480,7 +485,7 @@ paths:
             example: { id: d }
       responses:
         '200':
-          description: It was removed; the member as it was.
+          description: The member was removed. The body has its last state.
           headers:
             Primary: { $ref: '#/components/headers/Primary' }
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
@@ -511,9 +516,9 @@ paths:
     delete:
       operationId: removeNamedMember
       tags: [administration]
-      summary: Remove a member, named in the path.
+      summary: Remove the member named in the path.
       description: |
-        The same as `DELETE /members`, without a body.
+        Equivalent to `DELETE /members`, but needs no body.
 
         ```
         curl -i -X DELETE http://127.0.0.1:12345/members/d
@@ -523,7 +528,7 @@ paths:
         - $ref: '#/components/parameters/incarnation'
       responses:
         '200':
-          description: It was removed; the member as it was.
+          description: The member was removed. The body has its last state.
           headers:
             Primary: { $ref: '#/components/headers/Primary' }
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
@@ -552,10 +557,10 @@ paths:
     post:
       operationId: transferLeader
       tags: [administration]
-      summary: Make another node the primary.
+      summary: Transfer leadership to another node.
       description: |
-        A planned change, for maintenance: the primary brings its successor up to date and hands over. Requests that
-        arrive meanwhile wait; none is lost. Answers once the successor is the primary.
+        Use this before maintenance. The primary brings the target up to date, then transfers leadership. Requests that
+        arrive meanwhile are held, not lost. The response is sent once the target is the primary.
 
         ```
         curl -i http://127.0.0.1:12345/leader -H 'Content-Type: application/json' -d '{"to":"b"}'
@@ -568,7 +573,7 @@ paths:
             example: { to: b }
       responses:
         '200':
-          description: It is the primary now, or was already.
+          description: The target is the primary.
           headers:
             Primary: { $ref: '#/components/headers/Primary' }
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
@@ -600,16 +605,18 @@ paths:
     post:
       operationId: promote
       tags: [administration]
-      summary: Let this node go on alone, where too many others are lost.
+      summary: Force this node to become the primary after quorum loss.
       description: |
-        For a cluster that can't elect a primary any more: a pair that lost one node, three that lost two, a pair with a
-        witness whose primary was lost while it worked alone. The node asked, and no other, becomes the primary and the
-        only voter, in a new epoch. The other members are learners then; those that voted catch up when they come back,
-        and vote again by themselves, unless they hold what the survivor lacks. A witness is no member any more.
+        Use this if the cluster can no longer elect a primary: a pair lost one node, three nodes lost two, or a degraded
+        pair with a witness lost its primary. The request is never forwarded. This node becomes the primary and the only
+        voter, in a new epoch. A witness is removed, and the other members become learners. Former voters catch up when
+        they return and become voters again, unless they have messages that this node lacks.
 
-        In a pair nothing that was acknowledged is lost. Where others could acknowledge without this node, messages may
-        be missing: 409 says after which id, until `acceptLoss` is true. Never promote two nodes: when they meet, both
-        stop, and one has to be given up (`/problems/promoted-apart`).
+        A pair loses no acknowledged message. If other nodes could have acknowledged messages without this one, the
+        request fails with 409 unless `acceptLoss` is true. The error names the ID after which messages may be missing.
+
+        Never promote two nodes. When they detect the split brain, both stop serving, and you must discard the data of
+        one (`/problems/promoted-apart`).
 
         ```
         curl -i http://127.0.0.1:12346/promote -H 'Content-Type: application/json' -d '{"epoch":0}'
@@ -622,7 +629,7 @@ paths:
             example: { epoch: 0 }
       responses:
         '200':
-          description: It is the primary now, alone.
+          description: This node is now the primary and the only voter.
           headers:
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
           content:
@@ -650,16 +657,16 @@ paths:
     get:
       operationId: showRetention
       tags: [administration]
-      summary: How long the cluster keeps its messages.
+      summary: Get the retention policy.
       description: |
-        As this node knows it, at once, also without a primary.
+        Returns this node's copy of the policy immediately, even without a primary.
 
         ```
         curl -s http://127.0.0.1:12345/retention
         ```
       responses:
         '200':
-          description: The limits; null where there is none.
+          description: The policy. Null means no limit.
           headers:
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
           content:
@@ -679,12 +686,11 @@ paths:
     put:
       operationId: setRetention
       tags: [administration]
-      summary: Set how long the cluster keeps its messages.
+      summary: Replace the retention policy.
       description: |
-        Once there is more than any of the limits allows, the oldest messages go, on every node: within a second or two
-        nobody is given them any more, and their room on the disks comes back by whole files of the log. What is left
-        out, or null, has no limit. Messages that were stored together go together. Also works, and helps, while disks
-        are full.
+        When any limit is exceeded, every node deletes the oldest messages. They disappear from reads within about two
+        seconds, and disk space is freed one log segment at a time. An omitted or null field means no limit. A batch is
+        deleted as a unit. The request also works on full disks, so you can use it to free space.
 
         ```
         curl -i -X PUT http://127.0.0.1:12345/retention -H 'Content-Type: application/json' -d '{"maxAge":"7d"}'
@@ -697,7 +703,7 @@ paths:
             example: { maxAge: 7d, maxMessages: 1000000 }
       responses:
         '200':
-          description: The limits that count from now on.
+          description: The new policy.
           headers:
             Primary: { $ref: '#/components/headers/Primary' }
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
@@ -726,16 +732,16 @@ paths:
     get:
       operationId: getStatus
       tags: [operation]
-      summary: The node and the cluster as this node sees them.
+      summary: Get the status of the node and its cluster.
       description: |
-        Every node answers at once, always: also without a primary, and while starting or forming.
+        The node responds immediately from its local state, even without a primary and during startup or bootstrap.
 
         ```
         curl -s http://127.0.0.1:12345/status
         ```
       responses:
         '200':
-          description: How things stand.
+          description: The status.
           headers:
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
           content:
@@ -747,7 +753,7 @@ paths:
                   incarnation: 5d0c4b7a1e9f8360
                   url: http://127.0.0.1:12345
                   kind: voter
-                  version: 0.1.0
+                  version: 0.2.0
                   uptimeSeconds: 4711
                 cluster: { id: 3f9a1c0e5b7d42688a0f3e21c4d5b697, epoch: 0, format: 2 }
                 role: primary
@@ -790,7 +796,7 @@ paths:
     get:
       operationId: getLiveness
       tags: [operation]
-      summary: Whether the process lives. If not, restart it.
+      summary: Check liveness. Restart the process if this fails.
       description: |
         ```
         curl -i 'http://127.0.0.1:12345/livez?verbose'
@@ -813,9 +819,10 @@ paths:
     get:
       operationId: getReadiness
       tags: [operation]
-      summary: Whether requests should be sent to this node.
+      summary: Check whether the node is ready for requests.
       description: |
-        Checks `running`, `formed`, `whole`, `indexed`, `leader` and `caught-up`.
+        Runs the checks `running`, `formed` (the cluster is bootstrapped), `whole` (the log is intact), `indexed`,
+        `leader` and `caught-up`.
 
         ```
         curl -i 'http://127.0.0.1:12345/readyz?verbose'
@@ -834,7 +841,7 @@ paths:
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503':
-          description: Not ready; the lines that begin with `[-]` say why. Or the node takes no more connections.
+          description: The node is not ready (failed checks start with `[-]`), or cannot accept the request.
           x-problems: [overloaded, stopping, too-many-connections]
           headers:
             Retry-After: { $ref: '#/components/headers/Retry-After' }
@@ -854,7 +861,7 @@ paths:
     options:
       operationId: checkReadiness
       tags: [operation]
-      summary: The same, as load balancers ask by default.
+      summary: Check readiness with OPTIONS, the default method of some load balancers.
       description: |
         ```
         curl -i -X OPTIONS http://127.0.0.1:12345/readyz
@@ -864,7 +871,7 @@ paths:
         - $ref: '#/components/parameters/excludeFromReadyz'
       responses:
         '204':
-          description: Yes.
+          description: The node is ready.
           headers:
             Allow: { $ref: '#/components/headers/Allow' }
         '400': { $ref: '#/components/responses/BadRequest' }
@@ -875,7 +882,7 @@ paths:
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503':
-          description: Not ready; the lines that begin with `[-]` say why. Or the node takes no more connections.
+          description: The node is not ready (failed checks start with `[-]`), or cannot accept the request.
           x-problems: [overloaded, stopping, too-many-connections]
           headers:
             Retry-After: { $ref: '#/components/headers/Retry-After' }
@@ -897,17 +904,17 @@ paths:
     get:
       operationId: getMetrics
       tags: [operation]
-      summary: The same and more, for Prometheus.
+      summary: Get Prometheus metrics.
       description: |
-        Times and counts of requests, and what `/status` says of the node, its log and its members, in the text format of
-        Prometheus.
+        Returns request counts and latencies, and the state of the node, its log and its members, in the Prometheus text
+        format.
 
         ```
         curl -s http://127.0.0.1:12345/metrics
         ```
       responses:
         '200':
-          description: Metrics.
+          description: The metrics.
           headers:
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
           content:
@@ -927,18 +934,18 @@ paths:
     get:
       operationId: getVersion
       tags: [documents]
-      summary: What answers here.
+      summary: Get the server version.
       description: |
         ```
         curl -s http://127.0.0.1:12345/version
         ```
       responses:
         '200':
-          description: Name and version.
+          description: The server's name and version.
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Version' }
-              example: { name: tandem, version: 0.1.0 }
+              example: { name: tandem, version: 0.2.0 }
         '400': { $ref: '#/components/responses/BadRequest' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
@@ -953,14 +960,14 @@ paths:
     get:
       operationId: getOpenAPI
       tags: [documents]
-      summary: This file.
+      summary: Get this specification.
       description: |
         ```
         curl -s http://127.0.0.1:12345/openapi.yaml
         ```
       responses:
         '200':
-          description: OpenAPI 3.1.
+          description: The OpenAPI 3.1 document.
           content:
             application/yaml:
               schema: {}
@@ -977,9 +984,9 @@ paths:
     get:
       operationId: getProblem
       tags: [documents]
-      summary: What an error means and what to do about it.
+      summary: Explain an error and its remedy.
       description: |
-        Where `type` of a problem leads; also what is listed in `problems` of `/status`.
+        The `type` of each error links here. This endpoint also explains the `problems` in `/status`.
 
         ```
         curl -s http://127.0.0.1:12345/problems/no-primary
@@ -1007,11 +1014,11 @@ paths:
     post:
       operationId: replicate
       tags: [internal]
-      summary: Entries and heartbeats from the primary.
+      summary: Append log entries, or send a heartbeat.
       requestBody: { $ref: '#/components/requestBodies/Peer' }
       responses: &peerResponses
         '200':
-          description: The answer.
+          description: The RPC reply.
           headers:
             Content-Digest: { $ref: '#/components/headers/Content-Digest' }
           content:
@@ -1033,42 +1040,42 @@ paths:
     post:
       operationId: vote
       tags: [internal]
-      summary: Votes and pre-votes for a candidate.
+      summary: Request a pre-vote or a vote.
       requestBody: { $ref: '#/components/requestBodies/Peer' }
       responses: *peerResponses
   /read-index:
     post:
       operationId: readIndex
       tags: [internal]
-      summary: A backup asks the primary how far a linearizable read must see.
+      summary: Get the primary's commit index for a linearizable read.
       requestBody: { $ref: '#/components/requestBodies/Peer' }
       responses: *peerResponses
   /take-over:
     post:
       operationId: takeOver
       tags: [internal]
-      summary: The primary hands its office over to the backup asked.
+      summary: Tell the target of a leadership transfer to start an election.
       requestBody: { $ref: '#/components/requestBodies/Peer' }
       responses: *peerResponses
   /snapshot:
     post:
       operationId: snapshot
       tags: [internal]
-      summary: The state that the primary's log begins with.
+      summary: Install the snapshot that replaces the deleted start of the primary's log.
       requestBody: { $ref: '#/components/requestBodies/Peer' }
       responses: *peerResponses
   /repair:
     post:
       operationId: repair
       tags: [internal]
-      summary: Copies of entries that the disk of the node that asks has lost.
+      summary: Fetch copies of corrupted log entries.
       requestBody: { $ref: '#/components/requestBodies/Peer' }
       responses: *peerResponses
   /form:
     post:
       operationId: form
       tags: [internal]
-      summary: The forming of a new cluster.
+      summary: Bootstrap a new cluster.
       requestBody: { $ref: '#/components/requestBodies/Peer' }
       responses: *peerResponses
 
@@ -1078,8 +1085,9 @@ components:
       name: copies
       in: query
       description: |
-        On how many voters the message must be on disk before 201. Fewer at hand: 503 before anything is proposed. More
-        than there are voters that hold messages: 422. `--min-copies` counts where it is more.
+        The minimum number of voters that must have the message on disk before the 201. If fewer are available, the
+        write fails with 503 before it is proposed. If the cluster has fewer voters that store messages, it fails with
+        422. A higher `--min-copies` takes precedence.
       schema: { type: integer, minimum: 1, maximum: 65535 }
     textSender:
       name: sender
@@ -1101,48 +1109,48 @@ components:
       name: Idempotency-Key
       in: header
       description: |
-        What this request is known by, so that the same can be sent again: 1 to 255 visible ASCII characters and spaces,
-        in quotes or not. A random UUID is a good one.
+        Identifies the request, so that it can be retried safely. Use 1 to 255 visible ASCII characters or spaces,
+        optionally in quotes. A random UUID is recommended.
       schema: { type: string, minLength: 1, maxLength: 255, pattern: '^[!-~]([ -~]*[!-~])?$' }
       example: 6f1c2a52-90f4-4d3c-8f4b-0d0e2b5a7c11
     If-None-Match:
       name: If-None-Match
       in: header
-      description: The `ETag` of what the client has; where that is still right, the answer is 304.
+      description: The `ETag` of a cached copy. If it matches, the response is 304.
       schema: { type: string }
     Last-Event-ID:
       name: Last-Event-ID
       in: header
-      description: In event streams, the `id` of the last event that came. Counts before `after`.
+      description: The `id` of the last event received, to resume a stream. Overrides `after`.
       schema: { type: string, pattern: '^([0-9]{1,18}(\.[0-9]{1,18})?)?$' }
       example: '1042'
     since:
       name: since
       in: query
       description: |
-        Only messages that are not older: a time, a day, or how long ago (`10m`, `2h`, `7d`), by the messages' own
-        timestamps. With a future time, earlier messages are skipped even if they arrive during a wait or a stream.
-        Excludes `after`.
+        Return only messages with a timestamp at or after this point: a time, a date, or a duration before now (`10m`,
+        `2h`, `7d`). With a future time, earlier messages are skipped even if they arrive during a long poll or a
+        stream. Cannot be combined with `after`.
       schema:
         anyOf:
           - { type: string, pattern: '^[1-9][0-9]{0,2}[smhd]$' }
           - type: string
-            description: A day, or a time in RFC 3339.
+            description: An RFC 3339 date or time.
             pattern: '^20[0-9]{2}-((0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31)(T([01][0-9]|2[0-3])(:[0-5][0-9]){2}(\.[0-9]{1,9})?(Z|[+-](0[0-9]|1[0-4]):[0-5][0-9]))?$'
       example: 10m
     wait:
       name: wait
       in: query
       description: |
-        How long to wait if there is no message. Up to 60 s is accepted, but the node returns an empty page after at most
-        45 s, before proxies time out, or earlier if it stops or loses its primary. Excludes `before` and `order=desc`.
-        The default is 0.
+        How long to wait if there is no message. Up to 60 s is accepted, but the node returns an empty page after at
+        most 45 s, before proxies time out, or earlier if it stops or loses its primary. Cannot be combined with
+        `before` or `order=desc`. The default is 0.
       schema: { type: string, pattern: '^([0-9]|[1-5][0-9]|60)s$' }
       example: 20s
     follow:
       name: follow
       in: query
-      description: Messages without end, one a line, or as events. The default is `false`.
+      description: Stream messages as NDJSON, or as SSE if `Accept` requests it. The default is `false`.
       schema: { type: string, enum: ['true', 'false'] }
     positions:
       name: positions
@@ -1159,26 +1167,25 @@ components:
     Prefer:
       name: Prefer
       in: header
-      description: |
-        `return=minimal`: only the id in the answer (RFC 7240).
+      description: With `return=minimal`, the response contains only IDs (RFC 7240).
       schema: { type: string }
       example: return=minimal
     recipient:
       name: recipient
       in: query
-      description: Only messages for this recipient.
+      description: Return only messages for this recipient.
       schema: { $ref: '#/components/schemas/Party' }
     sender:
       name: sender
       in: query
-      description: Only messages from this sender.
+      description: Return only messages from this sender.
       schema: { $ref: '#/components/schemas/Party' }
     after:
       name: after
       in: query
       description: |
-        Only messages with a greater id. `latest`: only those that come from now on; the answer is an empty page, whose
-        `next` goes on after the last id there is. Excludes `before` and `order=desc`.
+        Return only messages with a higher ID. `latest` skips all existing messages: a list returns an empty page whose
+        `next` starts after the last ID. `latest` cannot be combined with `before` or `order=desc`.
       schema:
         anyOf:
           - { type: integer, format: int64, minimum: 0 }
@@ -1186,12 +1193,12 @@ components:
     before:
       name: before
       in: query
-      description: Only messages with a smaller id. Must be greater than `after`.
+      description: Return only messages with a lower ID. Must be greater than `after`.
       schema: { type: integer, format: int64, minimum: 1 }
     order:
       name: order
       in: query
-      description: '`asc` (the default): the oldest first. `desc`: the newest first; the last page has the oldest.'
+      description: Use `asc` (the default) for the oldest messages first, or `desc` for the newest first.
       schema: { type: string, enum: [asc, desc] }
     limit:
       name: limit
@@ -1202,21 +1209,22 @@ components:
       name: consistency
       in: query
       description: |
-        `linearizable`: everything that was acknowledged before the read began is in it; needs a primary that reaches a
-        majority. `stale`: what this node has applied, at once; from a witness, what the primary has applied.
-        The default is `linearizable`.
+        A `linearizable` read includes every message acknowledged before it started, and requires a primary that can
+        reach a majority. A `stale` read returns immediately with what this node has applied; a witness returns what the
+        primary has applied. The default is `linearizable`.
       schema: { type: string, enum: [linearizable, stale] }
     min_id:
       name: min_id
       in: query
       description: |
-        The node answers once it has applied this id, for example that of your own message. Not within `--hold`: 503.
+        Wait until the node has applied this ID, for example to read your own write. The request fails with 503 if that
+        takes longer than `--hold`.
       schema: { type: integer, format: int64, minimum: 0 }
     id:
       name: id
       in: path
       required: true
-      description: "A message's id. Not a number: 400."
+      description: The message ID. A value that is not a number fails with 400.
       schema: { type: integer, format: int64, minimum: 0 }
     name:
       name: name
@@ -1229,36 +1237,38 @@ components:
       name: id
       in: path
       required: true
-      description: A member's name.
+      description: The member's name.
       schema: { type: string, minLength: 1, maxLength: 64, pattern: '^[A-Za-z0-9._-]+$' }
       example: d
     incarnation:
       name: incarnation
       in: query
-      description: Which node of that name; where it is another, 409.
+      description: The member's expected incarnation. A mismatch fails with 409.
       schema: { type: string, pattern: '^[0-9a-fA-F]{16}$' }
     verbose:
       name: verbose
       in: query
-      description: One line a check, also when all pass.
+      description: List each check, even if all pass.
       allowEmptyValue: true
       schema: { type: string }
     excludeFromLivez:
       name: exclude
       in: query
-      description: A check that does not count. May be repeated.
+      description: A check to skip. Can be repeated.
       schema: { type: array, items: { type: string, enum: [process] } }
       explode: true
     excludeFromReadyz:
       name: exclude
       in: query
-      description: A check that does not count. May be repeated.
+      description: A check to skip. Can be repeated.
       schema: { type: array, items: { type: string, enum: [running, formed, whole, indexed, leader, caught-up] } }
       explode: true
 
   requestBodies:
     Peer:
-      description: 'With `Content-Digest: crc32c=:…:` (RFC 9530), the CRC-32C of it in base64; the answer has one as well. On `/replicate`, entries may follow the JSON as bytes.'
+      description: |
+        Requests and replies carry the base64 CRC-32C of their body in `Content-Digest` (RFC 9530). On `/replicate`,
+        binary log entries can follow the JSON header.
       required: true
       content:
         application/json:
@@ -1270,73 +1280,74 @@ components:
       schema: { type: string, pattern: '^crc32c=:[A-Za-z0-9+/]{6}==:$' }
       example: 'crc32c=:ipE2qg==:'
     ETag:
-      description: Names what the message is.
+      description: The message's entity tag, for use in `If-None-Match`.
       schema: { type: string }
       example: '"019ab1f3c2580000"'
     Idempotency-Replayed:
-      description: It was stored before, under the same key, and not again.
+      description: An earlier request with this key was stored, so this one stored nothing new.
       schema: { type: string, enum: ['true'] }
     Last-Event-ID:
       description: The position at which a stream starts. Resume from it if the stream ends before the first message.
       schema: { type: string }
       example: '1042'
     X-Accel-Buffering:
-      description: Keeps a proxy from holding events back.
+      description: Disables response buffering in proxies such as nginx.
       schema: { type: string }
       example: 'no'
     Location:
-      description: Where the message is, or the list of them.
+      description: The URL of the stored message or batch, or the target of a redirect.
       schema: { type: string }
       example: /messages/1042
     Durability:
-      description: On disk, and on how many voters.
+      description: The number of voters that have synced the write to disk.
       schema: { type: string }
       example: fsync; copies=2
     Preference-Applied:
-      description: What of `Prefer` was done.
+      description: The preference from `Prefer` that the server applied.
       schema: { type: string }
       example: return=minimal
     Primary:
-      description: The primary that answered, where this node passed the request on to it, or that should be asked.
+      description: The primary to which the request was forwarded, or to which the client should send it.
       schema: { type: string, format: uri }
       example: http://127.0.0.1:12345
     Link:
-      description: Where to go on (RFC 8288), the same as `next` in the body.
+      description: Pagination links (RFC 8288). The `next` link equals `next` in the body.
       schema: { type: string }
       example: </messages?recipient=bob&after=1043>; rel="next"
     Consistency:
       description: |
-        What the read was: `linearizable`, or `stale` with the index the node has applied and the milliseconds since it
-        last heard from a primary; `prefix` for messages without end: committed ones, in order, as this node hears of them.
+        The consistency of the read. Lists and single messages are `linearizable` or `stale`. `stale` includes the
+        node's applied index and the milliseconds since it last heard from a primary. Streams are `prefix`: they deliver
+        committed messages in order, as this node receives them.
       schema: { type: string }
       example: stale; applied=1042; age=12
     Cache-Control:
       description: |
-        Messages never change and may be kept. This file and the pages of problems may be kept too, but must be asked for
-        again; everything else must not be kept.
+        A single message is `private, no-cache`: it can expire or be deleted, so caches must revalidate it. This
+        specification and the problem pages are `no-cache`. Other responses are `no-store`.
       schema: { type: string }
       example: no-store
     Content-Security-Policy:
-      description: The page needs nothing from elsewhere.
+      description: Prevents the page from loading external resources.
       schema: { type: string }
     Vary:
-      description: The request's fields that the answer depends on.
+      description: The request headers that affect the response.
       schema: { type: string }
       example: Accept
     Allow:
-      description: The methods that the resource has.
+      description: The methods that the resource supports.
       schema: { type: string }
       example: POST, GET, HEAD, OPTIONS
     Accept:
-      description: The media type that the body must have.
+      description: The supported media types of the request body.
       schema: { type: string }
       example: application/json
     Accept-Encoding:
-      description: 'Where the body was compressed: how it must come.'
+      description: The supported encodings, if the request's `Content-Encoding` was rejected.
       schema: { type: string }
       example: identity
     Retry-After:
-      description: After how many seconds sending again makes sense.
+      description: The number of seconds to wait before retrying.
       schema: { type: integer }
       example: 1
 
@@ -1350,7 +1361,7 @@ components:
       examples: [alice]
     Draft:
       type: object
-      description: A message as a client sends it. The server sets the rest.
+      description: A message to send. The server assigns its ID and timestamp.
       additionalProperties: false
       required: [sender, recipient, content]
       properties:
@@ -1358,12 +1369,12 @@ components:
         recipient: { $ref: '#/components/schemas/Party' }
         content:
           type: string
-          description: Any text up to `--max-message` (1 MiB) of UTF-8.
+          description: Any UTF-8 text, up to `--max-message` (default 1 MiB).
         expires:
           type: [string, 'null']
           description: |
-            How long the message is good for, such as `10m`, `2h` or `7d`, or until when, in RFC 3339. After that nobody
-            is given it, and it is soon removed.
+            A time to live, such as `10m`, `2h` or `7d`, or an RFC 3339 time. An expired message is not delivered. It
+            uses disk space until all earlier messages are deleted or expired.
           examples: [10m]
     Message:
       type: object
@@ -1375,8 +1386,8 @@ components:
           format: int64
           minimum: 1
           description: |
-            Its place in the replicated log: one total order of all messages. Grows, is never used again; gaps are
-            normal.
+            The message's index in the replicated log, which orders all messages. IDs increase, and gaps are normal. An
+            ID can be reused only after an operator accepts data loss in a forced promotion or with `tandem salvage`.
         sender: { $ref: '#/components/schemas/Party' }
         recipient: { $ref: '#/components/schemas/Party' }
         content: { type: string }
@@ -1384,15 +1395,15 @@ components:
           type: string
           format: date-time
           pattern: '^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$'
-          description: When the primary took it; UTC. Along the ids it never goes back.
+          description: When the primary accepted the message, in UTC. Timestamps never decrease in ID order.
         hlc:
           type: string
           pattern: '^[0-9a-f]{16}$'
-          description: The hybrid logical clock behind `timestamp`; text order is clock order.
+          description: The hybrid logical clock value from which `timestamp` is derived. Sorts correctly as text.
         expires:
           type: string
           format: date-time
-          description: From then on nobody is given the message. Left out where it does not expire.
+          description: When the message stops being delivered. Omitted if it does not expire.
     MessageID:
       type: object
       additionalProperties: false
@@ -1413,7 +1424,7 @@ components:
           description: The next page, also when `more` is false. It starts after the last id that the node scanned.
         more:
           type: boolean
-          description: Whether there may be more now.
+          description: Whether more messages may be available now.
     MemberName:
       type: object
       additionalProperties: false
@@ -1423,7 +1434,7 @@ components:
         incarnation:
           type: string
           pattern: '^[0-9a-fA-F]{16}$'
-          description: Which node of that name; where it is another, 409.
+          description: The member's expected incarnation. A mismatch fails with 409.
     MemberWish:
       type: object
       additionalProperties: false
@@ -1431,12 +1442,12 @@ components:
       properties:
         id: { type: string, minLength: 1, maxLength: 64, pattern: '^[A-Za-z0-9._-]+$' }
         kind: { type: string, enum: [voter, learner, witness] }
-        url: { type: string, format: uri, description: Where peers and clients reach it. }
+        url: { type: string, format: uri, description: The URL at which peers and clients reach the member. }
         incarnation:
           type: string
           pattern: '^[0-9a-fA-F]{16}$'
           description: |
-            Which node of that name: `node.incarnation` of its `/status`. A new member needs this and `url`.
+            The value of `node.incarnation` in the node's `/status`. To add a member, provide both this field and `url`.
     Member:
       type: object
       additionalProperties: false
@@ -1448,7 +1459,7 @@ components:
         incarnation:
           type: string
           pattern: '^[0-9a-f]{16}$'
-          description: Drawn when its data directory was made.
+          description: A random ID assigned when the node's data directory was created.
     MemberReport:
       type: object
       additionalProperties: false
@@ -1461,7 +1472,7 @@ components:
       additionalProperties: false
       required: [cluster, members]
       properties:
-        cluster: { type: [string, 'null'], description: Null until the cluster is formed. }
+        cluster: { type: [string, 'null'], description: Null until the cluster is bootstrapped. }
         members:
           type: array
           items: { $ref: '#/components/schemas/Member' }
@@ -1471,7 +1482,7 @@ components:
       properties:
         to:
           type: string
-          description: The voter to take over; without it, whichever lacks least.
+          description: The voter that should become the primary. The default is the most up-to-date voter.
     Promotion:
       type: object
       additionalProperties: false
@@ -1481,7 +1492,7 @@ components:
           type: integer
           format: int64
           minimum: 0
-          description: As `cluster.epoch` of `/status` has it. In any other epoch nothing happens.
+          description: The current `cluster.epoch` from `/status`. A mismatch fails with 409.
         acceptLoss:
           type: boolean
           default: false
@@ -1491,14 +1502,13 @@ components:
       additionalProperties: false
       required: [epoch, mayLackAfter]
       properties:
-        epoch: { type: integer, format: int64, minimum: 1, description: In which the node goes on. }
+        epoch: { type: integer, format: int64, minimum: 1, description: The new epoch. }
         mayLackAfter:
           type: [integer, 'null']
           format: int64
           minimum: 0
           description: |
-            Messages with greater ids that were acknowledged before may be missing, and their ids be given to others;
-            null: none is missing.
+            Acknowledged messages with higher IDs may be lost, and their IDs may be reused. Null if no message was lost.
     LeaderReport:
       type: object
       additionalProperties: false
@@ -1525,24 +1535,24 @@ components:
         state: { type: string, enum: [leader, follower, candidate, forming] }
         term: { type: integer, format: int64, minimum: 0 }
         leader:
-          description: The primary, as far as this node knows.
+          description: The primary, or null if this node knows of none.
           anyOf:
             - $ref: '#/components/schemas/NodeAddress'
             - type: 'null'
         lastIndex: { type: integer, format: int64, minimum: 0, description: The last entry on this node's disk. }
-        lastTerm: { type: integer, format: int64, minimum: 0, description: The term of that entry. }
+        lastTerm: { type: integer, format: int64, minimum: 0, description: The term of the last entry. }
         commitIndex: { type: integer, format: int64, minimum: 0, description: The last entry known to be committed. }
-        appliedIndex: { type: integer, format: int64, minimum: 0, description: The last entry that reads here can see. }
-        firstId: { type: [integer, 'null'], format: int64, description: The oldest message kept. }
-        lastId: { type: [integer, 'null'], format: int64, description: The newest message. }
+        appliedIndex: { type: integer, format: int64, minimum: 0, description: The last entry visible to local reads. }
+        firstId: { type: [integer, 'null'], format: int64, description: The ID of the oldest retained message. }
+        lastId: { type: [integer, 'null'], format: int64, description: The ID of the newest message. }
         messages:
           type: integer
           format: int64
           minimum: 0
-          description: How many messages this node keeps; none on a witness.
+          description: The number of messages that this node stores. Always 0 on a witness.
         idempotencyKeys:
           type: object
-          description: The keys that this node knows; so many of the latest are known at least.
+          description: The number of keys that this node remembers, and the number of recent keys that it must retain.
           additionalProperties: false
           required: [known, limit]
           properties:
@@ -1551,8 +1561,8 @@ components:
         degraded:
           type: boolean
           description: |
-            On the primary of a pair with a witness: whether it works without its backup, so that new messages are on
-            this node alone (`copies=1`). On other nodes false: only the primary knows.
+            True on the primary of a pair with a witness while it runs without its backup, so that new messages have one
+            copy (`copies=1`). Always false on other nodes.
         members:
           type: array
           items: { $ref: '#/components/schemas/StatusMember' }
@@ -1560,7 +1570,7 @@ components:
         storage: { $ref: '#/components/schemas/StatusStorage' }
         problems:
           type: array
-          description: What an operator should know.
+          description: Conditions that may need an operator's attention.
           items: { $ref: '#/components/schemas/StatusProblem' }
     StatusNode:
       type: object
@@ -1571,7 +1581,7 @@ components:
         incarnation:
           type: string
           pattern: '^[0-9a-f]{16}$'
-          description: Drawn when the node's data directory was made.
+          description: A random ID assigned when the node's data directory was created.
         url: { type: string, format: uri }
         kind: { type: string, enum: [voter, learner, witness] }
         version: { type: string }
@@ -1581,14 +1591,14 @@ components:
       additionalProperties: false
       required: [id, epoch, format]
       properties:
-        id: { type: [string, 'null'], description: 32 hexadecimal digits; null until the cluster is formed. }
-        epoch: { type: integer, minimum: 0, description: Grows with each promotion by an operator. }
+        id: { type: [string, 'null'], description: 32 hex digits. Null until the cluster is bootstrapped. }
+        epoch: { type: integer, minimum: 0, description: Increases with each forced promotion. }
         format:
           type: [integer, 'null']
           minimum: 1
           description: |
-            What is written to logs and sent between nodes: the latest that every member reads. It grows by itself once the
-            last member was upgraded; from then on nodes can't go back to the earlier version.
+            The data format of logs and RPCs: the newest one that every member supports. It increases automatically
+            after the last member is upgraded. Nodes then cannot be rolled back to the earlier version.
     StatusMember:
       type: object
       additionalProperties: false
@@ -1600,17 +1610,18 @@ components:
         matchIndex:
           type: [integer, 'null']
           format: int64
-          description: Known to be on its disk; only the primary knows.
+          description: The last entry known to be on the member's disk. Only the primary reports it.
         lagEntries:
           type: [integer, 'null']
           format: int64
-          description: How far it is behind; only the primary knows.
-        lastContactMs: { type: [integer, 'null'], description: Since this node last heard from it. }
+          description: The replication lag in entries. Only the primary reports it.
+        lastContactMs: { type: [integer, 'null'], description: The time since this node last heard from the member. }
         clockOffsetMs:
           type: [number, 'null']
           description: |
-            How far its wall clock is ahead of this node's: the median of the fastest heartbeats of the last 10 s, off by
-            no more than half their time on the way. A backup knows it of the primary, and of others through the primary.
+            How far the member's wall clock is ahead of this node's. The value is the median over the fastest heartbeats
+            of the last 10 s, and its error is at most half their round-trip time. Backups get their values through the
+            primary.
         reachable: { type: [boolean, 'null'] }
     StatusClock:
       type: object
@@ -1620,13 +1631,13 @@ components:
         hlc: { type: string, pattern: '^[0-9a-f]{16}$' }
         synchronized:
           type: [boolean, 'null']
-          description: Whether the kernel says that something, such as NTP, keeps the clock right.
+          description: Whether the kernel reports that the clock is synchronized, for example by NTP.
         offsetMs:
           type: [number, 'null']
-          description: How far the kernel takes the clock to be off and is slewing it.
+          description: The clock offset that the kernel is currently correcting.
         maxErrorMs:
           type: [number, 'null']
-          description: How far the clock may be off at most, as the kernel has it; grows while nothing corrects it.
+          description: The kernel's bound on the clock error. It grows while the clock is not synchronized.
     StatusStorage:
       type: object
       additionalProperties: false
@@ -1639,17 +1650,17 @@ components:
           type: integer
           format: int64
           minimum: 0
-          description: How often the whole log was read since the start, to see whether it can be (`--scrub-interval`).
+          description: The number of complete log scrubs since the node started. See `--scrub-interval`.
         damagedEntries:
           type: integer
           format: int64
           minimum: 0
-          description: "Entries of the log that can't be read now: `/problems/repairing`."
+          description: The number of log entries that are currently corrupted. See `/problems/repairing`.
         repairedEntries:
           type: integer
           format: int64
           minimum: 0
-          description: Entries put back from other nodes' copies since the start.
+          description: The number of entries repaired from other nodes since the node started.
     StatusProblem:
       type: object
       additionalProperties: false
@@ -1657,7 +1668,7 @@ components:
       properties:
         name:
           type: string
-          description: '`/problems/{name}` explains it.'
+          description: See `/problems/{name}` for an explanation.
           enum:
             - clock-off
             - degraded
@@ -1689,13 +1700,13 @@ components:
       additionalProperties: false
       required: [maxAge, maxMessages, maxBytes]
       properties:
-        maxAge: { type: [string, 'null'], description: 'Such as `7d`, `12h`, `30m` or `90s`.' }
+        maxAge: { type: [string, 'null'], description: 'A duration, such as `7d`, `12h`, `30m` or `90s`.' }
         maxMessages: { type: [integer, 'null'], format: int64, minimum: 1 }
         maxBytes:
           type: [integer, 'null']
           format: int64
           minimum: 1048576
-          description: What the messages take in the log, each about 40 bytes more than its text.
+          description: The size limit for messages in the log. Each uses about 40 bytes in addition to its text.
     RetentionWish:
       type: object
       additionalProperties: false
@@ -1703,34 +1714,34 @@ components:
         maxAge:
           type: [string, 'null']
           pattern: '^([1-9][0-9]{0,3}[smh]|([1-9][0-9]{0,2}|[12][0-9]{3}|3[0-5][0-9]{2}|36[0-4][0-9]|3650)d)$'
-          description: A whole number and its unit, from `1s` to ten years (`3650d`).
+          description: An integer with a unit, from `1s` to ten years (`3650d`).
         maxMessages: { type: [integer, 'null'], format: int64, minimum: 1, maximum: 9223372036854775807 }
         maxBytes: { type: [integer, 'null'], format: int64, minimum: 1048576, maximum: 9223372036854775807 }
     Problem:
       type: object
-      description: RFC 9457. `type` leads to an explanation on the node that answered.
+      description: An RFC 9457 error. `type` links to an explanation on the node that responded.
       additionalProperties: false
       required: [type, title, status, detail]
       properties:
         type: { $ref: '#/components/schemas/ProblemType' }
         title: { type: string }
         status: { type: integer }
-        detail: { type: string, description: What happened here. }
-        instance: { type: string, format: uri-reference, description: The path asked for. }
+        detail: { type: string, description: The cause of this error. }
+        instance: { type: string, format: uri-reference, description: The request path. }
         outcome:
           type: string
           enum: [not-accepted, unknown]
-          description: On every write. `not-accepted` is safe to send again.
-        field: { type: string, description: The field of the body that is wrong. }
-        position: { type: integer, minimum: 1, description: 'Which of several messages is wrong, from 1.' }
-        parameter: { type: string, description: The parameter of the URL that is wrong. }
+          description: Present for every failed write. After `not-accepted`, a retry cannot store a duplicate.
+        field: { type: string, description: The invalid field of the body. }
+        position: { type: integer, minimum: 1, description: The 1-based position of the invalid message in a batch. }
+        parameter: { type: string, description: The invalid URL parameter. }
         allowed:
           type: array
           items: { type: string }
-          description: What would be right.
-        limit: { type: integer, description: 'The most that is allowed: bytes, copies.' }
-        copiesAtHand: { type: integer, description: Copies that could be made now. }
-        firstId: { type: integer, format: int64, description: The first message that is left. }
+          description: The accepted values.
+        limit: { type: integer, description: 'The exceeded limit, such as a number of bytes or copies.' }
+        copiesAtHand: { type: integer, description: The number of copies that the cluster can currently store. }
+        firstId: { type: integer, format: int64, description: The ID of the oldest retained message. }
         primary: { $ref: '#/components/schemas/NodeAddress' }
     ProblemType:
       type: string
@@ -1802,49 +1813,51 @@ components:
         - /problems/timed-out
         - /problems/storage-failure
 
-  # Each names the types of its problems in x-problems.
+  # Each response lists its problem types in x-problems.
   responses:
     Healthy:
-      description: Yes. With `verbose`, one line a check.
+      description: All checks passed. With `verbose`, the body lists them.
       content:
         text/plain:
           schema: { type: string }
           example: |
             ok
     ToPrimary:
-      description: 'With `--not-primary redirect`: ask the primary.'
+      description: A redirect to the primary, from a node with `--not-primary redirect`.
       headers:
         Location: { $ref: '#/components/headers/Location' }
         Primary: { $ref: '#/components/headers/Primary' }
     BadRequest:
-      description: The request can't be read.
+      description: The request is malformed or has an invalid parameter.
       x-problems:
         [bad-request, empty-body, malformed-json, unknown-parameter, invalid-parameter, invalid-key, not-supported-yet]
       content: &problem
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
     NotModified:
-      description: The client has the message.
+      description: The client's cached copy is current.
       headers:
         Consistency: { $ref: '#/components/headers/Consistency' }
         ETag: { $ref: '#/components/headers/ETag' }
         Cache-Control: { $ref: '#/components/headers/Cache-Control' }
     ForeignPage:
-      description: A form or raw content from a web page whose origin is not allowed.
+      description: A web page whose origin is not allowed sent a form or raw content.
       x-problems: [foreign-page]
       content: *problem
     NoSuchPath:
-      description: Any path that is not in this file.
+      description: The path does not exist.
       x-problems: [no-such-path]
       content: *problem
     NoSuchMessage:
-      description: No message has this id.
+      description: No message has this ID.
       x-problems: [no-such-message]
       headers:
         Consistency: { $ref: '#/components/headers/Consistency' }
       content: *problem
     NoLongerKept:
-      description: The cluster has removed it, or messages that come after `after` and before `firstId`.
+      description: |
+        The message is no longer retained. For a list, messages between `after` and `firstId` were deleted, and you may
+        have missed some.
       x-problems: [no-longer-kept]
       content: *problem
     NoSuchProblem:
@@ -1852,21 +1865,21 @@ components:
       x-problems: [no-such-problem]
       content: *problem
     MethodNotAllowed:
-      description: Any method that a path does not have here.
+      description: The path does not support this method.
       x-problems: [method-not-allowed]
       headers:
         Allow: { $ref: '#/components/headers/Allow' }
       content: *problem
     NotAcceptable:
-      description: '`Accept` rules out what there is.'
+      description: The endpoint cannot produce any media type in `Accept`.
       x-problems: [not-acceptable]
       content: *problem
     RequestTimeout:
-      description: The request did not arrive within 30 s.
+      description: The server did not receive the complete request within 30 s.
       x-problems: [request-timeout]
       content: *problem
     ForeignPeer:
-      description: Another cluster, or a member that this node does not know.
+      description: The RPC is from another cluster or an unknown member.
       x-problems: [foreign-peer]
       content: *problem
     PreconditionFailed:
@@ -1874,15 +1887,15 @@ components:
       x-problems: [precondition-failed]
       content: *problem
     LengthRequired:
-      description: A body without a length.
+      description: The request needs `Content-Length` or chunked encoding.
       x-problems: [length-required]
       content: *problem
     BodyTooLarge:
-      description: The body, or the field `content`, has more bytes than `limit`, or there are more messages.
+      description: The body size, the size of `content` or the number of messages exceeds `limit`.
       x-problems: [body-too-large, message-too-large, too-many-messages]
       content: *problem
     URLTooLong:
-      description: More than 8 KiB.
+      description: The URL exceeds 8 KiB.
       x-problems: [url-too-long]
       content: *problem
     UnsupportedMediaType:
@@ -1894,16 +1907,16 @@ components:
       content: *problem
     Misdirected:
       description: |
-        A host that this node does not answer for; or a node of another cluster than the client's (`Tandem-Cluster`); or,
-        with `--not-primary reject`, the primary is another node, named in `primary`.
+        The `Host` is not allowed, or `Tandem-Cluster` names a different cluster. With `--not-primary reject`, a node
+        also returns this status if the request needs the primary, which it names in `primary`.
       x-problems: [unknown-host, another-cluster, not-primary]
       headers:
         Primary: { $ref: '#/components/headers/Primary' }
       content: *problem
     InvalidContent:
       description: |
-        A field is missing, wrong, unknown or not the client's to set (named in `field`, and its message in `position`);
-        too many copies; or a key that was used for something else.
+        A field is missing, invalid, unknown or read-only; see `field` and, for a batch, `position`. This status is also
+        returned if `copies` is too high, parameters conflict, or the idempotency key was used for a different request.
       x-problems: [invalid-body, invalid-field, key-reused, too-many-copies, conflicting-parameters]
       content:
         application/problem+json:
@@ -1917,11 +1930,11 @@ components:
             outcome: not-accepted
             field: timestamp
     ConflictingParameters:
-      description: No message can fit all parameters; `detail` says which exclude each other.
+      description: The parameters named in `detail` cannot be combined.
       x-problems: [conflicting-parameters]
       content: *problem
     InvalidFields:
-      description: A field is missing, wrong or unknown (named in `field`).
+      description: The field named in `field` is missing, invalid or unknown.
       x-problems: [invalid-body, invalid-field]
       content: *problem
     NoSuchMember:
@@ -1929,35 +1942,35 @@ components:
       x-problems: [no-such-member]
       content: *problem
     MembershipConflict:
-      description: Another node has that name, URL or incarnation; or the cluster would not be one that works.
+      description: Another member has this name, URL or incarnation, or the resulting membership would be invalid.
       x-problems: [member-exists, membership-refused]
       content: *problem
     NoSuccessor:
-      description: Nobody can take over, or not the one named.
+      description: The target cannot become the primary, or no voter is eligible.
       x-problems: [no-successor]
       content: *problem
     NotPromoted:
-      description: Not this node, not in this epoch, or not without `acceptLoss`. Nothing changed.
+      description: The node is not eligible, the epoch does not match, or `acceptLoss` is required. Nothing changed.
       x-problems: [primary-known, other-epoch, not-promotable, loss-not-accepted, promoted-apart]
       content: *problem
     HeadersTooLarge:
-      description: More than 100 fields, or more than 16 KiB.
+      description: The request has more than 100 headers, or they exceed 16 KiB.
       x-problems: [headers-too-large]
       content: *problem
     StorageFailure:
-      description: The node can't read its disk.
+      description: The node cannot read from its disk.
       x-problems: [storage-failure]
       content: *problem
     UnsupportedTransferEncoding:
-      description: Only `chunked` is read.
+      description: The only supported `Transfer-Encoding` is `chunked`.
       x-problems: [unsupported-transfer-encoding]
       content: *problem
     UnsupportedVersion:
-      description: Neither HTTP/1.1 nor HTTP/1.0.
+      description: The server supports only HTTP/1.0 and HTTP/1.1.
       x-problems: [unsupported-http-version]
       content: *problem
     WriteUnavailable:
-      description: Not now. Nothing is stored, and it is safe to send again.
+      description: The cluster cannot accept the write at the moment. Nothing was stored, so a retry is safe.
       x-problems:
         [no-primary, not-a-member, no-quorum, too-few-copies, forming, repairing, overwritten, overloaded, stopping,
           too-many-connections]
@@ -1974,7 +1987,7 @@ components:
             instance: /messages
             outcome: not-accepted
     ChangeUnavailable:
-      description: Not now. Nothing changed, and it is safe to send again.
+      description: The operation is temporarily unavailable. Nothing changed, so a retry is safe.
       x-problems:
         [no-primary, no-quorum, forming, overwritten, overloaded, stopping, change-under-way, member-behind,
           too-many-connections]
@@ -1982,7 +1995,7 @@ components:
         Retry-After: { $ref: '#/components/headers/Retry-After' }
       content: *problem
     TransferUnavailable:
-      description: Not now. Nothing changed, and it is safe to send again.
+      description: The operation is temporarily unavailable. Nothing changed, so a retry is safe.
       x-problems:
         [no-primary, no-quorum, forming, repairing, overloaded, stopping, transfer-under-way, transfer-failed,
           too-many-connections]
@@ -1990,13 +2003,13 @@ components:
         Retry-After: { $ref: '#/components/headers/Retry-After' }
       content: *problem
     PromotionUnavailable:
-      description: Not now. Nothing changed, and it is safe to send again.
+      description: The operation is temporarily unavailable. Nothing changed, so a retry is safe.
       x-problems: [promotion-too-soon, no-primary, no-quorum, forming, repairing, overloaded, stopping, too-many-connections]
       headers:
         Retry-After: { $ref: '#/components/headers/Retry-After' }
       content: *problem
     ReadUnavailable:
-      description: Not now.
+      description: The node cannot serve the read at the moment. Retry later or on another node.
       x-problems:
         [no-primary, not-a-member, no-quorum, forming, repairing, indexing, history-differs, overloaded, stopping,
           not-caught-up, too-many-connections]
@@ -2004,24 +2017,24 @@ components:
         Retry-After: { $ref: '#/components/headers/Retry-After' }
       content: *problem
     Unavailable:
-      description: The node has too many connections, or is about to stop.
+      description: The node is overloaded, has too many connections, or is shutting down.
       x-problems: [overloaded, stopping, too-many-connections]
       headers:
         Retry-After: { $ref: '#/components/headers/Retry-After' }
       content: *problem
     PeerNotReady:
-      description: The node is starting or stopping.
+      description: The node is starting, overloaded or shutting down.
       x-problems: [peer-not-ready, overloaded, stopping, too-many-connections]
       headers:
         Retry-After: { $ref: '#/components/headers/Retry-After' }
       content: *problem
     TimedOut:
       description: |
-        Not finished within `--request-timeout` (5 s), or lost on its way to the primary. A write may or may not be
-        stored: `outcome` is `unknown`.
+        The request exceeded `--request-timeout` (default 5 s), or the connection to the primary failed. A write may or
+        may not be stored, so its `outcome` is `unknown`.
       x-problems: [timed-out]
       content: *problem
     DiskFull:
-      description: Too few nodes have room. Nothing is stored.
+      description: Too few nodes have free disk space. Nothing was stored.
       x-problems: [disk-full]
       content: *problem
