@@ -6,17 +6,17 @@ import Synchronization
 /// `simulate graphs`: every way in which some nodes may not reach others.
 struct Graphs: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Cut the network in every possible way.",
+        abstract: "Test every possible network partition.",
         discussion: """
-            For every directed graph of who reaches whom, up to the names of the nodes: where some majority all reach \
-            each other, commits must go on within three times the longest that a node waits for a leader.
+            Runs every directed connectivity graph, up to isomorphism. If a majority is fully connected, commits must \
+            resume within three times the maximum election timeout.
             """
     )
 
-    @Option(help: "How many nodes: 3 or 5.")
+    @Option(help: "Number of nodes: 3 or 5.")
     var nodes = 3
 
-    @Option(help: "Seeds the delays, and which node leads when the links are cut.")
+    @Option(help: "Seed for the delays and for the choice of the initial leader.")
     var seed: UInt64 = 1
 
     private struct Outcome: Sendable {
@@ -25,7 +25,7 @@ struct Graphs: ParsableCommand {
     }
 
     func validate() throws {
-        guard nodes == 3 || nodes == 5 else { throw ValidationError("--nodes takes 3 or 5.") }
+        guard nodes == 3 || nodes == 5 else { throw ValidationError("--nodes must be 3 or 5.") }
     }
 
     /// The first node leads when the links are cut, so each seed puts it in another position.

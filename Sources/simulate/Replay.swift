@@ -6,10 +6,10 @@ import Simulation
 struct Replay: ParsableCommand {
     static let configuration = CommandConfiguration(abstract: "Run a scenario from a file.")
 
-    @Argument(help: "The file, as `simulate` prints scenarios.")
+    @Argument(help: "A scenario file, in the format that `simulate` prints.")
     var file: String
 
-    @Flag(help: "Print everything that happens.")
+    @Flag(help: "Print every event.")
     var trace = false
 
     func run() throws {

@@ -7,38 +7,38 @@ extension Topology: ExpressibleByArgument {
 
 /// `simulate run`: many seeds, or one.
 struct Run: ParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Run seeds, one after the other.")
+    static let configuration = CommandConfiguration(abstract: "Run a range of seeds.")
 
-    @Option(help: "How many seeds to run.")
+    @Option(help: "Number of seeds to run.")
     var seeds: UInt64 = 100
 
-    @Option(help: "The first of them.")
+    @Option(help: "First seed.")
     var from: UInt64 = 1
 
-    @Option(help: "Run this one seed.")
+    @Option(help: "Run only this seed.")
     var seed: UInt64?
 
-    @Option(help: "The cluster: 1, 2, 3, 5, 2+w; +l adds a learner. Otherwise each seed draws one.")
+    @Option(help: "Cluster topology: 1, 2, 3, 5 or 2+w; +l adds a learner. (default: chosen by each seed)")
     var nodes: Topology?
 
-    @Option(help: "Go on with further seeds until so many minutes are over.")
+    @Option(help: "Keep running seeds for this many minutes.")
     var minutes: Double?
 
-    @Option(help: "How many worlds run at the same time, at most \(RunningSeeds.threadsMax).")
+    @Option(help: "Number of parallel simulations, at most \(RunningSeeds.threadsMax).")
     var threads = 2
 
-    @Flag(help: "Print everything that happens. With --seed.")
+    @Flag(help: "Print every event. Use with --seed.")
     var trace = false
 
-    @Flag(help: "Only print a hash of all that happens for each seed, to compare builds by.")
+    @Flag(help: "Print only each seed's trace hash, to compare builds.")
     var hashes = false
 
-    @Flag(inversion: .prefixedNo, help: "Make the script of a failing seed as short as it gets.")
+    @Flag(inversion: .prefixedNo, help: "Minimize the scenario of a failing seed.")
     var shrink = true
 
     func validate() throws {
         guard (1...RunningSeeds.threadsMax).contains(threads) else {
-            throw ValidationError("--threads takes 1 to \(RunningSeeds.threadsMax).")
+            throw ValidationError("--threads must be between 1 and \(RunningSeeds.threadsMax).")
         }
     }
 

@@ -5,11 +5,11 @@ import ArgumentParser
 struct Simulate: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "simulate",
-        abstract: "Runs whole clusters in simulated time, and tries to break them.",
+        abstract: "Test clusters with deterministic simulation and fault injection.",
         discussion: """
-            One seed decides everything that happens: sizes, faults, each single delay. Every run checks after every \
-            step what must never happen, and at the end what clients were told. The exit status is 1 where a check \
-            failed; the output then has a line that repeats the run, and a script that is as short as it could be made.
+            The seed determines all sizes, faults and delays. Each run checks safety invariants after every step, and \
+            the clients' history at the end. If a check fails, the simulator prints a command that reproduces the run \
+            and a minimized scenario, and exits with status 1.
             """,
         subcommands: [Run.self, Replay.self, Graphs.self],
         defaultSubcommand: Run.self

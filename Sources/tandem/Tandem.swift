@@ -7,14 +7,14 @@ import HTTPClient
 struct Tandem: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "tandem",
-        abstract: "A fault-tolerant messaging server with an HTTP/JSON face.",
+        abstract: "A fault-tolerant messaging server with an HTTP/JSON API.",
         discussion: """
-            Every option can also stand in the environment: --max-message as TANDEM_MAX_MESSAGE. The command line \
-            wins. A repeatable option takes several values with commas there, a flag 1 or 0.
-            Durations are written 50ms, 2s, 5m, 1h or 7d; sizes in bytes, or 64KiB, 1MiB, 2GiB.
+            Every option has an environment variable, such as TANDEM_MAX_MESSAGE for --max-message. The command line \
+            takes precedence. In a variable, separate repeated values with commas, and set flags to 1 or 0.
+            Durations: 50ms, 2s, 5m, 1h, 7d. Sizes: a number of bytes, or 64KiB, 1MiB, 2GiB.
 
-            Exit status: 0 done; 1 refused; 2 wrong usage; 3 done in part, or perhaps done: look before you do it \
-            again; 75 not possible at the moment and nothing done: try again.
+            Exit status: 0 success; 1 permanent failure; 2 usage error; 3 partial success or unknown outcome (check \
+            before you retry); 75 temporary failure, nothing was changed (safe to retry).
             """,
         version: TandemVersion.text,
         subcommands: [
@@ -99,13 +99,13 @@ struct Tandem: AsyncParsableCommand {
             guard !isHelp, !isQuestion, arguments.contains(where: names.contains) else { return }
             throw CommandFailure(
                 status: .usage,
-                message: "Options go after the subcommand, and '\(word)' before it. \(see)"
+                message: "Put '\(word)' after the subcommand. \(see)"
             )
         }
         let nearest = names.map { (name: $0, distance: $0.difference(from: word).count) }
             .filter { $0.distance < min(4, word.count) }.min { $0.distance < $1.distance }
         let suggestion = nearest.map { " Did you mean '\($0.name)'?" } ?? ""
-        throw CommandFailure(status: .usage, message: "There is no subcommand '\(word)'.\(suggestion) \(see)")
+        throw CommandFailure(status: .usage, message: "Unknown subcommand '\(word)'.\(suggestion) \(see)")
     }
 
     /// Says which subcommands there are where the second word of a command that has some is none: the parser would take
@@ -118,7 +118,7 @@ struct Tandem: AsyncParsableCommand {
         guard !names.isEmpty else { return }
         throw CommandFailure(
             status: .usage,
-            message: "There is no subcommand '\(arguments[0]) \(second)'. There are: \(names.joined(separator: ", "))."
+            message: "Unknown subcommand '\(arguments[0]) \(second)'. Use one of: \(names.joined(separator: ", "))."
         )
     }
 

@@ -52,28 +52,28 @@ final class ClientCommandTests: XCTestCase {
         }
         XCTAssertEqual(
             CommandFailure(TandemError(.outcomeUnknown, "no answer"), look: "tandem receive").message,
-            "no answer\nThis may have been done all the same. Look before you do it again: tandem receive."
+            "no answer\nThe operation may have succeeded. Before you retry, check with tandem receive."
         )
     }
 
     func testAnInterruptedSendSaysHowFarItCame() {
         var lines = InterruptedSend.Lines()
-        XCTAssertEqual(lines.report, "No line is known to be sent.")
+        XCTAssertEqual(lines.report, "No line was acknowledged.")
         lines.sent = .init(number: 500, text: .success(""))
         XCTAssertEqual(lines.report, "Sent: lines 1 to 500.")
         lines.inFlight = .init(number: 1000, text: .success(""))
-        XCTAssertEqual(lines.report, "Sent: lines 1 to 500. Those up to line 1000 may be stored as well.")
+        XCTAssertEqual(lines.report, "Sent: lines 1 to 500. Input up to line 1000 may have been stored.")
         (lines.inFlight, lines.hasRefused) = (nil, true)
         XCTAssertEqual(lines.report, "Sent: lines 1 to 500, except those listed above.")
     }
 
     func testRetentionIsToldInOneSentence() {
         for (retention, text) in [
-            (MessageRetention(), "messages are kept for ever"),
-            (MessageRetention(maxMessages: 1000), "messages are kept, at most 1000 of them"),
+            (MessageRetention(), "messages are retained indefinitely"),
+            (MessageRetention(maxMessages: 1000), "messages are retained, up to 1000"),
             (
                 MessageRetention(maxAge: .seconds(7 * 86_400), maxBytes: 20 << 30),
-                "messages are kept for 7d, at most 20GiB of them"
+                "messages are retained for 7d, up to 20GiB"
             ),
         ] {
             XCTAssertEqual(Retention.text(of: retention), text)
@@ -115,7 +115,7 @@ final class ClientCommandTests: XCTestCase {
                 "a     primary    leader  4     1042  1041       1040     900       4.5MiB  1h2m  http://h:1",
                 "?     no answer  -       -     -     -          -        -         -       -     http://h:2",
                 "",
-                "cluster c1, primary a at http://h:1, DEGRADED: fewer copies than there should be",
+                "cluster c1, primary a at http://h:1, DEGRADED: reduced redundancy",
                 "a: disk-full: no room",
                 "http://h:2: nobody listens there",
             ]
@@ -133,7 +133,7 @@ final class ClientCommandTests: XCTestCase {
     }
 
     private static let status = """
-        {"node":{"id":"a","url":"http://h:1","kind":"voter","version":"0.1.0","uptimeSeconds":3725},
+        {"node":{"id":"a","url":"http://h:1","kind":"voter","version":"0.2.0","uptimeSeconds":3725},
          "cluster":{"id":"c1","epoch":0},"role":"primary","state":"leader","term":4,
          "leader":{"id":"a","url":"http://h:1"},"lastIndex":1042,"commitIndex":1041,"appliedIndex":1040,"firstId":3,
          "lastId":1040,"messages":900,"degraded":true,"members":[],

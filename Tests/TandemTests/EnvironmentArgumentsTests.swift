@@ -51,7 +51,7 @@ final class EnvironmentArgumentsTests: XCTestCase {
         XCTAssertThrowsError(try completed(["serve"], ["TANDEM_INSECURE": "perhaps"])) { error in
             XCTAssertEqual(
                 "\(error)",
-                "TANDEM_INSECURE is \"perhaps\"; it takes 1, true or yes, or 0, false or no"
+                "TANDEM_INSECURE is \"perhaps\"; expected 1, true, yes, 0, false or no"
             )
         }
     }

@@ -50,8 +50,8 @@ final class MessageInputTests: XCTestCase {
             (#"{"content":"c",}"#, "trailing comma"), ("{\n\n x\n}", "line 3, column 2"), ("[]", "no messages"),
             ("[7]", "message 1 of the array at line 1"), ("{}", "content is missing"),
             (#"{"content":null}"#, "must be a string"), (#"{"sender":"a","sender":"b"}"#, "given twice"),
-            (#"{"from":"a","content":"c"}"#, #"write "sender""#),
-            (#"{"Recipient":"a","content":"c"}"#, #"write "recipient""#),
+            (#"{"from":"a","content":"c"}"#, #"use "sender""#),
+            (#"{"Recipient":"a","content":"c"}"#, #"use "recipient""#),
             (#"{"content":"c","expires":"0001-01-01T00:00:00Z"}"#, "before 1970"),
         ] {
             let results = read(text + "\n{\"content\":\"next\"}")

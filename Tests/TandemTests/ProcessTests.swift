@@ -20,7 +20,7 @@ final class ProcessTests: XCTestCase {
         XCTAssertNil(overdue(after: 5), "nothing is under way")
         notice.note(.began(node: "http://a"))
         XCTAssertNil(overdue(after: 0))
-        XCTAssertEqual(overdue(after: 2), "no answer from http://a yet")
+        XCTAssertEqual(overdue(after: 2), "no response from http://a yet")
         XCTAssertNil(overdue(after: 3))
         notice.note(.ended(isDone: true))
         notice.note(.began(node: "http://a"))

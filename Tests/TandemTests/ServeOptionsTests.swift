@@ -132,16 +132,16 @@ final class ServeOptionsTests: XCTestCase {
 
     func testAWitnessAnywhereElseIsRefused() {
         let (a, b, c) = ("a=http://h:1", "b=http://h:2", "c=http://h:3")
-        assertRefused("--witness", "a=http://h:1", saying: "exactly two voters, and 0 are listed")
-        assertRefused("--voter", a, "--witness", b, saying: "exactly two voters, and 1 are listed")
-        assertRefused("--voter", a, "--voter", b, "--voter", c, "--witness", "w=http://h:4", saying: "and 3 are listed")
-        assertRefused("--voter", a, "--voter", b, "--witness", c, "--witness", "w=http://h:4", saying: "at most one")
+        assertRefused("--witness", "a=http://h:1", saying: "exactly two voters, but --voter lists 0")
+        assertRefused("--voter", a, "--witness", b, saying: "exactly two voters, but --voter lists 1")
+        assertRefused("--voter", a, "--voter", b, "--voter", c, "--witness", "w=http://h:4", saying: "--voter lists 3")
+        assertRefused("--voter", a, "--voter", b, "--witness", c, "--witness", "w=http://h:4", saying: "only once")
         assertRefused("--voter", a, "--voter", b, "--witness", "b=http://h:3", saying: "only once")
         assertRefused("--voter", a, "--voter", b, "--witness", "w=http://h:2", saying: "only once")
         assertRefused("--id", "x", "--voter", a, "--voter", b, "--witness", c, saying: "or --witness")
         assertRefused("--voter", a, "--voter", b, "--witness", "w", saying: "--witness")
         // A witness is no copy.
-        assertRefused("--voter", a, "--voter", b, "--witness", c, "--min-copies", "3", saying: "more than the 2 voter")
+        assertRefused("--voter", a, "--voter", b, "--witness", c, "--min-copies", "3", saying: "number of voters (2)")
     }
 
     func testANodeThatJoinsSaysAsWhat() throws {
@@ -155,10 +155,10 @@ final class ServeOptionsTests: XCTestCase {
             XCTAssertEqual(configuration.replica.members, [])
             XCTAssertEqual(configuration.replica.url, kind == .witness ? "http://h:9" : "http://127.0.0.1:12345")
         }
-        assertRefused("--join", join, "--voter", "a=http://h:2", saying: "--voter is for a new one")
+        assertRefused("--join", join, "--voter", "a=http://h:2", saying: "--voter for a new one")
         assertRefused("--join", join, "--witness", "w=http://h:2", saying: "only this node")
-        assertRefused("--join", join, "--learner", "--witness", "a=http://h:2", saying: "one or the other")
-        assertRefused("--learner", saying: "goes with --join")
+        assertRefused("--join", join, "--learner", "--witness", "a=http://h:2", saying: "can't be combined")
+        assertRefused("--learner", saying: "requires --join")
     }
 
     /// Whoever reads gets stuck before a page that it does not take.
@@ -175,16 +175,16 @@ final class ServeOptionsTests: XCTestCase {
     func testTimesAndNumbersMustFitTogether() {
         assertRefused("--degrade-after", "149ms", saying: "--election-timeout, which is 150ms")
         assertRefused("--heartbeat", "100ms", "--election-timeout", "150ms", saying: "at least twice")
-        assertRefused("--heartbeat", "0s", saying: "longer than zero")
+        assertRefused("--heartbeat", "0s", saying: "greater than zero")
         assertRefused("--idle-heartbeat", "49ms", saying: "shorter than --heartbeat")
         assertRefused("--idle-heartbeat", "501ms", saying: "at most 500ms")
         assertRefused("--hold", "6s", "--request-timeout", "5s", saying: "--request-timeout")
-        assertRefused("--voter", "a=http://h:1", "--min-copies", "2", saying: "more than the 1 voter")
+        assertRefused("--voter", "a=http://h:1", "--min-copies", "2", saying: "number of voters (1)")
         assertRefused("--reserve", "2GiB", saying: "1GiB")
-        assertRefused("--min-copies", "0", saying: "1 to 9")
-        assertRefused("--max-message", "0", saying: "1 byte or more")
+        assertRefused("--min-copies", "0", saying: "between 1 and 9")
+        assertRefused("--max-message", "0", saying: "at least 1 byte")
         assertRefused("--segment-size", "1", saying: "64KiB")
-        assertRefused("--connections-max", "0", saying: "1 to 1000000")
+        assertRefused("--connections-max", "0", saying: "between 1 and 1000000")
         assertRefused("--not-primary", "ignore", saying: "forward")
     }
 

@@ -59,11 +59,11 @@ final class TextArgumentsTests: XCTestCase {
             (["send", "-from", "alice", "-to", "bob", "hello"], "'-from'. Did you mean '--from'?"),
             (
                 ["send", "--from", "a", "--to", "b", "--jsn"],
-                "Did you mean '--json'? If it is a text, write it last, after --."
+                "Did you mean '--json'? To pass it as text, put it last, after --."
             ),
             (["receive", "--limit", "0", "--folow"], "'--folow'. Did you mean '--follow'?"),
             (["receive", "-f"], "Unknown option '-f'."),
-            (["send", "--from", "a", "--to", "b", "--to", "c", "hello"], "'--to' is given twice"),
+            (["send", "--from", "a", "--to", "b", "--to", "c", "hello"], "'--to' can be specified only once"),
         ] {
             XCTAssertThrowsError(try parse(arguments)) { error in
                 XCTAssertTrue("\(error)".contains(words), "\(error)")

@@ -75,7 +75,7 @@ final class LineTallyTests: XCTestCase {
         tally.sent(line(3))
         XCTAssertEqual(
             try failure { try tally.failed(refused, line(4)) }.message,
-            "line 4: no\nSent before: lines 1 to 3."
+            "line 4: no\nAlready sent: lines 1 to 3."
         )
     }
 
@@ -106,7 +106,7 @@ final class LineTallyTests: XCTestCase {
         let away = CommandFailure(status: .tryAgain, message: "nobody is there")
         let end = try failure { try tally.failed(away, line(4)) }
         XCTAssertEqual(end.status, .uncertain, "some are stored")
-        XCTAssertEqual(end.message, "line 4: nobody is there\nSent before: lines 1 to 2, except those listed above.")
+        XCTAssertEqual(end.message, "line 4: nobody is there\nAlready sent: lines 1 to 2, except those listed above.")
     }
 
     func testALineInDoubtIsNotForgotten() throws {

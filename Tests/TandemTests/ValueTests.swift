@@ -58,7 +58,7 @@ final class ValueTests: XCTestCase {
 
     func testSaysWhatIsWrongWithAnAddress() {
         for (text, words) in [
-            ("", "host"), (":12345", "0.0.0.0:PORT"), ("*:12345", "0.0.0.0:PORT"), ("localhost", "and the port"),
+            ("", "host"), (":12345", "0.0.0.0:PORT"), ("*:12345", "0.0.0.0:PORT"), ("localhost", "and a port"),
             ("localhost:", "port is missing"), ("localhost:0", "1 to 65535"), ("localhost:65536", "1 to 65535"),
             ("localhost:http", "1 to 65535"), ("::1:80", "brackets"), ("[::1:80", "]"), ("[::1]80", "[ADDRESS]:PORT"),
             ("[1.2.3.4]:80", "no IPv6 address"), ("10.0.0.256:80", "no IPv4 address"), ("http://h:1", "not a URL"),
@@ -109,8 +109,8 @@ final class ValueTests: XCTestCase {
             XCTAssertEqual(try WebOrigin.text(parsing: text), origin)
         }
         for (text, words) in [
-            ("app.example.com", "with its scheme"), ("a b://h", "with its scheme"), ("https://", "with its scheme"),
-            ("https://h/path", "write https://h."), ("https://*.example.com", "write each host in full"),
+            ("app.example.com", "the scheme"), ("a b://h", "the scheme"), ("https://", "the scheme"),
+            ("https://h/path", "Use https://h."), ("https://*.example.com", "write each host in full"),
         ] {
             assertRefused(text, by: WebOrigin.text(parsing:), saying: words)
         }

@@ -75,12 +75,11 @@ struct BenchReport: Encodable {
 
     var text: String {
         let failures = failed == 0 ? "no request failed" : "\(failed) requests failed: \(reasons)"
-        let rate = "\(Int(messagesPerSecond)) messages a second: \(messages) in \(seconds) s, from \(clients) clients"
+        let rate = "\(Int(messagesPerSecond)) messages/s: \(messages) in \(seconds) s, from \(clients) clients"
         let times = milliseconds
         return """
             \(rate); \(failures)
-            A request took \(times.median) ms (median), 90 % at most \(times.p90) ms, 99 % at most \(times.p99) ms, \
-            the longest \(times.longest) ms.
+            Latency: p50 \(times.median) ms, p90 \(times.p90) ms, p99 \(times.p99) ms, max \(times.longest) ms
             """
     }
 }

@@ -6,8 +6,8 @@ struct Member: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Show and change the members of the cluster.",
         discussion: """
-            A new node joins by itself, when it is started with tandem serve --join URL. Each change is made by the \
-            primary, one at a time; any node passes it on. Status 75: not possible now, and nothing changed.
+            To add a node, start it with tandem serve --join URL. The primary applies one change at a time; other \
+            nodes forward requests to it. Exit status 75: temporary failure, nothing was changed.
             """,
         subcommands: [List.self, Add.self, Promote.self, Demote.self, Move.self, Remove.self],
         defaultSubcommand: List.self
@@ -15,7 +15,7 @@ struct Member: AsyncParsableCommand {
 
     /// The member to change.
     struct Target: ParsableArguments {
-        @Argument(help: ArgumentHelp("The member.", valueName: "id"), transform: NodeName.init(parsing:))
+        @Argument(help: ArgumentHelp("The member's name.", valueName: "id"), transform: NodeName.init(parsing:))
         var node: NodeName
     }
 
@@ -43,12 +43,12 @@ extension Member {
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Add a node that was started with --join and is not a member yet.",
-            discussion: "For a node that can't reach the one it is to ask. It becomes a learner or a witness."
+            discussion: "Use this if the node can't reach its --join URL. It is added as a learner or a witness."
         )
 
         @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
-        @Argument(help: ArgumentHelp("Where the node listens.", valueName: "url"), transform: BaseURL.init(parsing:))
+        @Argument(help: ArgumentHelp("The new node's URL.", valueName: "url"), transform: BaseURL.init(parsing:))
         var node: BaseURL
 
         func run() async throws {
@@ -61,15 +61,15 @@ extension Member {
                     throw CommandFailure(
                         status: .refused,
                         message:
-                            "node \(status.node.id) was not started with --join, so it would never take part. Start "
-                            + "it with an empty data directory, --join and the URL of a member, and without --voter."
+                            "node \(status.node.id) can't be added because it was not started with --join. Restart it "
+                            + "with an empty data directory and --join URL instead of --voter."
                     )
                 }
                 let own = try await client.status().cluster.id
                 guard let incarnation = status.node.incarnation, [nil, own].contains(status.cluster.id) else {
                     throw CommandFailure(
                         status: .refused,
-                        message: "node \(status.node.id) belongs to another cluster already"
+                        message: "node \(status.node.id) already belongs to another cluster"
                     )
                 }
                 let (id, url) = (status.node.id, status.node.url)
@@ -84,7 +84,7 @@ extension Member {
 
     struct Promote: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Make a learner a voter, once it has caught up."
+            abstract: "Promote a learner to voter once it has caught up."
         )
 
         @OptionGroup(title: "Cluster") var cluster: ClientOptions
@@ -99,7 +99,7 @@ extension Member {
     }
 
     struct Demote: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Make a voter a learner.")
+        static let configuration = CommandConfiguration(abstract: "Demote a voter to learner.")
 
         @OptionGroup(title: "Cluster") var cluster: ClientOptions
         @OptionGroup var target: Target
@@ -114,17 +114,17 @@ extension Member {
 
     struct Move: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Tell the cluster the new address of a member.",
+            abstract: "Update the address of a member.",
             discussion: """
-                A node that was started with another address is found by itself, as long as it reaches a member, or \
-                one of them was started with its new --voter ID=URL. This is for one that is found in neither way.
+                The cluster detects a new address automatically if the moved node can reach a member, or if a member \
+                was started with the new --voter ID=URL. Otherwise, use this command.
                 """
         )
 
         @OptionGroup(title: "Cluster") var cluster: ClientOptions
         @OptionGroup var target: Target
 
-        @Argument(help: ArgumentHelp("Where it listens.", valueName: "url"), transform: BaseURL.init(parsing:))
+        @Argument(help: ArgumentHelp("The member's new URL.", valueName: "url"), transform: BaseURL.init(parsing:))
         var url: BaseURL
 
         func run() async throws {
@@ -136,7 +136,7 @@ extension Member {
 
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Remove a member for good, and print what it was. The primary hands over first."
+            abstract: "Remove a member permanently. A primary transfers leadership first."
         )
 
         @OptionGroup(title: "Cluster") var cluster: ClientOptions

@@ -4,7 +4,7 @@ import TandemClient
 /// `tandem receive`
 struct Receive: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Print messages in the order of their ids.",
+        abstract: "Print messages in id order.",
         discussion: """
               tandem receive --to bob
               tandem receive --to bob --last 10
@@ -12,8 +12,8 @@ struct Receive: AsyncParsableCommand {
               tandem receive --to bob --after 1042 --follow
               tandem receive --after latest --follow
 
-            A line has the id, the time, sender and recipient, and the content; what would break the line or the \
-            terminal is written as \\n or \\u{1b}. --json gives contents exactly.
+            Each line shows the id, timestamp, sender, recipient and content. Control characters are escaped, for \
+            example as \\n or \\u{1b}. Use --json for the exact content.
             """
     )
 
@@ -27,7 +27,7 @@ struct Receive: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Only messages with a greater id; with --follow also latest: only those that come from now on.",
+            "Only messages with a greater id. With --follow, latest selects only new messages.",
             valueName: "id",
             default: "0"
         ),
@@ -44,21 +44,21 @@ struct Receive: AsyncParsableCommand {
     )
     var since: StartTime?
 
-    @Option(help: ArgumentHelp("Begin with the newest messages, this many.", valueName: "count"))
+    @Option(help: ArgumentHelp("Start with this many of the newest messages.", valueName: "count"))
     var last: Int?
 
-    @Option(help: ArgumentHelp("End after this many messages. (default: when there are no more)", valueName: "count"))
+    @Option(help: ArgumentHelp("Exit after this many messages. (default: no limit)", valueName: "count"))
     var limit: Int?
 
-    @Flag(help: "At the end, wait for new messages, until interrupted; also while no node answers.")
+    @Flag(help: "Stream new messages until interrupted. Reconnects automatically.")
     var follow = false
 
     @Flag(help: "Print each message as a JSON object.")
     var json = false
 
     func validate() throws {
-        if let limit, limit < 1 { throw ValidationError("--limit takes a number from 1.") }
-        if let last, last < 1 { throw ValidationError("--last takes a number from 1.") }
+        if let limit, limit < 1 { throw ValidationError("--limit must be at least 1.") }
+        if let last, last < 1 { throw ValidationError("--last must be at least 1.") }
         if last != nil, limit != nil { throw ValidationError("--last can't be combined with --limit.") }
         if since != nil, after != .id(0) { throw ValidationError("--since can't be combined with --after.") }
         if after == .latest, last != nil || !follow {

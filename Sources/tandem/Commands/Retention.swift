@@ -4,7 +4,7 @@ import TandemClient
 /// `tandem retention`
 struct Retention: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Show and set how long the cluster keeps its messages.",
+        abstract: "Show or set the cluster's retention limits.",
         subcommands: [Show.self, Set.self],
         defaultSubcommand: Show.self
     )
@@ -13,15 +13,15 @@ struct Retention: AsyncParsableCommand {
         let most = [
             retention.maxMessages.map { "\($0)" },
             retention.maxBytes.map { ByteCount(bytes: Int(clamping: $0)).text },
-        ].compactMap { $0.map { ", at most \($0) of them" } }
-        let age = retention.maxAge.map { " for \($0.text)" } ?? (most.isEmpty ? " for ever" : "")
-        return "messages are kept" + age + most.joined()
+        ].compactMap { $0.map { ", up to \($0)" } }
+        let age = retention.maxAge.map { " for \($0.text)" } ?? (most.isEmpty ? " indefinitely" : "")
+        return "messages are retained" + age + most.joined()
     }
 }
 
 extension Retention {
     struct Show: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Print the limits.")
+        static let configuration = CommandConfiguration(abstract: "Print the retention limits.")
 
         @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
@@ -38,36 +38,36 @@ extension Retention {
 
     struct Set: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Set the limits. Limits that are left out no longer apply.",
+            abstract: "Replace the retention limits. Omitted limits are removed.",
             discussion: """
                   tandem retention set --max-age 7d --max-bytes 20GiB
 
-                Once there is more than any limit allows, the oldest messages are removed, for good, on every node. \
-                Also works while disks are full, and makes room there.
+                When any limit is exceeded, every node permanently deletes the oldest messages. The command also works \
+                when disks are full, so you can use it to free space.
                 """
         )
 
         @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
-        @Option(help: ArgumentHelp("How old messages get.", valueName: "duration"), transform: Duration.init(parsing:))
+        @Option(help: ArgumentHelp("Maximum message age.", valueName: "duration"), transform: Duration.init(parsing:))
         var maxAge: Duration?
 
-        @Option(help: ArgumentHelp("How many are kept.", valueName: "count"))
+        @Option(help: ArgumentHelp("Maximum number of messages.", valueName: "count"))
         var maxMessages: UInt64?
 
         @Option(
-            help: ArgumentHelp("How much room they take in the log.", valueName: "size"),
+            help: ArgumentHelp("Maximum total size of messages in the log.", valueName: "size"),
             transform: ByteCount.init(parsing:)
         )
         var maxBytes: ByteCount?
 
-        @Flag(help: "Keep everything.")
+        @Flag(help: "Remove all limits.")
         var unlimited = false
 
         func validate() throws {
             let hasLimit = maxAge != nil || maxMessages != nil || maxBytes != nil
             if hasLimit == unlimited {
-                throw ValidationError("Give --max-age, --max-messages or --max-bytes, or --unlimited alone.")
+                throw ValidationError("Specify either limits (--max-age, --max-messages, --max-bytes) or --unlimited.")
             }
             try RetentionLimits.check(age: maxAge, messages: maxMessages, bytes: maxBytes, prefix: "--max-")
         }
@@ -78,7 +78,7 @@ extension Retention {
                 maxMessages: maxMessages,
                 maxBytes: maxBytes.map { UInt64($0.bytes) }
             )
-            try await cluster.withClient(look: "tandem retention shows it") { client in
+            try await cluster.withClient(look: "tandem retention show") { client in
                 try StandardOutput.print(Retention.text(of: try await client.setRetention(wish)))
             }
         }

@@ -3,7 +3,7 @@ import TandemClient
 /// `tandem send` with standard input.
 extension Send {
     func sendLines(with client: TandemClient) async throws {
-        if StandardInput.isTerminal { StandardError.write("One message per line; Ctrl-D ends.") }
+        if StandardInput.isTerminal { StandardError.write("Enter one message per line. Press Ctrl-D to finish.") }
         var tally = LineTally(goesOn: keepGoing)
         if !keepGoing, let line = try StandardInput.firstUnreadableLine() { try tally.failed(line.failure, line) }
         var progress = SendProgress()
@@ -44,7 +44,7 @@ extension Send {
                 throw CommandFailure(status: .refused, message: "a JSON value is too large; write one message per line")
             }
         }
-        if expired > 0 { StandardError.write("Expired messages left out: \(expired).") }
+        if expired > 0 { StandardError.write("Expired messages skipped: \(expired).") }
         try tally.finish()
     }
 
@@ -76,8 +76,8 @@ extension Send {
                 var failure = failure(error, sending: first.message, count: part.count)
                 if part.count > 1, failure.status == .uncertain {
                     failure.message +=
-                        "\nThe request included everything through \(part[part.count - 1].line.location): all of "
-                        + "it is stored, or none."
+                        "\nThe request included everything through \(part[part.count - 1].line.location): either all "
+                        + "of it was stored, or none."
                 }
                 for item in part { try tally.failed(failure, item.line) }
                 interrupted.refused()

@@ -4,29 +4,28 @@ import TandemClient
 /// `tandem send`
 struct Send: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Send messages, and print their ids.",
+        abstract: "Send messages and print their ids.",
         discussion: """
-            One message:
+            Send one message:
               tandem send --from alice --to bob "hello"
-            A text that is written like an option, such as --json, goes last, after two dashes; in a script, any text:
+            If the text could look like an option, as in a script, put it last, after two dashes:
               tandem send --from alice --to bob -- "$text"
-            One message a line, from standard input, which must be UTF-8; blank lines are skipped:
+            Send one message per line of standard input (UTF-8; blank lines are skipped):
               tandem send --from alice --to bob <lines.txt
               tandem send --json <messages.jsonl
 
-            An id is printed when its message is on disk on enough nodes. Lines that are there together are sent \
-            together, in their order. Each has a key, so that sending again after a failure stores nothing twice. \
-            Status 75: nothing was stored. Status 3: some lines were stored, or a message may have been; the last \
-            line on standard error says where to look.
+            Each id is printed once the message is committed. Lines are sent in order, in batches. Automatic retries \
+            use idempotency keys, so they never create duplicates. Exit status 75: nothing was stored. Exit status 3: \
+            only some lines were stored, or the outcome is unknown; standard error explains how to check.
             """
     )
 
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
-    @Option(help: ArgumentHelp("Who sends.", valueName: "name"))
+    @Option(help: ArgumentHelp("The sender.", valueName: "name"))
     var from: String?
 
-    @Option(help: ArgumentHelp("Who it is for.", valueName: "name"))
+    @Option(help: ArgumentHelp("The recipient.", valueName: "name"))
     var to: String?
 
     @Option(
@@ -51,10 +50,10 @@ struct Send: AsyncParsableCommand {
     )
     var json = false
 
-    @Flag(help: "Continue after a message is refused.")
+    @Flag(help: "Continue after a message is rejected.")
     var keepGoing = false
 
-    @Argument(help: ArgumentHelp("The message; without it, standard input has one a line.", valueName: "text"))
+    @Argument(help: ArgumentHelp("The message content. If omitted, read from standard input.", valueName: "text"))
     var content: String?
 
     func validate() throws {
@@ -62,7 +61,7 @@ struct Send: AsyncParsableCommand {
             throw ValidationError("--json reads objects from standard input, not from the command line.")
         }
         if from == nil || to == nil, content != nil || !json {
-            throw ValidationError("A message needs --from and --to.")
+            throw ValidationError("--from and --to are required.")
         }
         if let copies, copies < 1 { throw ValidationError("--copies must be at least 1.") }
     }
@@ -103,7 +102,7 @@ struct Send: AsyncParsableCommand {
         } catch var failure as CommandFailure {
             failure.status = .uncertain
             let ids = messages.count == 1 ? "id \(messages[0].id)" : "ids from \(messages[0].id)"
-            failure.message += "; the message is stored, with \(ids)"
+            failure.message += "; the message was stored with \(ids)"
             throw failure
         }
     }

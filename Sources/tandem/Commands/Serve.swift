@@ -13,28 +13,27 @@ struct Serve: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Run one node of a cluster.",
         discussion: """
-            Alone:
+            Run a single node:
               tandem serve
-            A primary and a backup; each has its own --id, --listen and --data, and both have the same voters:
+            Run a primary and a backup, with the same voter list but their own --id, --listen and --data:
               export TANDEM_VOTER=a=http://127.0.0.1:12345,b=http://127.0.0.1:12346
               tandem serve --id a --listen 127.0.0.1:12345
               tandem serve --id b --listen 127.0.0.1:12346
-            With a witness, which votes and holds no messages, the pair survives the loss of any one by itself:
+            For automatic failover, start the pair with a witness, which votes but stores no messages:
               export TANDEM_WITNESS=w=http://127.0.0.1:12347    # on all three
               tandem serve --id w --listen 127.0.0.1:12347
 
-            One more node for a cluster that exists:
+            Add a node to an existing cluster:
               unset TANDEM_VOTER TANDEM_WITNESS
               tandem serve --id c --listen 127.0.0.1:12348 --join http://127.0.0.1:12345
 
-            A witness for a pair that has none:
+            Add a witness to an existing pair:
               tandem serve --id x --listen 127.0.0.1:12349 --join http://127.0.0.1:12345 \\
                 --witness x=http://127.0.0.1:12349
 
-            SIGTERM or SIGINT (Ctrl-C) hands the primary's office over, if another voter can take it, finishes what \
-            was begun and ends with status 0; another one after a second or more ends it at once. \
-            Status 1: the port is in use, another process has the data directory, or the disk failed; the message \
-            says which.
+            On SIGTERM or SIGINT (Ctrl-C), the node transfers leadership if possible, finishes in-flight requests and \
+            exits with status 0. A second signal, at least a second later, stops it immediately. Exit status 1: the \
+            port is in use, the data directory is locked, or the disk failed; see the error message.
             """
     )
 
@@ -48,7 +47,7 @@ struct Serve: AsyncParsableCommand {
         // A node that is started again may leave the voters out. Its cluster then knows how many there are.
         if !node.voter.isEmpty, behaviour.minCopies > node.voter.count {
             throw ValidationError(
-                "--min-copies \(behaviour.minCopies) is more than the \(node.voter.count) voter(s) there are."
+                "--min-copies \(behaviour.minCopies) exceeds the number of voters (\(node.voter.count))."
             )
         }
     }
@@ -60,7 +59,7 @@ struct Serve: AsyncParsableCommand {
         if let mistake = node.addressMistake { logger.warning("\(mistake)") }
         if limits.maxMessage.bytes > limits.contentBytesMax {
             logger.warning(
-                "--max-message counts as 16MiB: copying more at once could keep nodes from hearing each other"
+                "--max-message is capped at 16MiB, because replicating larger messages could delay heartbeats"
             )
         }
         try await Server(configuration: serverConfiguration).run()
@@ -73,8 +72,8 @@ struct Serve: AsyncParsableCommand {
         if isNew, let (name, meant) = UnknownVariables.ofMembers {
             throw CommandFailure(
                 status: .usage,
-                message: "\(name) in the environment is no option of tandem: write \(meant), or unset it. Without its "
-                    + "members, this node would form a cluster of its own."
+                message: "unknown environment variable \(name): rename it to \(meant), or unset it. Without the "
+                    + "member list, this node would bootstrap a separate cluster."
             )
         }
         for warning in UnknownVariables.warnings() { logger.warning("\(warning)") }

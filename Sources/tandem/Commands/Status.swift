@@ -5,18 +5,16 @@ import TandemClient
 /// `tandem status`
 struct Status: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Show the state of the nodes of a cluster.",
-        discussion: """
-            Asks the given nodes, and those that they name. Status 75: no node answers, or none knows a primary.
-            """
+        abstract: "Show the status of each node in a cluster.",
+        discussion: "Queries the given nodes and their peers. Exit status 75: no reachable node reports a primary."
     )
 
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
-    @Flag(help: "Show it anew every second, until interrupted.")
+    @Flag(help: "Refresh every second until interrupted.")
     var watch = false
 
-    @Flag(help: "Print one JSON array: each node's URL, and its status or the error in its place.")
+    @Flag(help: "Print a JSON array with each node's URL and its status or error.")
     var json = false
 
     func run() async throws {
@@ -45,9 +43,9 @@ struct Status: AsyncParsableCommand {
 
     private static func failure(in reports: [NodeReport]) -> CommandFailure? {
         let statuses = reports.compactMap(\.status)
-        if statuses.isEmpty { return CommandFailure(status: .tryAgain, message: "no node answers") }
+        if statuses.isEmpty { return CommandFailure(status: .tryAgain, message: "no node is reachable") }
         if statuses.allSatisfy({ $0.leader == nil }) {
-            return CommandFailure(status: .tryAgain, message: "no node knows a primary")
+            return CommandFailure(status: .tryAgain, message: "no node reports a primary")
         }
         return nil
     }

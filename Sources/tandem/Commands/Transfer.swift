@@ -4,17 +4,17 @@ import TandemClient
 /// `tandem transfer`
 struct Transfer: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Make another node the primary.",
+        abstract: "Transfer leadership to another node.",
         discussion: """
-            A planned change, for maintenance: requests that arrive meanwhile wait, and none is lost. Prints the name \
-            and URL of the primary. Status 75: not possible now, and nothing changed.
+            Use this before planned maintenance. Requests wait during the transfer, and none is lost. Prints the name \
+            and URL of the new primary. Exit status 75: temporary failure, nothing was changed.
             """
     )
 
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
     @Argument(
-        help: ArgumentHelp("The next primary. (default: the node that lacks least)", valueName: "id"),
+        help: ArgumentHelp("The new primary. (default: the most up-to-date voter)", valueName: "id"),
         transform: NodeName.init(parsing:)
     )
     var node: NodeName?

@@ -2,7 +2,7 @@ import ArgumentParser
 
 /// `tandem version`
 struct Version: ParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Print the version of this program.")
+    static let configuration = CommandConfiguration(abstract: "Print the version.")
 
     func run() throws {
         try StandardOutput.print("tandem \(TandemVersion.text)")

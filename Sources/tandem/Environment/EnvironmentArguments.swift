@@ -63,5 +63,5 @@ struct EnvironmentError: Error, CustomStringConvertible {
     var variable: String
     var value: String
 
-    var description: String { "\(variable) is \"\(value)\"; it takes 1, true or yes, or 0, false or no" }
+    var description: String { "\(variable) is \"\(value)\"; expected 1, true, yes, 0, false or no" }
 }

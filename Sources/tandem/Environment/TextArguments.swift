@@ -92,8 +92,8 @@ enum OptionError: Error, CustomStringConvertible {
         switch self {
         case .unknown(let word, let suggestion, let mayBeText):
             "Unknown option '\(word)'." + (suggestion.map { " Did you mean '\($0)'?" } ?? "")
-                + (mayBeText ? " If it is a text, write it last, after --." : "")
-        case .repeated(let flag): "'\(flag)' is given twice, and takes one value: run the command once for each."
+                + (mayBeText ? " To pass it as text, put it last, after --." : "")
+        case .repeated(let flag): "'\(flag)' can be specified only once. Run the command once for each value."
         }
     }
 }

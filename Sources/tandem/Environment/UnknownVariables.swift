@@ -5,8 +5,8 @@ enum UnknownVariables {
     /// What to tell the user about this process's environment.
     static func warnings() -> [String] {
         find(in: ProcessInfo.processInfo.environment.keys, options: Tandem.options).map { name, meant in
-            let question = meant.map { "; \($0) may be meant" } ?? ""
-            return "\(name) in the environment is no option of tandem\(question)"
+            let question = meant.map { "; the closest match is \($0)" } ?? ""
+            return "Unknown environment variable \(name)\(question)"
         }
     }
 

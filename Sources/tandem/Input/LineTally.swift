@@ -25,7 +25,7 @@ struct LineTally {
     /// What is known of the lines before one that ends the command.
     private func before(_ failure: CommandFailure) -> String {
         if let lastSent {
-            return "\nSent before: \(lastSent.range)" + (worst == nil ? "." : ", except those listed above.")
+            return "\nAlready sent: \(lastSent.range)" + (worst == nil ? "." : ", except those listed above.")
         }
         return failure.status == .uncertain || worst == .uncertain ? "" : "\nNothing was sent."
     }
@@ -48,7 +48,9 @@ extension TextLines.Line {
 
     /// Why the line can't be sent, if it is not text.
     var failure: CommandFailure {
-        guard case .failure(let reason) = text else { return CommandFailure(status: .refused, message: "no reason") }
-        return CommandFailure(status: .refused, message: "this is \(reason.explanation)")
+        guard case .failure(let reason) = text else {
+            return CommandFailure(status: .refused, message: "unknown error")
+        }
+        return CommandFailure(status: .refused, message: "the input is \(reason.explanation)")
     }
 }

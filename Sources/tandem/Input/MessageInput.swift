@@ -88,10 +88,10 @@ struct MessageInput {
     ) throws(MessageFields.Invalid) {
         let key = name.lowercased().filter { !$0.isWhitespace }
         if fields.sender == nil, ["sender", "from"].contains(key) {
-            throw .field(name, rule: "is unknown: write \"sender\"")
+            throw .field(name, rule: "is unknown: use \"sender\"")
         }
         if fields.recipient == nil, ["recipient", "recipients", "receiver", "to"].contains(key) {
-            throw .field(name, rule: "is unknown: write \"recipient\"")
+            throw .field(name, rule: "is unknown: use \"recipient\"")
         }
         guard reportedFields.count < Self.warningsMax, reportedFields.insert(name).inserted else { return }
         warnings.append(

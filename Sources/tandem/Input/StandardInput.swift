@@ -17,7 +17,7 @@ struct StandardInput {
             isAtEnd = bytes.isEmpty
             let complete = isAtEnd ? lines.end() : lines.take(bytes)
             guard lines.openBytes <= Self.lineBytesMax else {
-                throw CommandFailure(status: .refused, message: "standard input has a line that is too long")
+                throw CommandFailure(status: .refused, message: "a line of standard input is too long; split it")
             }
             if !complete.isEmpty { return complete }
         }
@@ -49,7 +49,7 @@ struct StandardInput {
                 _ = poll(&descriptor, 1, -1)
             } else if errno != EINTR {
                 let reason = String(cString: strerror(errno))
-                throw CommandFailure(status: .refused, message: "standard input can't be read: \(reason)")
+                throw CommandFailure(status: .refused, message: "can't read standard input: \(reason)")
             }
         }
     }

@@ -68,6 +68,6 @@ struct InvalidUTF8: Error, Equatable {
 
     var explanation: String {
         let kind = encoding == Self.western ? "probably \(encoding)" : encoding
-        return "not UTF-8 text, but \(kind): convert it first, with iconv -f \(encoding) -t UTF-8"
+        return "not UTF-8 (\(kind)). Convert it with iconv -f \(encoding) -t UTF-8"
     }
 }

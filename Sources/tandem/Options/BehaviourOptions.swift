@@ -8,9 +8,9 @@ struct BehaviourOptions: ParsableArguments {
     @Option(
         name: .customLong("heartbeat"),
         help: ArgumentHelp(
-            "How often the primary tells its backups that it is alive.",
+            "Interval between the primary's heartbeats.",
             valueName: "duration",
-            default: "50ms, or a third of a shorter --election-timeout"
+            default: "50ms, or --election-timeout / 3 if shorter"
         ),
         transform: Duration.init(parsing:)
     )
@@ -20,11 +20,11 @@ struct BehaviourOptions: ParsableArguments {
         name: .customLong("idle-heartbeat"),
         help: ArgumentHelp(
             """
-            The same while nobody has written or read anything for 2 seconds. A primary that hangs then is noticed \
-            that much later. At most 500ms, or a longer heartbeat.
+            Heartbeat interval after 2 seconds without reads or writes. Higher values delay the detection of a hung \
+            primary. At most 500ms, or --heartbeat if that is longer.
             """,
             valueName: "duration",
-            default: "four times the heartbeat, at most 200ms, or the heartbeat where that is longer"
+            default: "4 x --heartbeat, capped at 200ms, but at least --heartbeat"
         ),
         transform: Duration.init(parsing:)
     )
@@ -34,11 +34,11 @@ struct BehaviourOptions: ParsableArguments {
         name: .customLong("election-timeout"),
         help: ArgumentHelp(
             """
-            The least time without a primary before a backup tries to take over, at most twice this. At least twice \
-            the heartbeat.
+            Time without a heartbeat before a backup starts an election, randomized up to twice this value. Must be at \
+            least twice --heartbeat.
             """,
             valueName: "duration",
-            default: "150ms, or three times a longer --heartbeat"
+            default: "150ms, or 3 x --heartbeat if longer"
         ),
         transform: Duration.init(parsing:)
     )
@@ -48,11 +48,11 @@ struct BehaviourOptions: ParsableArguments {
         name: .customLong("degrade-after"),
         help: ArgumentHelp(
             """
-            With a witness: how long a backup may keep the primary waiting before the primary goes on without it, with \
-            copies=1. At least the election timeout.
+            With a witness: how long the primary waits for the backup before it continues in degraded mode, with \
+            copies=1. Must be at least --election-timeout.
             """,
             valueName: "duration",
-            default: "1s, or twice a longer --election-timeout"
+            default: "1s, or 2 x --election-timeout if longer"
         ),
         transform: Duration.init(parsing:)
     )
@@ -61,9 +61,9 @@ struct BehaviourOptions: ParsableArguments {
     @Option(
         name: .customLong("hold"),
         help: ArgumentHelp(
-            "How long a request waits for a primary to be found before it gets 503.",
+            "How long a request waits for a primary before it fails with 503.",
             valueName: "duration",
-            default: "2s, or a shorter --request-timeout"
+            default: "2s, or --request-timeout if shorter"
         ),
         transform: Duration.init(parsing:)
     )
@@ -72,24 +72,24 @@ struct BehaviourOptions: ParsableArguments {
     @Option(
         name: .customLong("request-timeout"),
         help: ArgumentHelp(
-            "How long a request may take in all before it gets 504, its outcome unknown.",
+            "Total time before a request fails with 504 (outcome unknown).",
             valueName: "duration",
-            default: "5s, or 3s more than a longer --hold"
+            default: "5s, or --hold + 3s if longer"
         ),
         transform: Duration.init(parsing:)
     )
     var givenRequestTimeout: Duration?
 
     @Option(
-        help: ArgumentHelp("What a backup does with a request that only the primary can serve.", valueName: "rule")
+        help: ArgumentHelp("How a backup handles requests that require the primary.", valueName: "rule")
     )
     var notPrimary = GatewayConfiguration.NotPrimaryMode.forward
 
     @Option(
         help: ArgumentHelp(
             """
-            The least number of nodes that must have a message on disk before its 201. More than a majority means: \
-            503 while too few can be reached. 2 with a witness: 503 while the backup is out.
+            Minimum number of nodes that must store a message before it is acknowledged. Writes fail with 503 while \
+            fewer are available. With a witness, 2 rejects writes while the backup is down.
             """,
             valueName: "count"
         )
@@ -99,8 +99,8 @@ struct BehaviourOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            How far the machine's clock may be from most members'. Beyond it the node dates messages by theirs, hands \
-            over, and removes no message for its age.
+            Maximum clock offset from the majority of members. Above it, the node takes timestamps from its peers' \
+            clocks, transfers leadership and suspends age-based retention.
             """,
             valueName: "duration",
             default: "500ms"
@@ -128,10 +128,10 @@ struct BehaviourOptions: ParsableArguments {
     }
 
     func validate() throws {
-        if heartbeat <= .zero { throw ValidationError("--heartbeat must be longer than zero.") }
+        if heartbeat <= .zero { throw ValidationError("--heartbeat must be greater than zero.") }
         if idleHeartbeat < heartbeat { throw ValidationError("--idle-heartbeat can't be shorter than --heartbeat.") }
         if idleHeartbeat > max(heartbeat, .milliseconds(500)) {
-            throw ValidationError("--idle-heartbeat must be at most 500ms, or as long as --heartbeat.")
+            throw ValidationError("--idle-heartbeat must be at most 500ms, or equal to --heartbeat.")
         }
         if electionTimeout < heartbeat * 2 {
             throw ValidationError("--election-timeout must be at least twice --heartbeat.")
@@ -141,9 +141,9 @@ struct BehaviourOptions: ParsableArguments {
                 "--degrade-after can't be shorter than --election-timeout, which is \(electionTimeout.text)."
             )
         }
-        if requestTimeout <= .zero { throw ValidationError("--request-timeout must be longer than zero.") }
+        if requestTimeout <= .zero { throw ValidationError("--request-timeout must be greater than zero.") }
         if hold > requestTimeout { throw ValidationError("--hold can't be longer than --request-timeout.") }
         if maxClockOffset < .milliseconds(10) { throw ValidationError("--max-clock-offset must be at least 10ms.") }
-        if !(1...9).contains(minCopies) { throw ValidationError("--min-copies takes a number from 1 to 9.") }
+        if !(1...9).contains(minCopies) { throw ValidationError("--min-copies must be between 1 and 9.") }
     }
 }

@@ -8,8 +8,7 @@ struct ClientOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            A node's URL; repeatable. Any node does: they find the primary. \
-            (default: \(usualURLs.joined(separator: " and ")))
+            URL of any node in the cluster; repeatable. (default: \(usualURLs.joined(separator: " and ")))
             """,
             valueName: "url"
         ),
@@ -19,7 +18,7 @@ struct ClientOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "How long one call may take, including the wait for a primary.",
+            "Timeout for each request, including the wait for a primary.",
             valueName: "duration",
             default: "15s"
         ),
@@ -32,7 +31,7 @@ struct ClientOptions: ParsableArguments {
     }
 
     func validate() throws {
-        if timeout <= .zero { throw ValidationError("--timeout must be longer than zero.") }
+        if timeout <= .zero { throw ValidationError("--timeout must be greater than zero.") }
     }
 
     /// Runs `body` with a client and then closes the client. Its errors become a message and an exit status.
@@ -69,7 +68,7 @@ struct ClientOptions: ParsableArguments {
 }
 
 extension CommandFailure {
-    static let usualLook = "tandem status and tandem member list show it"
+    static let usualLook = "tandem status and tandem member list"
 
     /// Status 75 is only for commands that certainly did nothing and may succeed later. So a script that repeats them
     /// never does anything twice.
@@ -79,7 +78,7 @@ extension CommandFailure {
         switch error.code {
         case .unavailable: self.init(status: .tryAgain, message: "\(error.message)")
         case .outcomeUnknown:
-            let advice = "This may have been done all the same. Look before you do it again: \(look)."
+            let advice = "The operation may have succeeded. Before you retry, check with \(look)."
             self.init(status: .uncertain, message: "\(error.message)\n\(advice)")
         default: self.init(status: .refused, message: "\(error.message)")
         }

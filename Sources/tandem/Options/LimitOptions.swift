@@ -9,7 +9,7 @@ struct LimitOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "The most bytes of UTF-8 in a message's content, up to 16MiB; more gets 413.",
+            "Maximum content size in UTF-8 bytes, up to 16MiB. Larger messages get 413.",
             valueName: "size",
             default: "1MiB"
         ),
@@ -17,7 +17,7 @@ struct LimitOptions: ParsableArguments {
     )
     var maxMessage = ByteCount.mebibytes(1)
 
-    @Option(help: ArgumentHelp("The most messages in one request; more get 413.", valueName: "count"))
+    @Option(help: ArgumentHelp("Maximum messages per request. Larger batches get 413.", valueName: "count"))
     var maxBatch = 1000
 
     @Option(
@@ -35,13 +35,13 @@ struct LimitOptions: ParsableArguments {
     var maxMemory: ByteCount?
 
     @Option(
-        help: ArgumentHelp("The most connections at a time; one more gets 503 and is closed.", valueName: "count")
+        help: ArgumentHelp("Maximum concurrent connections. Additional ones get 503.", valueName: "count")
     )
     var connectionsMax = 12_000
 
     @Option(
         help: ArgumentHelp(
-            "The size of one log file, a segment; filled with zeros ahead.",
+            "Size of each preallocated log segment file.",
             valueName: "size",
             default: "64MiB"
         ),
@@ -51,7 +51,7 @@ struct LimitOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Disk space kept back, so that votes can still be written when the disk is full.",
+            "Disk space reserved for persisting votes when the disk is full.",
             valueName: "size",
             default: "1MiB"
         ),
@@ -62,8 +62,8 @@ struct LimitOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            How long the node takes to read its whole log once in the background, to find what its disk has lost \
-            while other nodes have copies. 0s: never.
+            Duration of one background scan of the log, which detects corruption while other nodes still have intact \
+            copies. 0s disables scrubbing.
             """,
             valueName: "duration",
             default: "1h"
@@ -91,18 +91,18 @@ struct LimitOptions: ParsableArguments {
                     + "--max-message."
             )
         }
-        if maxMessage.bytes < 1 { throw ValidationError("--max-message takes 1 byte or more.") }
+        if maxMessage.bytes < 1 { throw ValidationError("--max-message must be at least 1 byte.") }
         if !(1...10_000).contains(maxBatch) {
-            throw ValidationError("--max-batch takes a number from 1 to 10000.")
+            throw ValidationError("--max-batch must be between 1 and 10000.")
         }
         if !(1...1_000_000).contains(connectionsMax) {
-            throw ValidationError("--connections-max takes a number from 1 to 1000000.")
+            throw ValidationError("--connections-max must be between 1 and 1000000.")
         }
         if !((64 << 10)...(1 << 30)).contains(segmentSize.bytes) {
-            throw ValidationError("--segment-size takes 64KiB to 1GiB.")
+            throw ValidationError("--segment-size must be between 64KiB and 1GiB.")
         }
         if !(0...(1 << 30)).contains(reserve.bytes) {
-            throw ValidationError("--reserve takes 0 to 1GiB.")
+            throw ValidationError("--reserve must be between 0 and 1GiB.")
         }
     }
 }

@@ -5,13 +5,13 @@ import Logging
 struct LogOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "The least important log lines that are written; debug: also one for each request.",
+            "Minimum log level. At debug and trace, every request is logged.",
             valueName: "level"
         )
     )
     var logLevel = Logger.Level.info
 
-    @Option(help: ArgumentHelp("Log lines for people or for machines.", valueName: "format"))
+    @Option(help: ArgumentHelp("Log output format.", valueName: "format"))
     var logFormat = LogFormat.text
 
     /// Applies these options to every log line of the process.

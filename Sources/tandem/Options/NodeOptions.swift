@@ -12,8 +12,8 @@ struct NodeOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            Where to listen for clients and peers; localhost is 127.0.0.1 and ::1. Anything but a loopback address \
-            needs --insecure.
+            Listen address for clients and peers; localhost means 127.0.0.1 and ::1. A non-loopback address requires \
+            --insecure.
             """,
             valueName: "host:port",
             default: Self.usualAddress.text
@@ -25,7 +25,7 @@ struct NodeOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            The URL by which peers and clients reach this node. (default: its own --voter or --witness URL, else \
+            URL that peers and clients use to reach this node. (default: its --voter or --witness URL, otherwise \
             --listen)
             """,
             valueName: "url"
@@ -36,10 +36,7 @@ struct NodeOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            """
-            The directory for this node's log and state; made if missing. One node a directory. \
-            (default: ./tandem-ID)
-            """,
+            "Data directory, created if missing. Each node needs its own. (default: ./tandem-ID)",
             valueName: "dir"
         )
     )
@@ -48,9 +45,9 @@ struct NodeOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            One voter of the cluster; repeat for each, this node included, the same on all nodes. The first one \
-            listed becomes the first primary. On later starts the cluster knows its members, and these URLs only help \
-            to find one that has moved. (default: a cluster of this node alone)
+            An initial voter. Repeat for every voter, including this node, and use the same list on all nodes. The \
+            first becomes the initial primary. After bootstrap, the list is only used to locate members whose address \
+            changed. (default: a single-node cluster)
             """,
             valueName: "id=url"
         ),
@@ -61,10 +58,9 @@ struct NodeOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            The witness of a pair, the same on all nodes, the witness included: it votes and holds no messages, so \
-            that either voter takes over by itself when the other is lost. At most one, with exactly two voters. \
-            On later starts this only helps to find one that has moved. With --join: this node itself, which is to be \
-            the witness of a pair that has none; keep both flags on later starts.
+            The witness of a two-voter cluster. It votes but stores no messages, which enables automatic failover. Use \
+            the same value on all three nodes. After bootstrap, it is only used to locate a witness whose address \
+            changed. With --join, specify this node to add it as the witness, and keep both options on restarts.
             """,
             valueName: "id=url"
         ),
@@ -75,8 +71,8 @@ struct NodeOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            Become a member of the cluster that this node belongs to, instead of forming one: as a learner first, \
-            and as a voter once it has caught up. Once it is what it is to be, only tandem member changes that.
+            Join the cluster of the node at this URL. This node starts as a learner and becomes a voter once it has \
+            caught up. Afterwards, change its role with tandem member.
             """,
             valueName: "url"
         ),
@@ -84,20 +80,20 @@ struct NodeOptions: ParsableArguments {
     )
     var join: BaseURL?
 
-    @Flag(help: "With --join: stay a learner, which holds messages and does not vote.")
+    @Flag(help: "With --join: remain a learner, which stores messages but does not vote.")
     var learner = false
 
     @Flag(
         help: """
-            With --join: this node has lost its data directory, or what is in it, and starts with an empty one. The \
-            member that had its name is removed from the cluster first.
+            With --join: replace a member that lost its data, starting from an empty data directory. Removes the \
+            existing member with this name first.
             """
     )
     var rejoin = false
 
     @Option(
         help: ArgumentHelp(
-            "Another host name by which clients may address this node; repeatable. Requests for other hosts get 421.",
+            "An additional host name that clients may use for this node; repeatable. Requests for other hosts get 421.",
             valueName: "name"
         ),
         transform: Authority.hostName(parsing:)
@@ -107,8 +103,8 @@ struct NodeOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            Web pages of this origin may use this node, such as https://app.example.com; repeatable. * allows every \
-            page. (default: only pages that come from the node itself)
+            Allow browser requests from this origin, such as https://app.example.com; repeatable. * allows any origin. \
+            (default: same origin only)
             """,
             valueName: "url"
         ),
@@ -116,7 +112,7 @@ struct NodeOptions: ParsableArguments {
     )
     var corsOrigin: [String] = []
 
-    @Flag(help: "Listen beyond this machine without encryption and without authentication.")
+    @Flag(help: "Allow a non-loopback listen address without encryption or authentication.")
     var insecure = false
 
     private static let usualAddress = SocketAddress(host: "localhost", port: 12345)
@@ -141,38 +137,37 @@ struct NodeOptions: ParsableArguments {
         func host(of url: String) -> Substring { url[..<(url.lastIndex(of: ":") ?? url.endIndex)] }
         guard advertise == nil, let own, own.url.text != listen.url, host(of: own.url.text) == host(of: listen.url)
         else { return nil }
-        return "this node listens at \(listen.url) and tells the others \(own.url.text): correct --listen, or its URL "
-            + "in --voter or --witness"
+        return "this node listens at \(listen.url) but advertises \(own.url.text): correct --listen, or its URL in "
+            + "--voter or --witness"
     }
 
     func validate() throws {
         if !listen.isLoopback && !insecure {
             throw ValidationError(
                 """
-                --listen \(listen.text) can be reached from other machines, and this node would \
-                serve everyone there without encryption and without authentication. Listen on 127.0.0.1, or add \
-                --insecure if that network is trusted.
+                --listen \(listen.text) would expose this node to other machines without encryption or authentication. \
+                Listen on 127.0.0.1, or add --insecure if the network is trusted.
                 """
             )
         }
         try validateMembers()
         if listen.isWildcard && advertise == nil && listed.isEmpty {
             throw ValidationError(
-                "Listening on every address, this node needs --advertise URL to tell peers and clients."
+                "A wildcard --listen address requires --advertise URL."
             )
         }
     }
 
     private func validateMembers() throws {
-        if rejoin, join == nil { throw ValidationError("--rejoin goes with --join.") }
-        if learner, join == nil { throw ValidationError("--learner goes with --join.") }
+        if rejoin, join == nil { throw ValidationError("--rejoin requires --join.") }
+        if learner, join == nil { throw ValidationError("--learner requires --join.") }
         if join != nil { return try validateJoining() }
         if !witness.isEmpty && voter.count != 2 {
             throw ValidationError(
-                "--witness is for exactly two voters, and \(voter.count) are listed: list both with --voter."
+                "--witness requires exactly two voters, but --voter lists \(voter.count)."
             )
         }
-        if witness.count > 1 { throw ValidationError("--witness: a cluster has at most one witness.") }
+        if witness.count > 1 { throw ValidationError("--witness can be specified only once.") }
         if !listed.isEmpty && own == nil {
             throw ValidationError(
                 """
@@ -186,19 +181,19 @@ struct NodeOptions: ParsableArguments {
 
     private func validateJoining() throws {
         guard voter.isEmpty else {
-            throw ValidationError("--join is for a cluster that exists, --voter is for a new one.")
+            throw ValidationError("Use either --join for an existing cluster or --voter for a new one.")
         }
         guard let join, join.text != url, join.text != listen.url else {
-            throw ValidationError("--join names this node itself: give it the URL of another member.")
+            throw ValidationError("--join points to this node. Use the URL of another member.")
         }
         guard witness.allSatisfy({ $0.name == id }), witness.count <= 1 else {
             throw ValidationError("With --join, --witness can list only this node: \(id.text)=URL.")
         }
         if learner, !witness.isEmpty {
-            throw ValidationError("--learner and --witness: a node is one or the other.")
+            throw ValidationError("--learner can't be combined with --witness.")
         }
         if listen.isWildcard, advertise == nil, own == nil {
-            throw ValidationError("Listening on every address, this node needs --advertise URL to tell its cluster.")
+            throw ValidationError("A wildcard --listen address requires --advertise URL.")
         }
     }
 
@@ -207,7 +202,7 @@ struct NodeOptions: ParsableArguments {
         for (flag, member) in voter.map({ ("--voter", $0) }) + witness.map({ ("--witness", $0) }) {
             guard seen.insert(member.name.text).inserted, seen.insert(member.url.text).inserted else {
                 throw ValidationError(
-                    "\(flag) \(member.text): name and URL must be listed only once."
+                    "\(flag) \(member.text): each name and URL must be listed only once."
                 )
             }
         }

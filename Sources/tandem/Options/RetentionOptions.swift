@@ -6,8 +6,8 @@ struct RetentionOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            How old messages get before they are removed, in a new cluster. After that only tandem retention set \
-            changes it.
+            Maximum message age in a new cluster. To change the limits of an existing cluster, use tandem retention \
+            set.
             """,
             valueName: "duration",
             default: "no limit"
@@ -17,12 +17,12 @@ struct RetentionOptions: ParsableArguments {
     var retainAge: Duration?
 
     @Option(
-        help: ArgumentHelp("The same: how many messages are kept.", valueName: "count", default: "no limit")
+        help: ArgumentHelp("Maximum message count in a new cluster.", valueName: "count", default: "no limit")
     )
     var retainMessages: UInt64?
 
     @Option(
-        help: ArgumentHelp("The same: how much room they take.", valueName: "size", default: "no limit"),
+        help: ArgumentHelp("Maximum total message size in a new cluster.", valueName: "size", default: "no limit"),
         transform: ByteCount.init(parsing:)
     )
     var retainBytes: ByteCount?

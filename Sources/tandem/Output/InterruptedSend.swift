@@ -13,8 +13,8 @@ final class InterruptedSend: Sendable {
 
         var report: String {
             let others = hasRefused ? ", except those listed above" : ""
-            let known = sent.map { "Sent: \($0.range)\(others)" } ?? "No line is known to be sent"
-            return inFlight.map { "\(known). Those up to \($0.location) may be stored as well." } ?? "\(known)."
+            let known = sent.map { "Sent: \($0.range)\(others)" } ?? "No line was acknowledged"
+            return inFlight.map { "\(known). Input up to \($0.location) may have been stored." } ?? "\(known)."
         }
     }
 

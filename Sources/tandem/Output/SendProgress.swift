@@ -12,10 +12,10 @@ struct SendProgress {
         self.count += count
         guard isShown, ContinuousClock.now - lastShown >= Self.interval else { return }
         lastShown = .now
-        StandardError.write("\r\(self.count) messages are sent", ending: "")
+        StandardError.write("\r\(self.count) messages sent", ending: "")
     }
 
     func finish() {
-        if isShown, count > 0 { StandardError.write("\r\(count) messages are sent") }
+        if isShown, count > 0 { StandardError.write("\r\(count) messages sent") }
     }
 }

@@ -65,7 +65,7 @@ enum StandardOutput {
         if failure.code == EPIPE { endAbandoned() }
         return CommandFailure(
             status: .refused,
-            message: "the output can't be written: \(String(cString: strerror(failure.code)))"
+            message: "can't write to standard output: \(String(cString: strerror(failure.code)))"
         )
     }
 }

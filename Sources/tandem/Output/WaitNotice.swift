@@ -19,7 +19,7 @@ final class WaitNotice: Sendable {
             switch progress {
             case .began(let node):
                 // If a call ran out of time, the next one waits for the same thing.
-                if state.start == nil { (state.start, state.reason) = (.now, "no answer from \(node) yet") }
+                if state.start == nil { (state.start, state.reason) = (.now, "no response from \(node) yet") }
                 return false
             case .waits(let reason):
                 state.reason = reason.message
@@ -29,7 +29,7 @@ final class WaitNotice: Sendable {
                 return isDone && state.isSaid
             }
         }
-        if goesOn { StandardError.write("tandem: going on") }
+        if goesOn { StandardError.write("tandem: resumed") }
     }
 
     /// Runs until its task is cancelled.

@@ -68,7 +68,7 @@ struct Server {
             )
             if !directory.keepsNames {
                 logger.warning(
-                    "the file system can't sync directories: after a power cut, files of this node may be missing",
+                    "the file system can't sync directories, so a power failure may lose files; move --data",
                     metadata: ["data": "\(configuration.directory)"]
                 )
             }
@@ -117,7 +117,7 @@ struct Server {
                 try StandardOutput.write(line)
             } catch {
                 // Nobody has to read this line, and the node serves anyway.
-                logger.info("nothing can be written to standard output", metadata: ["errno": "\(error.code)"])
+                logger.info("can't write to standard output", metadata: ["errno": "\(error.code)"])
             }
         }
     }
@@ -147,7 +147,7 @@ struct Server {
             logger.notice("stopped")
         } catch {
             // Everything acknowledged is on disk already, and the next start recovers as after a crash.
-            logger.error("the data directory could not be closed cleanly", metadata: ["error": "\(error)"])
+            logger.error("failed to close the data directory", metadata: ["error": "\(error)"])
         }
     }
 }

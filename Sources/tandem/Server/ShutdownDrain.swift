@@ -28,14 +28,14 @@ struct ShutdownDrain {
         while true {
             switch await transfer() {
             case .transferred(let successor):
-                return logger.notice("handed over", metadata: ["to": "\(successor)"])
+                return logger.notice("transferred leadership", metadata: ["to": "\(successor)"])
             case .notAccepted:
                 return
             case .noSuccessor, .timedOut, .alreadyUnderWay, nil:
                 let backups = replica.status.members.filter { $0.kind == .voter && $0.id != replica.status.nodeID }
                 guard !backups.isEmpty else { return }
                 guard ContinuousClock.now - start < Self.patience(with: backups) else {
-                    return logger.warning("stopping without a successor: no other voter could take over in time")
+                    return logger.warning("leadership transfer timed out; stopping without a successor")
                 }
                 try? await Task.sleep(for: Self.pause)
             }

@@ -38,7 +38,7 @@ struct StatusTable {
         guard let status = reports.compactMap(\.status).max(by: isOlder) else { return [] }
         let epoch = status.cluster.epoch > 0 ? ", epoch \(status.cluster.epoch)" : ""
         let primary = status.leader.map { "primary \($0.id) at \($0.url)" } ?? "no primary"
-        let degraded = status.degraded ? ", DEGRADED: fewer copies than there should be" : ""
+        let degraded = status.degraded ? ", DEGRADED: reduced redundancy" : ""
         return ["", "cluster \(status.cluster.id ?? "not formed yet")\(epoch), \(primary)\(degraded)"]
     }
 

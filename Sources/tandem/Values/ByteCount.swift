@@ -14,10 +14,10 @@ struct ByteCount: Hashable, Sendable {
     init(parsing argument: String) throws {
         let digits = argument.prefix { $0.isASCII && $0.isNumber }
         guard let count = Int(digits), let shift = Self.unitShifts[String(argument.dropFirst(digits.count))] else {
-            throw ValidationError("A size is a whole number of bytes, or of KiB, MiB or GiB: 65536, 64KiB, 1MiB.")
+            throw ValidationError("Use an integer with an optional unit (KiB, MiB or GiB): 65536, 64KiB, 1MiB.")
         }
         let (bytes, overflow) = count.multipliedReportingOverflow(by: 1 << shift)
-        guard !overflow else { throw ValidationError("No size is that large.") }
+        guard !overflow else { throw ValidationError("The size is too large.") }
         self.bytes = bytes
     }
 

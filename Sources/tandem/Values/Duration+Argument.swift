@@ -7,7 +7,7 @@ extension Duration {
     init(parsing argument: String) throws {
         guard let duration = Duration(shortForm: argument) else {
             throw ValidationError(
-                "A duration is a whole number and its unit: 50ms, 2s, 5m, 1h or 7d; ten years at most."
+                "Use an integer with a unit: 50ms, 2s, 5m, 1h or 7d. The maximum is ten years."
             )
         }
         self = duration

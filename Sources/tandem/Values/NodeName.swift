@@ -12,7 +12,7 @@ struct NodeName: Hashable, Sendable {
 
     /// - Throws: `ValidationError`, which says what a name is.
     init(parsing argument: String) throws {
-        guard let id = NodeID(named: argument) else { throw ValidationError("A node's name has \(NodeID.rule).") }
+        guard let id = NodeID(named: argument) else { throw ValidationError("A node name must have \(NodeID.rule).") }
         text = id.rawValue
     }
 }

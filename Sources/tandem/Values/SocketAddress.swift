@@ -15,14 +15,14 @@ struct SocketAddress: Hashable, Sendable {
     /// - Throws: `ValidationError`, which says what is wrong and what is right.
     init(parsing text: String) throws {
         guard !text.contains("://") else {
-            throw ValidationError("This is an address to listen on, not a URL: write 127.0.0.1:12345.")
+            throw ValidationError("Use HOST:PORT, such as 127.0.0.1:12345, not a URL.")
         }
         if text.hasPrefix("*:") || text.hasPrefix(":") && !text.hasPrefix("::") {
-            throw ValidationError("To listen on every address, write 0.0.0.0:PORT or [::]:PORT.")
+            throw ValidationError("To listen on all interfaces, use 0.0.0.0:PORT or [::]:PORT.")
         }
         let authority = try Authority(parsing: text)
         guard let port = authority.port else {
-            throw ValidationError("Write the address and the port, such as 127.0.0.1:12345.")
+            throw ValidationError("Specify an address and a port, such as 127.0.0.1:12345.")
         }
         self.init(host: authority.host, port: port)
     }

@@ -12,11 +12,11 @@ enum WebOrigin {
         guard argument != "*" else { return argument }
         let parts = argument.lowercased().split(separator: "://", maxSplits: 1)
         guard parts.count == 2, parts[0].wholeMatch(of: /[a-z][a-z0-9+.-]*/) != nil else {
-            throw ValidationError("Write the origin with its scheme, such as https://app.example.com.")
+            throw ValidationError("Include the scheme in the origin, such as https://app.example.com.")
         }
         let address = parts[1].prefix { !"/?#".contains($0) }
         guard ["", "/"].contains(parts[1].dropFirst(address.count)) else {
-            throw ValidationError("An origin has no path: write \(parts[0])://\(address).")
+            throw ValidationError("An origin can't have a path. Use \(parts[0])://\(address).")
         }
         var authority = try Authority(parsing: address)
         if authority.port == usualPorts[String(parts[0])] { authority.port = nil }

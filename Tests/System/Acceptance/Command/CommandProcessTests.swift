@@ -20,12 +20,12 @@ final class CommandProcessTests: CommandTestCase {
             for target in ["/dev/full", "&-"] {
                 let result = try shell("\"$TANDEM\" \(command) >\(target)")
                 XCTAssertEqual(result.status, 1, "\(command) >\(target)")
-                XCTAssertTrue(result.errors.contains("the output can't be written"), result.errors)
+                XCTAssertTrue(result.errors.contains("can't write to standard output"), result.errors)
             }
         }
         let sent = try shell(#""$TANDEM" send --from a --to "$PARTY" again >/dev/full"#)
         XCTAssertEqual(sent.status, 3, "it is stored: to send it again would be wrong")
-        XCTAssertTrue(sent.errors.contains("the message is stored, with id"), sent.errors)
+        XCTAssertTrue(sent.errors.contains("the message was stored with id"), sent.errors)
     }
 
     func testAReaderThatHasSeenEnoughEndsTheCommandQuietly() throws {
@@ -94,7 +94,7 @@ final class CommandProcessTests: CommandTestCase {
         XCTAssertTrue(rest.contains("after"), rest)
         process.waitUntilExit()
         XCTAssertEqual(process.terminationStatus, 0)
-        XCTAssertTrue(try String(contentsOfFile: errors, encoding: .utf8).hasSuffix("tandem: going on\n"))
+        XCTAssertTrue(try String(contentsOfFile: errors, encoding: .utf8).hasSuffix("tandem: resumed\n"))
     }
 
     /// Such as a log collector that hangs.

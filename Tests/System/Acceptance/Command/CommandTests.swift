@@ -37,7 +37,7 @@ final class CommandTests: CommandTestCase {
             .map { #"{"content":"\#($0)","expires":"\#($1)"}"# + "\n" }
         let sent = try tandem("send", "--from", "a", "--to", party, "--json", input: lines.joined())
         XCTAssertEqual(sent.status, 0, sent.errors)
-        XCTAssertTrue(sent.errors.contains("left out: 1"), sent.errors)
+        XCTAssertTrue(sent.errors.contains("skipped: 1"), sent.errors)
         XCTAssertEqual(try contents(tandem("receive", "--to", party, "--json").output), ["one", "three"])
     }
 

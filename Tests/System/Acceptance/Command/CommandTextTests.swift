@@ -8,7 +8,7 @@ final class CommandTextTests: CommandTestCase {
 
     func testTextThatIsNotUTF8StoresNothing() throws {
         for (script, status, words) in [
-            (#"printf 'ok\ncaf\xe9\n' | "$TANDEM" send --from a --to "$PARTY""#, 1, "line 2: this is not UTF-8 text"),
+            (#"printf 'ok\ncaf\xe9\n' | "$TANDEM" send --from a --to "$PARTY""#, 1, "line 2: the input is not UTF-8"),
             (#""$TANDEM" send --from a --to "$PARTY" < <(printf 'ok\n' | iconv -t UTF-16)"#, 1, "iconv -f UTF-16LE"),
             (#""$TANDEM" send --from a --to "$PARTY" $'caf\xe9'"#, 2, "iconv -f WINDOWS-1252"),
             (#"TANDEM_FROM=$'\xe9' "$TANDEM" send --to "$PARTY" x"#, 2, "TANDEM_FROM"),
@@ -17,7 +17,7 @@ final class CommandTextTests: CommandTestCase {
                 #"""
                 file=$(mktemp); { yes ok | head -n 100000; printf 'caf\xe9\n'; } >"$file"
                 "$TANDEM" send --from a --to "$PARTY" <"$file"; status=$?; rm "$file"; exit $status
-                """#, 1, "line 100001: this is not UTF-8 text"
+                """#, 1, "line 100001: the input is not UTF-8"
             ),
         ] {
             let result = try shell(script)
