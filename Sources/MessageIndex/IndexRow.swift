@@ -55,7 +55,7 @@ struct IndexRow {
     init(party: Int64, last: Int64, steps: Data) throws {
         let bytes = Array(steps.dropFirst(4))
         guard !bytes.isEmpty, steps.starts(with: Self.checksum(party: party, last: last, bytes)) else {
-            throw DatabaseError(resultCode: .SQLITE_CORRUPT, message: "a row has a wrong checksum")
+            throw DatabaseError(resultCode: .SQLITE_CORRUPT, message: "row checksum mismatch")
         }
         var rest = bytes.makeIterator()
         func number() -> Int64? {

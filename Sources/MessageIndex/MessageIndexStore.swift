@@ -111,7 +111,7 @@ package final class MessageIndexStore: Sendable {
             guard !state.parts.isEmpty else { return false }
             precondition(
                 index >= state.recent.position.index,
-                "the view is at \(state.recent.position), not before \(index)"
+                "the index is at \(state.recent.position), past \(index)"
             )
             state.recent.append(records, through: IndexPosition(index: index, chain: chain))
             return true

@@ -54,17 +54,16 @@ package final class ReplicaContext {
         guard let start, boots.lacks(start) else { return false }
         guard failure == nil else { return true }
         failure =
-            "this data directory is older than one this node ran on before, or a copy of one that it runs on "
-            + "elsewhere: \(peer) has heard of start \(start.count) on another directory, and this is start "
-            + "\(boots.count) here. What the node promised there is not known here, so it must not take part with "
-            + "this one. Put the newest directory back. If that is lost, start it with an empty directory and --join "
-            + "URL --rejoin."
+            "this data directory is a stale copy, or the node is also running elsewhere: \(peer) recorded boot "
+            + "\(start.count) from a different directory, and this is boot \(boots.count). Votes and acknowledged "
+            + "writes may be missing, so the node can't use it safely. Restore the newest directory. If that is lost, "
+            + "start the node with an empty directory and --join URL --rejoin."
         observer?.foundOutdated()
         do throws(StorageError) {
             // Recorded for all later starts. It is the last thing this node does, so it may wait for the disk.
             try directory.persistOutdated()
         } catch {
-            shell.log(.error, "that the data is an older copy can't be written down", ["error": "\(error)"])
+            shell.log(.error, "can't mark the data directory as stale", ["error": "\(error)"])
         }
         return true
     }

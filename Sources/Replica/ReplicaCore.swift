@@ -228,7 +228,7 @@ package final class ReplicaCore: ReplicaComponent {
         switch outcome {
         case .send(let request, let peer, let epoch): peers.send(request, to: peer, in: epoch, isFromDisk: true)
         case .notSent(let peer, let reason):
-            shell.log(.debug, "a peer is sent nothing", ["peer": "\(peer)", "reason": "\(reason)"])
+            shell.log(.debug, "skipped replication to a peer", ["peer": "\(peer)", "reason": "\(reason)"])
             context.step(.undelivered(to: peer, lane: .append))
         case .deferredInput(let input): handle(input)
         case .keys(let earlier): keys.loaded(earlier)
@@ -251,7 +251,7 @@ package final class ReplicaCore: ReplicaComponent {
             applier.resumeAfterRepair()
         } else if wasIntact, node.role == .leader {
             // Peers that lag need entries from the primary's disk, and clients read from it.
-            shell.log(.notice, "a primary with damage hands over", [:])
+            shell.log(.notice, "transferring leadership because the log is corrupt", [:])
             requests.transfer(to: nil) { _ in }
         }
     }
@@ -272,10 +272,10 @@ package final class ReplicaCore: ReplicaComponent {
         lastDifference = difference
         // If nobody can judge the difference, an operator decides, by starting the node again. So it is not recorded.
         if difference == nil || difference?.verdict == .majority { persist(difference) }
-        guard let difference else { return shell.log(.notice, "this node's history is that of a majority", [:]) }
+        guard let difference else { return shell.log(.notice, "this node's log matches the majority's", [:]) }
         shell.log(
             .error,
-            "this node's history and another's differ: see its /status",
+            "this node's log has diverged from a peer's: see its /status",
             ["peer": "\(difference.peer)", "entry": "\(difference.entry)"]
         )
     }
@@ -285,7 +285,7 @@ package final class ReplicaCore: ReplicaComponent {
         do throws(StorageError) {
             try context.directory.persistHistoryDifference(difference)
         } catch {
-            shell.log(.error, "that the history differs can't be written down", ["error": "\(error)"])
+            shell.log(.error, "can't persist the log divergence record", ["error": "\(error)"])
         }
     }
 }

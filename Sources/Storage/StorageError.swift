@@ -57,15 +57,15 @@ package struct StorageError: Error, Hashable, Sendable {
     /// This directory is not the latest one of its node.
     static let outdated = StorageError(
         .foreign,
-        "This data directory is an older copy, or a copy of one that its node runs on elsewhere, as other members said "
-            + "at an earlier start. It must not take part. Put the newest directory back; if that is lost, start with "
-            + "an empty directory and --join URL --rejoin."
+        "This data directory can't be used: other members reported that it is a stale copy, or that its node is "
+            + "running elsewhere. Restore the newest directory. If that is lost, start the node with an empty "
+            + "directory and --join URL --rejoin."
     )
 
     static func newer(_ file: String) -> StorageError {
         StorageError(
             .unsupported,
-            "\(file) was written by a newer version of tandem. Start that version, or a later one."
+            "\(file) was written by a newer version of tandem. Upgrade to that version or later."
         )
     }
 
@@ -73,18 +73,18 @@ package struct StorageError: Error, Hashable, Sendable {
     static func damaged(_ file: String, at offset: Int, _ what: String) -> StorageError {
         StorageError(
             .damaged(Corruption(file: file, offset: offset)),
-            "\(file) is damaged at byte \(offset): \(what). The file was left as it is. Keep a copy, then let this "
-                + "node rejoin with an empty data directory, or restore the directory from a backup."
+            "\(file) is corrupt at byte \(offset): \(what). The file was not modified. Keep a copy, then rejoin this "
+                + "node with an empty data directory, or restore the directory from a backup."
         )
     }
 
     /// Damage to entries of the log, which copies can repair.
     static func damaged(_ corruption: Corruption) -> StorageError {
-        let entries = corruption.entries.map { "entries \($0.text) of the log are" }
+        let entries = corruption.entries.map { "log entries \($0.text)" }
         return StorageError(
             .damaged(corruption),
-            "\(corruption.file) is damaged at byte \(corruption.offset): \(entries ?? "something is") not "
-                + "what was written there. Other nodes of the cluster have good copies."
+            "\(corruption.file) is corrupt at byte \(corruption.offset): \(entries ?? "the data") failed "
+                + "verification. Repair requires an intact copy from another node."
         )
     }
 }

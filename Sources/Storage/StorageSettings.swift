@@ -33,7 +33,7 @@ package struct StorageSettings: Sendable {
     ) {
         precondition(
             firstSegmentBytes >= 512 && segmentBytes >= firstSegmentBytes && segmentBytes <= 1 << 30,
-            "segments of \(firstSegmentBytes) to \(segmentBytes) bytes: must be 512 to 1 GiB, the first not the larger"
+            "segment sizes \(firstSegmentBytes) and \(segmentBytes) must be 512 bytes to 1 GiB, in ascending order"
         )
         self.segmentBytes = segmentBytes
         self.firstSegmentBytes = firstSegmentBytes

@@ -38,7 +38,7 @@ package final class SyncLatencies: Sendable {
     ///
     /// - Parameter share: above 0 and up to 1, such as 0.99.
     package func quantile(_ share: Double) -> Duration? {
-        precondition(share > 0 && share <= 1, "a share of \(share)")
+        precondition(share > 0 && share <= 1, "invalid quantile \(share)")
         let sorted = ring.withLock { $0.samples }.sorted()
         guard !sorted.isEmpty else { return nil }
         return sorted[max(0, Int((Double(sorted.count) * share).rounded(.up)) - 1)]

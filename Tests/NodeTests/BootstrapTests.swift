@@ -30,7 +30,7 @@ final class BootstrapTests: XCTestCase {
         disk.cutPower()
         try cluster.start(second)
         let reason = try cluster.eventually("the node ends") { first.endpoint.failure.withLock { $0 } }
-        XCTAssertTrue(reason.contains("the cluster can't be formed"), reason)
+        XCTAssertTrue(reason.contains("cluster bootstrap failed"), reason)
         try cluster.stopWithoutItsDisk(first)
     }
 
@@ -82,7 +82,7 @@ final class BootstrapTests: XCTestCase {
         )
         func answer() throws -> PeerHTTPResponse { bootstrap.answer(try WireJSON.encode(question)) }
         guard case .unavailable(let reason) = try answer() else { return XCTFail("it knows nothing of a yet") }
-        XCTAssertTrue(reason.contains("has just started"), reason)
+        XCTAssertTrue(reason.contains("is starting"), reason)
         replica.start()
         let reply = try cluster.eventually("it has looked for a") { () -> BootstrapReply? in
             guard case .answer(let body, _)? = try? answer() else { return nil }

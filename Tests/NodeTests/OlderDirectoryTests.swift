@@ -33,7 +33,7 @@ final class OlderDirectoryTests: XCTestCase {
         try FileManager.default.moveItem(atPath: node.path + ".copy", toPath: node.path)
         try cluster.start(node)
         let reason = try cluster.eventually("the node stops") { node.endpoint.failure.withLock { $0 } }
-        XCTAssertTrue(reason.contains("older than one this node ran on before"), reason)
+        XCTAssertTrue(reason.contains("this data directory is a stale copy"), reason)
         // The others go on.
         try send(in: cluster)
         // Each start counts: after two more the others could not tell any more.
@@ -42,7 +42,7 @@ final class OlderDirectoryTests: XCTestCase {
             node.endpoint.failure.withLock { $0 = nil }
             try cluster.start(node)
             let reason = try cluster.eventually("the node stops again") { node.endpoint.failure.withLock { $0 } }
-            XCTAssertTrue(reason.contains("is an older copy"), reason)
+            XCTAssertTrue(reason.contains("is a stale copy"), reason)
         }
         try send(in: cluster)
     }

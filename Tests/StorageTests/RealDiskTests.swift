@@ -163,8 +163,8 @@ final class RealDiskTests: StorageTestCase {
         // Nobody may make directories there.
         XCTAssertThrowsError(try RealDisk(path: "/sys/tandem/data")) { error in
             let text = (error as? StorageError)?.description ?? "\(error)"
-            XCTAssertTrue(text.hasPrefix("Can't make directory /sys/tandem: "), text)
-            XCTAssertTrue(text.contains("or give another --data directory."), text)
+            XCTAssertTrue(text.hasPrefix("Can't create directory /sys/tandem: "), text)
+            XCTAssertTrue(text.contains("or use a different --data directory."), text)
         }
     }
 

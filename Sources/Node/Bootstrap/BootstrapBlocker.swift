@@ -21,13 +21,13 @@ enum BootstrapBlocker {
         case .waitingFor(let missing):
             ReplicaStatus.Problem(
                 name: .forming,
-                detail: "The first start needs every listed member. Start, or make reachable: "
+                detail: "Bootstrap requires every listed member. Start these nodes, or make them reachable: "
                     + missing.joined(separator: ", ") + "."
             )
         case .waitingToBeTold:
             ReplicaStatus.Problem(
                 name: .forming,
-                detail: "Waiting for the first listed voter, which forms the cluster once every listed member answers."
+                detail: "Waiting for the first listed voter, which bootstraps the cluster once all members respond."
             )
         case .unreachable(let url, let members):
             ReplicaStatus.Problem(
@@ -38,42 +38,41 @@ enum BootstrapBlocker {
         case .differentLists(let peer):
             ReplicaStatus.Problem(
                 name: .differentMembers,
-                detail: "\(peer) was started with another list of members, or in another order. Start every node with "
-                    + "the same --voter and --witness list."
+                detail: "\(peer) was started with a different member list or order. Start every node with the same "
+                    + "--voter and --witness list."
             )
         case .anotherNode(let url, let listed, let found):
             ReplicaStatus.Problem(
                 name: .differentMembers,
                 detail:
-                    "At \(url), where \(listed) is listed, node \(found) answers. Correct the --id of that node or the "
-                    + "URLs of the --voter and --witness list."
+                    "Expected node \(listed) at \(url), but found node \(found). Correct that node's --id, or the "
+                    + "URLs in --voter and --witness."
             )
         case .claimed(let claim, let id, let url): claim.problem(for: id, at: url)
         case .diskFull(let detail):
             ReplicaStatus.Problem(
                 name: .diskFull,
-                detail: "The cluster can't be formed for lack of room on the disk: \(detail)"
+                detail: "Not enough disk space to bootstrap the cluster: \(detail)"
             )
         case .joining(let url, let reason):
             ReplicaStatus.Problem(
                 name: .joining,
-                detail: "The cluster was asked at \(url) to take this node in. \(reason)"
+                detail: "This node sent a join request to \(url). \(reason)"
             )
         case .nobodyToJoin(let url, let reason):
             ReplicaStatus.Problem(
                 name: .joining,
-                detail: "No node answers at \(url), where this one is to join a cluster: \(reason). Start that node, "
-                    + "or give --join the URL of another member. This node asks again and again."
+                detail: "The --join node at \(url) is unreachable: \(reason). Start that node, or set --join to the "
+                    + "URL of another member. This node keeps retrying."
             )
         case .clusterExists(let peer, let cluster):
             ReplicaStatus.Problem(
                 name: .notAMember,
-                detail: "\(peer.id) belongs to cluster \(cluster) already, and this node's data directory is new. If "
-                    + "its data is elsewhere, correct --data. If it is lost, start the node with --join \(peer.url) "
-                    + "--rejoin in place of --voter, and a witness with its --witness too: it has forgotten what it "
-                    + "promised, and comes back as a new member. If the cluster is to be new, \(peer.id) was started "
-                    + "without the list of members before: stop it, delete its data directory with any messages it "
-                    + "took, and start it with the list."
+                detail: "\(peer.id) already belongs to cluster \(cluster), but this node's data directory is new. If "
+                    + "this node's data is elsewhere, correct --data. If the data is lost, replace --voter with "
+                    + "--join \(peer.url) --rejoin to rejoin as a new member (a witness keeps --witness). If you are "
+                    + "creating a new cluster, \(peer.id) was first started without the member list: stop it, delete "
+                    + "its data directory, including any messages, and restart it with the list."
             )
         }
     }

@@ -50,7 +50,7 @@ struct BootstrapRecord: Hashable, Sendable {
         let known = membership.members.map { ListedMember(id: $0.id, kind: $0.kind, url: $0.url) }
         guard known != listed.sorted(by: { $0.id < $1.id }) else { return }
         logger.warning(
-            "the listed members differ from the cluster's, which count",
+            "the configured members differ from the cluster's membership, which takes precedence",
             metadata: ["cluster": "\(known.map { "\($0.kind.name) \($0.id)=\($0.url)" }.joined(separator: " "))"]
         )
     }

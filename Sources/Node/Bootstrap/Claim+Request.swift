@@ -14,10 +14,10 @@ extension Claim {
         ReplicaStatus.Problem(
             name: .notAMember,
             detail:
-                "\(by), of cluster \(cluster), takes this node for its member \(id), and this node has no messages. If "
-                + "its data is elsewhere, correct --data. If it is lost, start the node with an empty directory, "
-                + "--join and the URL of \(by), and --rejoin. If this is to be another cluster, give the node another "
-                + "--id or another port than \(url)."
+                "\(by) in cluster \(cluster) expects member \(id) at this address, but this node has no messages. If "
+                + "its data is elsewhere, correct --data. If the data is lost, start the node with an empty "
+                + "directory, --join with the URL of \(by), and --rejoin. To run a separate cluster, use a different "
+                + "--id, or an address other than \(url)."
         )
     }
 }

@@ -14,11 +14,11 @@ extension ClusterBootstrap {
         do {
             let request = try WireJSON.decode(BootstrapRequest.self, from: body)
             guard request.founded != nil || knowsWay(to: NodeID(request.from)) else {
-                return .unavailable("this node has just started, and asks the other members first")
+                return .unavailable("this node is starting and has not contacted the other members yet")
             }
             if let founded = request.founded, identity == nil {
                 guard let (cluster, membership) = founded.membership else {
-                    return .malformed("the founding names no cluster, or a member twice")
+                    return .malformed("the bootstrap record has no cluster id or has a duplicate member")
                 }
                 let bootstrapRecord = BootstrapRecord(cluster: cluster, membership: membership)
                 if isToAccept(bootstrapRecord, list: request.list) { try accept(bootstrapRecord) }
@@ -34,12 +34,12 @@ extension ClusterBootstrap {
             )
             return .answer(try WireJSON.encode(reply), sender: NodeID(request.from))
         } catch let error as DecodingError {
-            return .malformed("not a question about forming a cluster: \(error)")
+            return .malformed("invalid bootstrap request: \(error)")
         } catch let error as StorageError where error.isFinal {
             fail(error)
-            return .unavailable("the founding can't be written down: \(error)")
+            return .unavailable("can't persist the bootstrap record: \(error)")
         } catch {
-            return .unavailable("the founding can't be written down: \(error)")
+            return .unavailable("can't persist the bootstrap record: \(error)")
         }
     }
 

@@ -121,7 +121,7 @@ final class ClusterBootstrap: Sendable {
 
     /// Ends the node: its disk can no longer be trusted, or can't be read.
     func fail(_ error: any Error) {
-        inbox.send(.replica(.failed("the cluster can't be formed: \(error)")))
+        inbox.send(.replica(.failed("cluster bootstrap failed: \(error)")))
     }
 
     /// Whether another cluster takes this node for a member. A node that lost its directory, and is started without the
@@ -171,7 +171,7 @@ final class ClusterBootstrap: Sendable {
         }
         let bootstrapRecord = BootstrapRecord(cluster: clusterToFound, membership: Membership(members, format: format))
         try bootstrapRecord.record(in: directory)
-        logger.notice("formed a cluster", metadata: ["cluster": "\(bootstrapRecord.cluster)"])
+        logger.notice("bootstrapped a new cluster", metadata: ["cluster": "\(bootstrapRecord.cluster)"])
         for peer in peers.others where !mustStop { _ = peers.ask(peer, founded: bootstrapRecord) }
         try join(bootstrapRecord, isNew: true, campaignsAtOnce: true)
     }
@@ -185,7 +185,7 @@ final class ClusterBootstrap: Sendable {
             case .success(let reply):
                 // A node of another cluster is not who is listed there.
                 let isMeant = reply.id == peer.id.rawValue && reply.cluster == nil
-                silent.withLock { $0[peer.id] = isMeant ? nil : "another node answers there" }
+                silent.withLock { $0[peer.id] = isMeant ? nil : "a different node has this address" }
                 if let cluster = reply.cluster { return report(.clusterExists(peer: peer, cluster: cluster)) }
             case .failure(let reason): silent.withLock { $0[peer.id] = reason.message }
             }
@@ -212,7 +212,7 @@ final class ClusterBootstrap: Sendable {
         // The same incarnation may still be unable to write; any other one never takes its place.
         if reply.cluster == nil, reply.incarnation == founded { return false }
         logger.warning(
-            "this address is not the member that the cluster was formed with",
+            "the node at this address is not the initial member of the cluster",
             metadata: ["peer": "\(peer.id)", "url": "\(peer.url)", "itsCluster": "\(reply.cluster ?? "none")"]
         )
         return true

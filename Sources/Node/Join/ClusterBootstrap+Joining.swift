@@ -25,8 +25,8 @@ extension ClusterBootstrap {
                 return pause(Self.askingInterval)
             case .lives(let url):
                 let reason =
-                    "\(own.id) of the cluster answers at \(url), and --rejoin would remove it. If this is another "
-                    + "node, give it another --id; else stop that one first"
+                    "member \(own.id) is still running at \(url), and --rejoin would remove it. Stop that member "
+                    + "first, or give this node a different --id"
                 isStopping.store(true, ordering: .sequentiallyConsistent)
                 return inbox.send(.replica(.failed(reason)))
             }
@@ -34,7 +34,7 @@ extension ClusterBootstrap {
         let answer = joining.ask(isNew: true)
         // A primary would have said what this node is. There may be none before this node votes for one.
         if answer.isFromNoPrimary, let cluster = speaking.withLock({ $0 }) {
-            logger.notice("was added to a cluster", metadata: ["cluster": "\(cluster)"])
+            logger.notice("added to a cluster", metadata: ["cluster": "\(cluster)"])
             let isWitness = joining.joinRequest.kind == .witness
             return try accept(BootstrapRecord(cluster: cluster, membership: .empty, isWitness: isWitness))
         }
@@ -60,9 +60,9 @@ extension ClusterBootstrap {
             if case .success(let reply) = answer {
                 guard let other = reply.cluster, other != own.description else { return }
                 let reason =
-                    "--join names the cluster \(other), but this node formed one of its own, \(own), when it was first "
-                    + "started without --join. To join, empty its data directory, with any messages it took; to keep "
-                    + "its own cluster, leave --join out"
+                    "--join points to cluster \(other), but this node bootstrapped its own cluster, \(own), when it "
+                    + "first started without --join. To join, empty its data directory, which deletes its messages. "
+                    + "To keep its own cluster, omit --join"
                 return inbox.send(.replica(.failed(reason)))
             }
             pause(Self.askingInterval)
@@ -93,7 +93,7 @@ extension ClusterBootstrap {
             case .notYet(let reason):
                 if !hasSaidWhy {
                     logger.notice(
-                        "this node stays a learner until the cluster promotes it",
+                        "this node remains a learner until the cluster promotes it",
                         metadata: ["wished": "\(joining.joinRequest.kind.name)", "reason": "\(reason)"]
                     )
                 }
@@ -103,7 +103,7 @@ extension ClusterBootstrap {
             case .refused(let reason):
                 guard !isNew, try mayBeUnknown() else {
                     return logger.warning(
-                        "this node stays what it is in its cluster",
+                        "the cluster rejected the role change; this node keeps its current role",
                         metadata: ["wished": "\(joining.joinRequest.kind.name)", "reason": "\(reason)"]
                     )
                 }
@@ -126,7 +126,7 @@ extension ClusterBootstrap {
 
     private func reportOther(_ other: ClusterID, than own: ClusterID, at url: String) {
         logger.error(
-            "the node to join belongs to another cluster",
+            "the --join node belongs to a different cluster",
             metadata: ["url": "\(url)", "its": "\(other)", "own": "\(own)"]
         )
     }
@@ -159,15 +159,15 @@ extension ClusterBootstrap {
                 if let found = Claim(address, at: own, in: nil, now: Clocks.monotonic()) {
                     claim.withLock { $0 = found }
                 }
-                return .unavailable("no cluster is formed here yet")
+                return .unavailable("this node has no cluster yet")
             }
             guard let cluster = ClusterID(address.cluster), address.to.identity == own else {
-                return .unavailable("this node belongs to no cluster yet, and is not whom this is for")
+                return .unavailable("this node has no cluster yet, and the request is for a different node")
             }
             speaking.withLock { $0 = cluster }
-            return .unavailable("this node takes part in the cluster now")
+            return .unavailable("this node is joining the cluster; retry")
         } catch {
-            return .malformed("not an internal request: \(error)")
+            return .malformed("invalid peer request: \(error)")
         }
     }
 }

@@ -42,7 +42,7 @@ extension JoinClient {
         do {
             let response = try client.exchange(request(.get)).get()
             guard response.status == .ok else {
-                return .stays("asked who its members are, it answered \(response.status.code)")
+                return .stays("the member list request returned status \(response.status.code)")
             }
             let members = try WireJSON.decoded(Members.self, from: response.body).members
             let incarnation = own.incarnation.rawValue.hexadecimal
@@ -54,15 +54,15 @@ extension JoinClient {
             guard answer.status.kind == .successful else {
                 let detail = (try? WireJSON.decoded(Problem.self, from: answer.body))?.detail
                 return .stays(
-                    "The member that had this node's name can't be removed: \(detail ?? "\(answer.status.code)") If "
-                        + "the cluster has lost its majority, promote a survivor first."
+                    "Can't remove the existing member with this node's name: \(detail ?? "\(answer.status.code)") If "
+                        + "the cluster has lost quorum, promote a surviving node first."
                 )
             }
             return .gone
         } catch let error as HTTPClientError {
             return .stays(error.message)
         } catch {
-            return .stays("the answer can't be read: \(error)")
+            return .stays("invalid response: \(error)")
         }
     }
 

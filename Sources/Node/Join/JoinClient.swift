@@ -96,7 +96,7 @@ struct JoinClient: Sendable {
             case .failure(let error): return .unreachable(error.message)
             }
         } catch {
-            return .later("the answer can't be read: \(error)")
+            return .later("invalid response: \(error)")
         }
     }
 

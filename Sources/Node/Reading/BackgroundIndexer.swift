@@ -109,14 +109,14 @@ final class BackgroundIndexer: Sendable {
             isAsked.store(false, ordering: .sequentiallyConsistent)
             do {
                 try feed()
-                if pause != nil { logger.notice("the index of recipients and senders is updated again") }
+                if pause != nil { logger.notice("message index updates resumed") }
                 pause = nil
                 failure.withLock { $0 = nil }
             } catch {
                 if pause == nil {
                     // The index is derived from the log, so readers scan the log from where it ends.
                     logger.error(
-                        "the index can't be updated, so filtered reads get slower",
+                        "can't update the message index; filtered reads will be slower",
                         metadata: ["error": "\(error)"]
                     )
                 }

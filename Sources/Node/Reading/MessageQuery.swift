@@ -36,7 +36,7 @@ package struct MessageQuery: Hashable, Sendable {
         limit: Int,
         bytesMax: Int = Self.usualBytesMax
     ) {
-        precondition(limit > 0, "a page of \(limit) messages")
+        precondition(limit > 0, "invalid page limit \(limit)")
         self.filter = filter
         self.after = after
         self.through = through

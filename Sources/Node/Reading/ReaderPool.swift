@@ -23,7 +23,7 @@ final class ReaderPool: Sendable {
     private let waitingMax: Int
 
     init(threads: Int, waitingMax: Int) {
-        precondition(threads > 0, "reading needs a thread")
+        precondition(threads > 0, "the reader pool needs at least one thread")
         (self.threads, self.waitingMax) = (threads, waitingMax)
         // Each has a thread of its own: a concurrent queue would share the few that are for short work.
         state = Mutex(State(idle: (1...threads).map { DispatchQueue(label: "tandem.reader-\($0)") }))

@@ -70,7 +70,7 @@ final class LogScrubber: Sendable {
                 pause(delay)
             }
         } catch {
-            report(.failed("the log can't be kept readable: \(error)"))
+            report(.failed("log scrub or repair failed: \(error)"))
         }
     }
 
@@ -126,10 +126,10 @@ final class LogScrubber: Sendable {
         let after = lost.reduce(0) { $0 + UInt64($1.count) }
         if after > before {
             let entries = lost.map(\.text).joined(separator: ", ")
-            logger.error("entries of the log can't be read", metadata: ["entries": "\(entries)"])
+            logger.error("found corrupt log entries", metadata: ["entries": "\(entries)"])
         } else if after < before {
             health.repaired += before - after
-            logger.notice("entries of the log were repaired", metadata: ["count": "\(before - after)"])
+            logger.notice("repaired log entries", metadata: ["count": "\(before - after)"])
         }
         if lost.isEmpty { health.reasons = [] } else { health.reasons = reasons }
         health.lost = lost

@@ -22,7 +22,7 @@ struct RepairClient: CopySource {
     func copies(of range: ClosedRange<LogIndex>) -> Result<[Entry], CopyUnavailable> {
         ask(range).flatMap { reply in
             guard let entries = EntryCoding.decode(Array(reply.entries)[...]) else {
-                return .failure(CopyUnavailable(reason: "\(peer.id) sent something else"))
+                return .failure(CopyUnavailable(reason: "\(peer.id) sent invalid entries"))
             }
             let isWanted = entries.first?.index == range.lowerBound
             return isWanted ? .success(entries) : .failure(absence(of: range, reply))
@@ -32,7 +32,7 @@ struct RepairClient: CopySource {
     private func absence(of range: ClosedRange<LogIndex>, _ reply: RepairReplyBody) -> CopyUnavailable {
         if range.lowerBound.rawValue <= reply.base {
             return CopyUnavailable(
-                reason: "\(peer.id) has removed everything up to entry \(reply.base)",
+                reason: "\(peer.id) has compacted its log through entry \(reply.base)",
                 base: reply.state?.base
             )
         }
@@ -62,9 +62,9 @@ struct RepairClient: CopySource {
         switch answer {
         case .success(let answer):
             return answer.body.map { .success($0) }
-                ?? .failure(CopyUnavailable(reason: "\(peer.id) says nothing of its log"))
+                ?? .failure(CopyUnavailable(reason: "\(peer.id) sent an empty reply"))
         case .failure(let silence):
-            return .failure(CopyUnavailable(reason: "\(peer.id) gives none: \(silence.message)"))
+            return .failure(CopyUnavailable(reason: "the request to \(peer.id) failed: \(silence.message)"))
         }
     }
 }

@@ -48,9 +48,9 @@ final class RepairServer: Sendable {
             // A node with another history must not help: between two entries that both nodes have, wrong ones could
             // fit, and at the end of a log nothing would reveal them.
             guard !published.status().historyDiffers else {
-                return .unavailable("this node's history and another's differ: see its /status")
+                return .unavailable("this node's log has diverged from a peer's: see its /status")
             }
-            guard let range = envelope.body.range else { return .malformed("no range of entries") }
+            guard let range = envelope.body.range else { return .malformed("invalid entry range") }
             let copies = try directory.log.copies(of: range, bytesMax: Self.responseBytesMax)
             if copies.isEmpty, !directory.log.corruption.isEmpty { onCorruption() }
             let summary = directory.log.summary
@@ -63,9 +63,9 @@ final class RepairServer: Sendable {
             let answer = ReplyEnvelope(from: WireIdentity(own), hlc: envelope.hlc, diskFull: false, body: reply)
             return .answer(try WireJSON.encode(answer), sender: NodeID(envelope.from.id))
         } catch let error where error is DecodingError || error is WireFormatError {
-            return .malformed("not a request for copies: \(error)")
+            return .malformed("invalid repair request: \(error)")
         } catch {
-            logger.error("copies that another node asks for can't be read", metadata: ["error": "\(error)"])
+            logger.error("can't read the entries for a peer's repair request", metadata: ["error": "\(error)"])
             return .unavailable("the entries can't be read: \(error)")
         }
     }

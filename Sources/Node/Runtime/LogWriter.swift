@@ -77,7 +77,7 @@ final class LogWriter: Sendable {
             do throws(StorageError) {
                 if let last = batch.last {
                     guard !directory.isDeleted else {
-                        return report(.failed("its data directory was deleted while it ran, with all it had"))
+                        return report(.failed("the data directory was deleted while the node was running"))
                     }
                     try directory.persist(batch)
                     let now = Clocks.monotonic()

@@ -147,7 +147,7 @@ package final class NodeRuntime: Sendable {
         do {
             if let reason = try findOriginal() { return onFailure(reason) }
         } catch {
-            return onFailure("the members can't be read: \(error)")
+            return onFailure("can't read the membership: \(error)")
         }
         scrubber.start(cluster: cluster.cluster)
         view?.start()

@@ -109,7 +109,7 @@ extension ThreadInput {
         case .replica(.promote(_, let completion)): completion(.notAccepted(reason))
         case .replica(.retain(_, let completion)): completion(.notAccepted(reason))
         case .replica(.inboundRPC(let request)):
-            request.respond(.unavailable("this node takes no part yet: \(reason)"))
+            request.respond(.unavailable("this node is not ready: \(reason)"))
         default: break
         }
     }

@@ -50,7 +50,7 @@ struct ProblemLog: Sendable {
         func write(to logger: Logger) {
             var metadata: Logger.Metadata = ["problem": "\(name.rawValue)"]
             if let member { metadata["member"] = "\(member)" }
-            guard !isOver else { return logger.notice("a problem is over", metadata: metadata) }
+            guard !isOver else { return logger.notice("problem resolved", metadata: metadata) }
             logger.warning("\(detail)", metadata: metadata)
         }
     }

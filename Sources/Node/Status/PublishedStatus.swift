@@ -90,21 +90,21 @@ final class PublishedStatus: Sendable {
 extension ReplicaStatus.Problem {
     fileprivate static let indexing = Self(
         name: .indexing,
-        detail: "The index of recipients and senders is being made: until it is there, lists for one of them are "
-            + "refused."
+        detail: "The message index is being built. Reads filtered by sender or recipient are rejected until it is "
+            + "ready."
     )
 
     fileprivate static func notIndexing(_ reason: String) -> Self {
         Self(
             name: .indexing,
-            detail: "The index of recipients and senders can't be made, and lists for one of them take long and many "
-                + "pages. It is tried again all the time. \(reason)"
+            detail: "The message index can't be built, so filtered reads are slow and need more pages. The node keeps "
+                + "retrying. \(reason)"
         )
     }
 
     fileprivate static let noReserve = Self(
         name: .noReserve,
-        detail: "The reserve file is missing, for want of room: should the disk fill up, this node may not be able to "
-            + "give room back. Make room and restart it."
+        detail: "There was no space for the reserve file. If the disk fills up, this node may be unable to reclaim "
+            + "space. Free disk space and restart the node."
     )
 }

@@ -4,24 +4,24 @@ import Replica
 extension ReplicaCore {
     /// What an operator should know about the clocks.
     var clockProblem: ReplicaStatus.Problem? {
-        let remedy = " Set it right, and keep it so: run chrony or systemd-timesyncd on every machine."
+        let remedy = " Synchronize the clocks: run chrony or systemd-timesyncd on every machine."
         switch clock.state.wallClock.standing {
         case .agreed, .justSet:
             guard let ahead = clock.aheadOfClocks else { return nil }
             let detail =
-                "The clocks were set back by \(Self.text(Int64(ahead / .milliseconds(1)))). Until they have caught up, "
-                + "all new messages have the same time, and those with an expiry are given out for that much longer."
+                "The clocks were set back by \(Self.text(Int64(ahead / .milliseconds(1)))). Until they catch up, all "
+                + "new messages get the same timestamp, and expiry is delayed by that amount."
             return .init(name: .clockOff, detail: detail)
         case .off(let difference):
             let side = difference > 0 ? "behind" : "ahead of"
             let detail =
-                "The clock of this machine is \(Self.text(difference)) \(side) the other members'. Messages are dated "
-                + "by theirs, and none is removed for its age."
+                "This machine's clock is \(Self.text(difference)) \(side) the other members' clocks. Timestamps come "
+                + "from their clocks, and age-based retention is suspended."
             return .init(name: .clockOff, detail: detail + remedy)
         case .disputed(let difference):
             let detail =
-                "The clocks of this node and another one are \(Self.text(difference)) apart, and nobody can tell which "
-                + "one is right. Until they agree no message is removed for its age."
+                "The clocks of this node and a peer are \(Self.text(difference)) apart, and no majority confirms "
+                + "either. Age-based retention is suspended until they agree."
             return .init(name: .clockOff, detail: detail + remedy)
         }
     }

@@ -6,28 +6,28 @@ extension ReplicaCore {
     func historyDiffers(_ difference: HistoryDifference) -> String {
         let (here, peer, entry) = (context.identity.id, difference.peer, difference.entry)
         let seen =
-            "Both \(here) and \(peer) have entry \(entry.index) of term \(entry.term), with chain value "
-            + "\(difference.here) on \(here) and \(difference.there) on \(peer): up to there their messages differ. "
+            "The logs of \(here) and \(peer) have diverged: entry \(entry.index) of term \(entry.term) has chain "
+            + "value \(difference.here) on \(here) and \(difference.there) on \(peer). "
         switch difference.verdict {
         case .majority:
-            return seen + "A majority of the voters does not have what \(here) has: it has stopped. " + takeBack(here)
+            return seen + "\(here) has stopped serving because its log differs from the majority's. " + takeBack(here)
         case .nobody:
-            return seen + "Nobody can tell who is right, and both have stopped. Choose whose messages to keep. To keep "
-                + "\(peer)'s: stop \(here), restart \(peer), and where it finds no primary, tandem promote it. "
-                + takeBack(here) + " To keep those of \(here), do the same the other way round."
+            return seen + "Neither log has a majority, so both nodes have stopped serving. To keep \(peer)'s "
+                + "messages, stop \(here), restart \(peer), and run tandem promote on it if it finds no primary. "
+                + takeBack(here) + " To keep \(here)'s messages instead, swap the nodes in these steps."
         case .open:
-            return seen + "Too few others can be asked, and neither serves until they are: bring the missing voters "
-                + "back. If none of them ever can tell, stop the one whose messages to give up, and restart the "
-                + "others. Then set its data directory aside and start it with --join URL --rejoin."
+            return seen + "Neither node serves until enough voters are reachable to decide: start the missing voters. "
+                + "If they can't decide, stop the node whose messages you want to discard and restart the others. "
+                + "Then move its data directory aside and start it with --join URL --rejoin."
         }
     }
 
     /// What a primary says about another node that stopped.
     func hasStopped(_ peer: NodeID) -> String {
-        "A majority of the voters does not have the messages that \(peer) has: it has stopped. " + takeBack(peer)
+        "\(peer) has stopped serving because its log differs from the majority's. " + takeBack(peer)
     }
 
     private func takeBack(_ node: NodeID) -> String {
-        "Set the data directory of \(node) aside and start it empty, with --join URL --rejoin."
+        "Move the data directory of \(node) aside and start that node with --join URL --rejoin."
     }
 }

@@ -7,7 +7,7 @@ extension ReplicaCore {
     func problems(_ status: RaftStatus) -> [ReplicaStatus.Problem] {
         var found: [ReplicaStatus.Problem] = []
         if let teller = status.removedBy {
-            let detail = "This node was removed from the cluster while it was away, as \(teller) says."
+            let detail = "This node was removed from the cluster while it was unreachable, according to \(teller)."
             found.append(.init(name: .notAMember, detail: detail + Self.wayBack))
             return found
         }
@@ -32,7 +32,7 @@ extension ReplicaCore {
         }
         if status.leader == nil { found.append(.init(name: .noPrimary, detail: noPrimary)) }
         if let reason = disk.diskSpace.lacking {
-            found.append(.init(name: .overloaded, detail: reason + " Writes resume by themselves."))
+            found.append(.init(name: .overloaded, detail: reason + " Writes resume automatically."))
         } else if !disk.diskSpace.acceptsProposals
             || status.role == .leader && (!disk.hasSpaceForClients || hasRefusedForSpace)
         {
@@ -40,8 +40,8 @@ extension ReplicaCore {
                 .init(
                     name: .diskFull,
                     detail:
-                        "The disk is full: make room, or keep messages for less long (tandem retention set). Reads go "
-                        + "on, and writes resume by themselves."
+                        "The disk is full. Free disk space or lower the retention limits (tandem retention set). "
+                        + "Reads still work, and writes resume automatically."
                 )
             )
         } else if disk.diskSpace.isNearlyUsed(by: context.directory.log.storedBytes) {
@@ -50,7 +50,7 @@ extension ReplicaCore {
                 .init(
                     name: .diskFilling,
                     detail:
-                        "The disk will soon be full: \(left) MiB are left. Make room, or keep messages for less long "
+                        "The disk is almost full: \(left) MiB left. Free disk space or lower the retention limits "
                         + "(tandem retention set)."
                 )
             )
@@ -80,58 +80,57 @@ extension ReplicaCore {
         guard context.node.role == .leader, !older.isEmpty else { return nil }
         let names = older.map(\.rawValue).sorted().joined(separator: ", ")
         guard format < context.settings.raft.reads else {
-            return "Nodes with an earlier version of tandem can't read what this cluster writes, and hold none of it: "
-                + "\(names). Start them with this version."
+            return "Nodes with an earlier version of tandem can't replicate this cluster's data format: \(names). "
+                + "Upgrade them to this version."
         }
-        return "Nodes with an earlier version of tandem: \(names). New features are off until they run this "
-            + "version too. "
-            + "Until then, you can also go back to the earlier version."
+        return "Nodes with an earlier version of tandem: \(names). New features are disabled until they are upgraded. "
+            + "Until then, you can still roll back."
     }
 
     /// The old directory would make this node the removed member again.
     private static let wayBack =
-        " Stop it. To take it back in, empty its data directory and start it with --join and the URL of a member."
+        " Stop it. To add it again, empty its data directory and start it with --join and the URL of a member."
 
     private var noPrimary: String {
         let voters = context.node.membership.voters
         let silent = voters.compactMap { voter in whyUnreachable(voter.id).map { "\(voter.id) at \($0)" } }
-        let reasons = silent.isEmpty ? "" : " No answer from " + silent.joined(separator: "; ") + "."
+        let reasons = silent.isEmpty ? "" : " No response from " + silent.joined(separator: "; ") + "."
         let needed =
-            "No primary is known: writes wait. It takes \(context.node.membership.quorum) of \(voters.count) voters "
-            + "to elect one.\(reasons) If their addresses have changed, restart this node with --voter ID=URL for "
-            + "each. If too few of them will ever come back, tandem promote lets one go on alone."
+            "No primary is known, so writes wait. An election requires \(context.node.membership.quorum) of "
+            + "\(voters.count) voters.\(reasons) If their addresses changed, restart this node with --voter ID=URL "
+            + "for each. If quorum is permanently lost, run tandem promote on one node."
         guard voters.contains(where: { $0.kind == .witness }) else { return needed }
         let waits =
-            needed + " If the one that was lost worked without its backup, it alone has the newest messages: the "
-            + "cluster waits for it."
+            needed + " If the primary failed while degraded, only it has the newest messages, and the cluster waits "
+            + "for it."
         guard context.isWitness else { return waits }
-        return waits + " If a node was promoted meanwhile, this witness is no member any more: stop it, empty its data "
-            + "directory, and start it with --join and --witness."
+        return waits + " If a node has since been promoted, this witness is no longer a member: stop it, empty its "
+            + "data directory, and start it with --join and --witness."
     }
 
     private func promotedApart(_ divergence: Divergence, _ status: RaftStatus) -> String {
         let (other, here) = (divergence.peer, context.identity.id)
         let choice =
-            " Choose whose messages to keep. To keep \(other)'s, stop \(here), set its data directory aside, "
-            + "restart \(other), remove \(here) there, and let it join empty. To keep those of \(here), do that the "
-            + "other way round."
+            " To keep \(other)'s messages, stop \(here), move its data directory aside, restart \(other), remove "
+            + "\(here) from that cluster, and join it again. To keep \(here)'s messages instead, swap the nodes in "
+            + "these steps."
         if let last = divergence.holding {
-            return "\(other) was promoted, and may lack messages that were acknowledged: it went on alone after id "
-                + "\(divergence.epoch.fork), and this node has others up to \(last)." + choice
+            return "\(other) was promoted and may lack acknowledged messages: its log diverges after id "
+                + "\(divergence.epoch.fork), and this node has messages up to \(last)." + choice
         }
         guard divergence.epoch.number == status.epoch.number else {
-            return "\(other) is in epoch \(divergence.epoch.number), which does not go on from this node's, "
-                + "\(status.epoch.number): it was promoted without this node more than once." + choice
+            return "\(other) is in epoch \(divergence.epoch.number), which does not follow this node's epoch "
+                + "\(status.epoch.number): it was promoted more than once without this node." + choice
         }
-        return "\(here) and \(other) were both promoted, each without the other. Both have stopped." + choice
+        return "Split brain: \(here) and \(other) were both promoted. Both have stopped serving." + choice
     }
 
     private func degraded(without backup: RaftStatus.Peer) -> String {
-        let held = backup.match == .zero ? "" : " It is known to hold everything up to \(backup.match)."
+        let held = backup.match == .zero ? "" : " It has replicated the log up to entry \(backup.match)."
         return
-            "Backup \(backup.id) is out: this node alone has the newest messages, and acknowledges more with copies=1, "
-            + "but for those that must have two (--min-copies). If this node is lost now, the cluster waits for it. "
-            + "Bring \(backup.id) back, or make room on its disk if that is full: it catches up by itself." + held
+            "Backup \(backup.id) is out of sync, so only this node has the newest messages. It acknowledges writes "
+            + "with copies=1, unless they require two (--min-copies). If this node fails, the cluster waits for it. "
+            + "Start \(backup.id), or free space if its disk is full; it catches up automatically." + held
     }
 
     /// Whether a voter was removed from the pair beside a witness, and none has taken its place yet.
@@ -141,18 +140,19 @@ extension ReplicaCore {
     }
 
     private var withoutBackup: String {
-        let only = "Beside its witness the cluster has one voter: messages are acknowledged with copies=1. "
+        let only = "The cluster has only one voter and a witness, so messages are acknowledged with copies=1. "
         let learner = context.node.membership.members.first { $0.kind == .learner }
         guard let learner else { return only + "Start another node with --join." }
-        return only + "\(learner.id) becomes the second once it has caught up; if it was made a learner by hand, "
-            + "tandem member promote \(learner.id) makes it a voter again."
+        return only + "\(learner.id) becomes a voter once it has caught up. If it was demoted manually, run tandem "
+            + "member promote \(learner.id)."
     }
 
     private func unreachable(_ peer: NodeID) -> String {
         let reason = whyUnreachable(peer).map { " at \($0)" } ?? ""
         return switch context.node.membership[peer]?.kind {
-        case .witness: "The witness \(peer) does not answer\(reason). Until it does, losing a voter stops the cluster."
-        case .voter, .learner, nil: "\(peer) does not answer\(reason). Until it does, one copy fewer is kept."
+        case .witness: "Witness \(peer) is unreachable\(reason). Until it returns, losing a voter stops the cluster."
+        case .voter, .learner, nil:
+            "\(peer) is unreachable\(reason). Until it returns, new messages have one copy fewer."
         }
     }
 

@@ -64,11 +64,11 @@ extension HTTPClient {
                 return .success(try WireJSON.decode(Reply.self, from: response))
             case .success(let response):
                 let text = String(decoding: response.body.prefix(200), as: UTF8.self)
-                return .failure(NoReply(message: "answered \(response.status.code): \(text)"))
+                return .failure(NoReply(message: "returned \(response.status.code): \(text)"))
             case .failure(let error): return .failure(NoReply(message: error.message))
             }
         } catch {
-            return .failure(NoReply(message: "can't be understood: \(error)"))
+            return .failure(NoReply(message: "invalid response: \(error)"))
         }
     }
 }

@@ -66,9 +66,9 @@ final class PeerTransport: Sendable {
         do {
             outgoing = try httpRequest(for: message, clock: clock)
         } catch is HostNotFound {
-            return undelivered("the host name is being looked for")
+            return undelivered("the host name is not resolved yet")
         } catch {
-            return undelivered("can't be encoded: \(error)")
+            return undelivered("can't encode the request: \(error)")
         }
         client.send(outgoing) { [self] result in
             switch result {
@@ -77,13 +77,13 @@ final class PeerTransport: Sendable {
                 do {
                     report(try answer(to: message, response, times))
                 } catch {
-                    report(RPCCompletion(of: message, .undelivered(reason: "the answer can't be read: \(error)")))
+                    report(RPCCompletion(of: message, .undelivered(reason: "invalid response: \(error)")))
                 }
             case .success(let response):
                 // The address may belong to another node now.
                 if response.status == .conflict { address.doubt() }
                 let text = String(decoding: response.body.prefix(300), as: UTF8.self)
-                let reason = "answered \(response.status.code): \(text)"
+                let reason = "returned \(response.status.code): \(text)"
                 let isPeer = response.status == .serviceUnavailable
                 report(RPCCompletion(of: message, isPeer ? .notReady(reason: reason) : .undelivered(reason: reason)))
             case .failure(let error):

@@ -35,7 +35,7 @@ package struct KeyTable: Sendable {
     private var generations: Deque<[Digest: Place]> = [[:]]
 
     package init(capacity: Int = Self.usualCapacity) {
-        precondition(capacity > 0, "\(capacity) keys")
+        precondition(capacity > 0, "invalid key table capacity \(capacity)")
         self.capacity = capacity
     }
 

@@ -40,7 +40,7 @@ extension RequestCoordinator {
     func promoted(mayLackAfter: LogIndex?) -> PromotionOutcome {
         shell.log(
             .warning,
-            "an operator has this node go on alone",
+            "an operator forced the promotion of this node",
             ["epoch": "\(node.epoch.number)", "after": "\(node.epoch.fork)"]
         )
         return .promoted(epoch: node.epoch.number, mayLackAfter: mayLackAfter?.rawValue)

@@ -44,7 +44,7 @@ package final class ClockMonitor: ReplicaComponent {
             let successor = voterWithCorrectClock
         else { return false }
         nextTransfer = now + settings.tuning.clockTransfer
-        shell.log(.notice, "handing over, because this node's clock is wrong", ["to": "\(successor)"])
+        shell.log(.notice, "transferring leadership because this node's clock is wrong", ["to": "\(successor)"])
         context.step(.transferLeadership(ReplicaContext.ownTicket, to: successor))
         return true
     }

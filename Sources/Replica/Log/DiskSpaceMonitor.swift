@@ -18,9 +18,9 @@ package final class DiskSpaceMonitor: ReplicaComponent {
     func update(_ diskSpace: DiskSpace) {
         if self.diskSpace.acceptsProposals, !diskSpace.acceptsProposals {
             let reason = diskSpace.lacking ?? "The disk is full."
-            shell.log(.error, "client writes are refused for now", ["reason": "\(reason)"])
+            shell.log(.error, "temporarily rejecting client writes", ["reason": "\(reason)"])
         } else if !self.diskSpace.acceptsProposals, diskSpace.acceptsProposals {
-            shell.log(.notice, "client writes are taken again", [:])
+            shell.log(.notice, "accepting client writes again", [:])
         }
         self.diskSpace = diskSpace
     }
@@ -50,7 +50,7 @@ package final class DiskSpaceMonitor: ReplicaComponent {
         }
         guard let successor else { return nil }
         nextTransfer = now + settings.tuning.diskFullTransfer
-        shell.log(.notice, "handing over, because this node's disk is full", ["to": "\(successor.id)"])
+        shell.log(.notice, "transferring leadership because the disk is full", ["to": "\(successor.id)"])
         return successor.id
     }
 

@@ -65,7 +65,7 @@ extension DiskWork {
         case .readEntries(let wanted): return try Self.read(wanted, from: directory.log)
         case .readBase(let term, let peer, let epoch):
             guard let snapshot = try Snapshot(directory: directory) else {
-                return .failed("the base of a trimmed log is missing")
+                return .failed("the snapshot of the compacted log is missing")
             }
             return .send(.installSnapshot(InstallSnapshot(term: term, snapshot: snapshot)), to: peer, epoch: epoch)
         case .persistBoot(let member, let boots, let input):
@@ -101,21 +101,21 @@ extension DiskWork {
         case .readEntries(let wanted) where isCorruption || storage?.code == .outOfRange:
             return .notSent(to: wanted.peer, reason: "\(error)")
         case .readEntries(let wanted): return .failed("entries \(wanted.range) can't be read: \(error)")
-        case .readBase: return .failed("the base of the log can't be read: \(error)")
+        case .readBase: return .failed("can't read the snapshot: \(error)")
         case .persistBoot(let member, _, let input) where !isFinal:
             // The answer counts as lost, and the peer asks again.
             if case .inboundRPC(let request) = input {
-                request.respond(.unavailable("the latest start of \(member.id) can't be written down: \(error)"))
+                request.respond(.unavailable("can't persist the boot record of \(member.id): \(error)"))
             }
             return .nothing
         case .persistBoot: return .failed("\(error)")
         case .readKeys(let last):
             return isCorruption
-                ? .keysMissing(through: last) : .failed("the keys up to entry \(last) can't be read: \(error)")
+                ? .keysMissing(through: last) : .failed("can't read idempotency keys up to entry \(last): \(error)")
         // The log was trimmed meanwhile, or is damaged and will soon be repaired. The next check will do.
         case .findExcess: return .excess(nil)
         // A snapshot has replaced the log, or the trim is tried again later.
-        case .trim: return isFinal ? .failed("the log can't be cut: \(error)") : .trimmed
+        case .trim: return isFinal ? .failed("log compaction failed: \(error)") : .trimmed
         }
     }
 }

@@ -104,7 +104,7 @@ package final class LogApplier: ReplicaComponent {
     private func logMembership(after entry: Entry) {
         guard node.role == .leader, entry.term == node.term else { return }
         let members = node.membership(at: entry.index).members.map { "\($0.kind) \($0.id)=\($0.url)" }
-        shell.log(.notice, "the members changed", ["members": members.joined(separator: " ")])
+        shell.log(.notice, "membership changed", ["members": members.joined(separator: " ")])
     }
 
     /// After a snapshot, another part of the log may be kept.
@@ -145,7 +145,7 @@ package final class LogApplier: ReplicaComponent {
         restore(from: snapshot.broker)
         shell.log(
             .notice,
-            "this node lacked entries that its primary has removed, and continues from the primary's state",
+            "installed the primary's snapshot, because the entries that this node needed were compacted",
             ["through": "\(snapshot.last)"]
         )
     }
@@ -173,12 +173,12 @@ package final class LogApplier: ReplicaComponent {
             do {
                 return restore(from: try Broker(base: base.state))
             } catch {
-                return context.fail("the state that the log goes on from can't be read: \(error)")
+                return context.fail("can't read the snapshot's state: \(error)")
             }
         }
         broker.recordLogStart(after: base.entry.index.rawValue)
         checkpoints.recordLogStart()
         if checkpoints.isDue { saveCheckpoint() }
-        shell.log(.info, "segments of the log were removed", ["through": "\(base.entry.index)"])
+        shell.log(.info, "deleted log segments", ["through": "\(base.entry.index)"])
     }
 }

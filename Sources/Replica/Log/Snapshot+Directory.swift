@@ -13,7 +13,7 @@ extension Snapshot {
                 state: base.state
             )
         } catch {
-            throw StorageError(.unsupported, "The membership that the log goes on from can't be read: \(error).")
+            throw StorageError(.unsupported, "Can't read the snapshot's membership: \(error).")
         }
     }
 }

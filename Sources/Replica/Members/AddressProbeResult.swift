@@ -9,8 +9,8 @@ package enum AddressProbeResult: Sendable {
 
     /// Why this node must not take part: the original or a copy of its data directory is in use.
     package static func runsElsewhere(_ node: String, at url: String) -> String {
-        "node \(node) already runs at \(url), on the same data or the original of this copy. Never run both: stop that "
-            + "one first, and this one takes its place. To make another node, start it with an empty directory, an "
-            + "--id of its own and --join \(url)."
+        "node \(node) is already running at \(url), with the same data or a copy of it. Never run both. To move the "
+            + "node here, stop the other process first. To add a node, start it with an empty directory, a unique "
+            + "--id and --join \(url)."
     }
 }

@@ -23,7 +23,7 @@ final class MembershipMonitor: ReplicaComponent {
         let own = (context.identity.id, settings.raft.reads)
         let raise = MembershipChange.raisingFormat(of: node.membership, own: own, reads: { peers.formats[$0] })
         if let raise {
-            shell.log(.notice, "every member reads the next format, which is now in use", [:])
+            shell.log(.notice, "upgrading the data format, now that all members support it", [:])
             requests.changeMembership(raise) { _ in }
             return true
         }
@@ -32,7 +32,7 @@ final class MembershipMonitor: ReplicaComponent {
     }
 
     private func move(_ member: NodeID, to url: String) -> Bool {
-        shell.log(.notice, "a member has another address now", ["member": "\(member)", "url": "\(url)"])
+        shell.log(.notice, "member address changed", ["member": "\(member)", "url": "\(url)"])
         // If the change is refused, it is tried again at the next check.
         requests.changeMembership(.move(member, url: url)) { _ in }
         return true

@@ -37,7 +37,7 @@ struct PendingRPCs {
         if line.count > Self.waitingMax {
             let oldest = line.removeFirst()
             owners[oldest.token] = nil
-            oldest.request.respond(.unavailable("newer requests of this peer wait already"))
+            oldest.request.respond(.unavailable("superseded by newer requests from the same peer"))
         }
         waiting[sender, default: [:]][lane] = line
         return token

@@ -28,19 +28,19 @@ package final class RPCReceiver: ReplicaComponent {
             if request.addresses == nil || !isMember { members.forwardAddresses() }
         }
         if isMember, context.isOutdated(request.recordedBoot, asNotedBy: sender.id) {
-            return request.respond(.unavailable("this node's data directory is an older copy"))
+            return request.respond(.unavailable("this node's data directory is a stale copy"))
         }
         switch peers.admission(of: sender, request.boots, asking: request.request) {
         case .now: accept(request, isLogSynced: isLogSynced)
         case .afterPersisting(let member):
             shell.begin(.persistBoot(member, request.boots, thenHandle: .inboundRPC(request)))
         case .notIntroduced:
-            request.respond(.unavailable("the primary has not heard of this start of \(sender.id) yet"))
+            request.respond(.unavailable("the primary has not recorded this boot of \(sender.id) yet"))
         case .besideAnother:
-            let reason = "another process of \(sender.id) is heard here all the time"
+            let reason = "another process is already active as \(sender.id)"
             refuse(request, .besideAnother(reason: reason))
         case .never(let start):
-            let reason = "\(sender.id) runs on an older copy of its data: its start \(start.count) was on another"
+            let reason = "\(sender.id) is running on a stale copy of its data, which lacks boot \(start.count)"
             refuse(request, .outdated(reason: reason))
         }
     }
@@ -72,14 +72,14 @@ package final class RPCReceiver: ReplicaComponent {
             let bytes = messages.reduce(0) { $0 + $1.payload.count + Entry.overhead }
             // A write under way takes room that is not counted yet.
             let isSpaceKnown = disk.diskSpace.acceptsProposals || isLogSynced
-            return bytes == 0 || isSpaceKnown && disk.diskSpace.fits(bytes) ? nil : "the disk of this node is full"
+            return bytes == 0 || isSpaceKnown && disk.diskSpace.fits(bytes) ? nil : "this node's disk is full"
         case .installSnapshot(let install):
             // Checked before the snapshot replaces this node's log, not after.
             do {
                 _ = try Broker(base: install.snapshot.state)
                 return nil
             } catch {
-                return "the snapshot can't be read here: \(error)"
+                return "can't read the snapshot: \(error)"
             }
         case .requestVote, .heartbeat, .readIndex, .timeoutNow: return nil
         }
@@ -106,14 +106,14 @@ package final class RPCReceiver: ReplicaComponent {
         guard let waiting = pending.take(token) else { return }
         let request = waiting.request
         guard node.isEpochDurable else {
-            return request.respond(.unavailable("this node's promotion is on its way to the disk"))
+            return request.respond(.unavailable("this node's promotion is not persisted yet"))
         }
         let isRemoved = node.hasRemoved(request.from, sending: request.request, in: request.epoch)
         guard isRemoved || node.historyDifference == nil else {
-            return request.respond(.unavailable("this node's history and another's differ: see its /status"))
+            return request.respond(.unavailable("this node's log has diverged from a peer's: see its /status"))
         }
         guard isRemoved || request.epoch != node.epoch else {
-            return request.respond(.foreign("the sender is not a member of this cluster as it is known here"))
+            return request.respond(.foreign("the sender is not a member of this node's cluster"))
         }
         let content: OutboundReply.Content = isRemoved ? .removed : .otherEpoch
         request.respond(.answer(makeReply(to: request.from, content, node.epoch, knowsBoot: waiting.knowsBoot)))

@@ -106,7 +106,7 @@ package final class RPCSender: ReplicaComponent {
 
     /// - Returns: whether the peer was last found at this address.
     private func recordFailure(_ report: RPCCompletion, _ reason: String) -> Bool {
-        shell.log(.debug, "a request to a member was not delivered", ["peer": "\(report.peer)", "reason": "\(reason)"])
+        shell.log(.debug, "peer request failed", ["peer": "\(report.peer)", "reason": "\(reason)"])
         return channels[report.peer]?.route.failed(at: report.url, reason, now: now) ?? false
     }
 
@@ -127,7 +127,7 @@ package final class RPCSender: ReplicaComponent {
         case .never(let start):
             shell.log(
                 .error,
-                "a member runs on an older copy of its data: its answer does not count",
+                "ignoring a reply from a member that is running on a stale copy of its data",
                 ["member": "\(inbound.from.id)", "start": "\(inbound.boots.count)", "not": "\(start.count)"]
             )
         }
@@ -166,10 +166,9 @@ package final class RPCSender: ReplicaComponent {
         guard let since = duplicateSince else { return duplicateSince = now }
         guard now >= since + settings.tuning.duplicateProcessMax, context.failure == nil else { return }
         context.fail(
-            "node \(context.identity.id) already runs elsewhere, on the same data or the original of this "
-                + "copy: \(peer) hears it all the time. Stop this one or that one, never run both. To make "
-                + "another node of a copy is not possible: start it with an empty directory, an --id of its "
-                + "own and --join URL."
+            "node \(context.identity.id) is already running elsewhere, with the same data or a copy of it, according "
+                + "to \(peer). Stop one of the two processes. A copy can't become a new node: to add one, start it "
+                + "with an empty directory, a unique --id and --join URL."
         )
         context.observer?.foundOutdated()
     }

@@ -44,7 +44,7 @@ extension StoredSnapshot {
         do throws(CommandCodingError) {
             return try base.map { base throws(CommandCodingError) in try Broker(base: base.state) } ?? Broker()
         } catch {
-            throw StorageError(.unsupported, "The state that the log goes on from can't be read: \(error).")
+            throw StorageError(.unsupported, "Can't read the snapshot's state: \(error).")
         }
     }
 }

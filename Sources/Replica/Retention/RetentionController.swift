@@ -84,8 +84,8 @@ final class RetentionController: ReplicaComponent {
         unexpected = policy
         shell.log(
             .warning,
-            "the limits for messages in this node's options do nothing: the cluster has others, and only tandem "
-                + "retention set changes those",
+            "ignoring the --retain options, because the cluster already has different retention limits; change them "
+                + "with tandem retention set",
             [:]
         )
     }

@@ -60,7 +60,7 @@ extension DataDirectory {
         try guarded { state throws(StorageError) in
             // What this changes must be there before the loss can't be seen any more.
             if log.summary.last == .zero {
-                guard let bootstrapRecord else { throw .damaged("log", at: 0, "all of it is missing") }
+                guard let bootstrapRecord else { throw .damaged("log", at: 0, "the entire log is missing") }
                 try log.append([.append([bootstrapRecord])])
             }
             if loss.mayHaveDirective {

@@ -83,7 +83,7 @@ extension DataDirectory {
         do throws(MembershipCoding.DecodingError) {
             return try MembershipCoding.decode(coding).membership.members
         } catch {
-            throw StorageError(.unsupported, "A membership of the cluster can't be read: \(error).")
+            throw StorageError(.unsupported, "Can't read a membership entry: \(error).")
         }
     }
 }

@@ -46,10 +46,10 @@ extension DataDirectory {
         return lostFrom.map { index in
             StorageError(
                 .damaged(Corruption(file: "log", offset: 0)),
-                "The end of the log is lost: entries from \(index) on may have been acknowledged by this node, and are "
-                    + "not on its disk any more. Set this directory aside, and start the node with an empty one, "
-                    + "--join and the URL of another member, and --rejoin. A node that is alone can go on with what is "
-                    + "left: see tandem help salvage."
+                "The end of the log is lost: entries from \(index) onward are missing, and this node may have "
+                    + "acknowledged them. Move this directory aside, and start the node with an empty one and --join "
+                    + "URL --rejoin. If this is the only node, you can recover the remaining entries: see tandem help "
+                    + "salvage."
             )
         }
     }

@@ -12,7 +12,7 @@ extension DataDirectory {
         let (id, chain) = try log.identity(at: base.entry.index)
         precondition(
             (id, chain) == (base.entry, base.chain),
-            "a base at \(base.entry) with chain value \(base.chain), but the log has \(id) with \(chain)"
+            "a snapshot at \(base.entry) with chain value \(base.chain), but the log has \(id) with \(chain)"
         )
         try begin(after: base)
     }
@@ -50,7 +50,7 @@ extension DataDirectory {
 
     /// The cluster this node belongs to. Without one, it has no log.
     var requiredCluster: ClusterID {
-        guard let cluster = identity.cluster else { preconditionFailure("a base for a node that has no cluster") }
+        guard let cluster = identity.cluster else { preconditionFailure("a snapshot requires a cluster") }
         return cluster
     }
 

@@ -77,7 +77,10 @@ package final class DataDirectory: Sendable {
     /// - Parameter start: as for `open`.
     package static func openExisting(on disk: any Disk, start: UInt64) throws(StorageError) -> DataDirectory {
         guard let identity = try disk.contents(of: IdentityFile.path) else {
-            throw StorageError(.notFound, "This is no node's data directory: it has no file \(IdentityFile.path).")
+            throw StorageError(
+                .notFound,
+                "Not a data directory: the file \(IdentityFile.path) is missing. Check --data."
+            )
         }
         let owner = try IdentityFile.decode(identity)
         return try open(on: disk, node: owner.node, incarnation: owner.incarnation, start: start)
@@ -139,7 +142,7 @@ package final class DataDirectory: Sendable {
             var identity = self.identity
             if identity.cluster == cluster { return }
             guard identity.cluster == nil else {
-                throw StorageError(.foreign, "This node belongs to a cluster already, and can't join \(cluster).")
+                throw StorageError(.foreign, "This node already belongs to a cluster and can't join \(cluster).")
             }
             try log.start(cluster: cluster)
             identity.cluster = cluster
@@ -154,7 +157,7 @@ package final class DataDirectory: Sendable {
     package func settleIn() throws(StorageError) {
         try guarded { _ throws(StorageError) in
             var identity = self.identity
-            precondition(identity.cluster != nil, "\(identity.node) settles in without a cluster")
+            precondition(identity.cluster != nil, "\(identity.node) finished joining without a cluster")
             guard !identity.hasSettledIn else { return }
             identity.hasSettledIn = true
             try replaceIdentity(identity)

@@ -38,7 +38,7 @@ struct MirroredFile<Content: MirroredFileContent> {
         }
         guard let content = found.max(by: { $0.number < $1.number }) else {
             guard let first = broken.first else { return nil }
-            throw .damaged(first.file, at: first.offset, "neither it nor its copy can be read")
+            throw .damaged(first.file, at: first.offset, "neither the file nor its mirror can be read")
         }
         corruption += broken
         if found != [content, content] { try restore(content) }

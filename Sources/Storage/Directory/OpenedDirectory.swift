@@ -32,8 +32,8 @@ struct OpenedDirectory: Sendable {
         guard identity.node == node else {
             throw StorageError(
                 .foreign,
-                "The data directory belongs to node \(identity.node), not \(node). Give --id \(identity.node), or "
-                    + "another --data directory."
+                "The data directory belongs to node \(identity.node), not \(node). Use --id \(identity.node), or a "
+                    + "different --data directory."
             )
         }
         var vote = try HardStateFile.open(on: disk, incarnation: identity.incarnation, latencies: latencies)
@@ -88,7 +88,7 @@ struct OpenedDirectory: Sendable {
         guard segments.isEmpty, try !HardStateFile.isUsed(on: disk), try disk.size(SnapshotFile.path) == nil,
             try disk.size(PeersFile.path) == nil
         else {
-            throw .damaged(IdentityFile.path, at: 0, "the file is missing, though the directory was used")
+            throw .damaged(IdentityFile.path, at: 0, "the file is missing from a previously used directory")
         }
         try HardStateFile.create(on: disk, incarnation: identity.incarnation)
         try disk.replace(IdentityFile.path, with: IdentityFile.encode(identity))
@@ -104,7 +104,7 @@ struct OpenedDirectory: Sendable {
         guard file.cluster == identity.cluster, file.incarnation == identity.incarnation else {
             throw StorageError(
                 .foreign,
-                "\(SnapshotFile.path) belongs to another node or cluster. Put this node's own file back."
+                "\(SnapshotFile.path) belongs to another node or cluster. Restore this node's own file."
             )
         }
         return file
@@ -121,7 +121,7 @@ struct OpenedDirectory: Sendable {
         guard file.incarnation == identity.incarnation else {
             throw StorageError(
                 .foreign,
-                "\(PeersFile.path) belongs to another node. Put this node's own file back."
+                "\(PeersFile.path) belongs to another node. Restore this node's own file."
             )
         }
         return file
@@ -186,7 +186,7 @@ struct OpenedDirectory: Sendable {
         let path = SegmentHeader.path(of: sequence)
         let bytes = try disk.contents(of: path) ?? []
         guard bytes.lastNonZero(from: SegmentHeader.byteCount) == nil else {
-            throw .damaged(IdentityFile.path, at: 0, "it names no cluster, though \(path) holds entries of one")
+            throw .damaged(IdentityFile.path, at: 0, "it has no cluster id, but \(path) contains entries")
         }
         try disk.remove(path)
         try disk.settleNames(in: "log")

@@ -76,7 +76,7 @@ package final class RealDisk: Disk {
     }
 
     package func createDirectory(_ path: String) throws(StorageError) {
-        _ = try System.call("make directory", shown(path), unless: EEXIST) { mkdirat(directory, path, 0o700) }
+        _ = try System.call("create directory", shown(path), unless: EEXIST) { mkdirat(directory, path, 0o700) }
     }
 
     package func syncDirectory(_ path: String) throws(StorageError) {
@@ -108,8 +108,8 @@ package final class RealDisk: Disk {
             guard error.cause == EWOULDBLOCK else { throw error }
             throw StorageError(
                 .locked,
-                "The data directory \(self.path) is in use by another tandem process (\(shown(path)) is locked). "
-                    + "Stop that one, or give this one another --data directory."
+                "The data directory \(self.path) is in use by another tandem process (\(shown(path)) is locked). Stop "
+                    + "that process, or use a different --data directory."
             )
         }
         return lock
@@ -129,7 +129,7 @@ package final class RealDisk: Disk {
                 try requireDirectory(part)
                 continue
             }
-            _ = try System.call("make directory", part, unless: EEXIST) { mkdir(part, 0o700) }
+            _ = try System.call("create directory", part, unless: EEXIST) { mkdir(part, 0o700) }
             if try !syncParent(of: part) { keepsNames = false }
         }
         return keepsNames
@@ -141,7 +141,7 @@ package final class RealDisk: Disk {
         guard status.st_mode & S_IFMT != S_IFDIR else { return }
         throw StorageError(
             .ioError,
-            "\(path) is a file, not a directory. Give another --data directory, or move the file away.",
+            "\(path) is a file, not a directory. Use a different --data directory, or move the file.",
             cause: ENOTDIR
         )
     }
@@ -294,7 +294,7 @@ private enum System {
         case ENOSPC, EDQUOT:
             return StorageError(
                 .diskFull,
-                "There is no room to \(operation) \(path). Free space on that disk; service goes on then.",
+                "Not enough disk space to \(operation) \(path). Free space on that disk to resume service.",
                 cause: cause
             )
         case ENOENT:
@@ -302,28 +302,28 @@ private enum System {
         case EMFILE, ENFILE, ENOMEM:
             return StorageError(
                 .unavailable,
-                "Can't \(operation) \(path): \(reason). Raise the limit of open files (ulimit -n), or free memory.",
+                "Can't \(operation) \(path): \(reason). Raise the open file limit (ulimit -n), or free memory.",
                 cause: cause
             )
         case EACCES, EPERM:
             return StorageError(
                 .ioError,
-                "Can't \(operation) \(path): \(reason). Let this user read and write there, or give another --data "
-                    + "directory.",
+                "Can't \(operation) \(path): \(reason). Grant this user read and write access, or use a different "
+                    + "--data directory.",
                 cause: cause
             )
         case EROFS:
             return StorageError(
                 .ioError,
-                "Can't \(operation) \(path): its file system is read-only. Mount it for writing, or give another "
-                    + "--data directory. Linux also makes a file system read-only after errors: then check the disk "
-                    + "first.",
+                "Can't \(operation) \(path): its file system is read-only. Remount it read-write, or use a different "
+                    + "--data directory. Check the disk first: Linux also remounts a file system read-only after "
+                    + "errors.",
                 cause: cause
             )
         default:
             return StorageError(
                 .ioError,
-                "Can't \(operation) \(path): \(reason). Check the disk, then start again.",
+                "Can't \(operation) \(path): \(reason). Check the disk, then restart the node.",
                 cause: cause
             )
         }

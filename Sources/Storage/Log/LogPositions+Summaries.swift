@@ -30,7 +30,7 @@ extension LogPositions {
         let current = segments.count - 1
         precondition(
             segment.start.id.index == summary.last.index,
-            "a segment that begins at \(segment.start.id) behind \(summary.last)"
+            "a segment that begins at \(segment.start.id) does not follow \(summary.last)"
         )
         if let cut = segment.cut {
             truncate(to: cut.id, cut.chain)

@@ -10,7 +10,7 @@ struct SegmentFile: Sendable {
     /// Makes a segment filled with zeros, so that later syncs need not record a new size or extent. On return it is
     /// complete and durable under its name, or does not exist.
     static func create(_ header: SegmentHeader, on disk: any Disk) throws(StorageError) -> SegmentFile {
-        guard try disk.size(header.path) == nil else { preconditionFailure("\(header.path) is there already") }
+        guard try disk.size(header.path) == nil else { preconditionFailure("\(header.path) already exists") }
         return try replace(header, with: header.encoded(), on: disk)
     }
 

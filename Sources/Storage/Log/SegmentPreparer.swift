@@ -139,8 +139,8 @@ final class SegmentPreparer: Sendable {
         guard try disk.freeBytes() >= header.capacity else {
             throw StorageError(
                 .diskFull,
-                "There is no room for another log segment of \(header.capacity) bytes. Free space on the data "
-                    + "directory's disk; service goes on by itself then."
+                "Not enough disk space for a new log segment of \(header.capacity) bytes. Free space on the data "
+                    + "directory's disk; writes then resume automatically."
             )
         }
         // An attempt that failed at its end may have left the file.

@@ -23,7 +23,7 @@ extension SegmentedLog {
     /// The entry at `index`. Throws like `entries`.
     package func entry(at index: LogIndex) throws(StorageError) -> Entry {
         guard let entry = try entries(from: index, through: index, bytesMax: 1).first else {
-            preconditionFailure("reading entry \(index) gave none")
+            preconditionFailure("reading entry \(index) returned nothing")
         }
         return entry
     }
@@ -113,8 +113,8 @@ extension SegmentedLog {
         guard range.lowerBound > summary.base.index, range.upperBound <= summary.last.index else {
             throw StorageError(
                 .outOfRange,
-                "Entries \(range.lowerBound)...\(range.upperBound) were asked for, but the log holds those after "
-                    + "\(summary.base.index) through \(summary.last.index)."
+                "Entries \(range.lowerBound)...\(range.upperBound) are out of range: the log starts after "
+                    + "\(summary.base.index) and ends at \(summary.last.index)."
             )
         }
     }

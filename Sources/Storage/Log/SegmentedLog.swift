@@ -63,7 +63,7 @@ package final class SegmentedLog: Sendable {
                 if segment.header.cluster == cluster { return }
                 throw StorageError(
                     .foreign,
-                    "The log was begun for cluster \(segment.header.cluster), not \(cluster). Start the node again."
+                    "The log was created for cluster \(segment.header.cluster), not \(cluster). Restart the node."
                 )
             }
             let header = SegmentHeader(

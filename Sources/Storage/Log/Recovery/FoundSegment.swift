@@ -47,8 +47,8 @@ struct FoundSegment {
         if let own, own.cluster != cluster || own.incarnation != incarnation {
             throw StorageError(
                 .foreign,
-                "\(path) belongs to another node or cluster (cluster \(own.cluster)). Put this node's own file "
-                    + "back, or start with an empty data directory and rejoin."
+                "\(path) belongs to another node or cluster (cluster \(own.cluster)). Restore this node's own file, "
+                    + "or rejoin with an empty data directory."
             )
         }
         let header =

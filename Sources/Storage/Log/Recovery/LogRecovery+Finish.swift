@@ -78,7 +78,7 @@ extension LogRecovery {
             throw .damaged(
                 SnapshotFile.path,
                 at: 0,
-                "it stands for entries up to \(base.entry), of which the log holds others"
+                "the snapshot through entry \(base.entry) does not match the log"
             )
         }
         try log.trim(to: base.entry, base.chain)

@@ -68,7 +68,7 @@ package struct LogRepair {
             // must be known.
             try directory.log.readCorruptSegments()
             lost = directory.log.corruption.lostRanges
-            if lost == left { return reasons.isEmpty ? ["no other member that holds messages is known"] : reasons }
+            if lost == left { return reasons.isEmpty ? ["no other known member stores messages"] : reasons }
         }
         return []
     }
@@ -96,7 +96,7 @@ package struct LogRepair {
                 guard error.code == .mismatch else { throw error }
             }
             guard first > beginning, reach < Self.reachMax else {
-                return "the entries of \(source.id) are not the ones that were lost"
+                return "the entries from \(source.id) do not match the lost entries"
             }
             reach = max(64, reach * 4)
         }
@@ -141,7 +141,7 @@ package struct LogRepair {
                 return refusal.reason
             case .success(let copies):
                 try directory.repair(copies, withoutPayloads: withoutPayloads)
-                guard let last = copies.last else { return "\(source.id) sent nothing" }
+                guard let last = copies.last else { return "\(source.id) sent no entries" }
                 next = last.index.next
             }
         }

@@ -107,7 +107,7 @@ extension SegmentedLog {
     private static func mismatch(_ range: ClosedRange<LogIndex>) -> StorageError {
         StorageError(
             .mismatch,
-            "The entries \(range.lowerBound)...\(range.upperBound) given to repair the log are not the ones it lost."
+            "The repair entries \(range.lowerBound)...\(range.upperBound) do not match the lost entries."
         )
     }
 

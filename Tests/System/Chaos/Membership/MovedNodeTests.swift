@@ -59,7 +59,7 @@ final class MovedNodeTests: ChaosTestCase {
         let copy = try await nodes.start("a", at: 2, data: "copy")
         let end = try await nodes.end(of: copy)
         XCTAssertEqual(end, .exited(1))
-        XCTAssertTrue(nodes.log("copy").contains("already runs at \(nodes.url(1))"), nodes.log("copy"))
+        XCTAssertTrue(nodes.log("copy").contains("already running at \(nodes.url(1))"), nodes.log("copy"))
 
         try await nodes.start("b", at: 2, ["--join", nodes.url(1)])
         let client = nodes.client(1)

@@ -37,7 +37,7 @@ final class OperatorErrorTests: ChaosTestCase {
             _ = try await client.send(from: "alice", to: "bob", content: "after")
             XCTFail("this was acknowledged, and is on no disk")
         } catch {
-            XCTAssertTrue(cluster.log(of: "a").contains("deleted while it ran"), cluster.log(of: "a"))
+            XCTAssertTrue(cluster.log(of: "a").contains("data directory was deleted"), cluster.log(of: "a"))
         }
     }
 
@@ -71,7 +71,7 @@ final class OperatorErrorTests: ChaosTestCase {
             try TandemBinary.locate(), "serve", "--listen", "127.0.0.1:9", "--data", data.path,
         ])
         XCTAssertEqual(end.status, 2, end.errors)
-        XCTAssertTrue(end.errors.contains("write TANDEM_VOTER,"), end.errors)
+        XCTAssertTrue(end.errors.contains("rename it to TANDEM_VOTER,"), end.errors)
         XCTAssertFalse(FileManager.default.fileExists(atPath: data.path))
     }
 
@@ -86,7 +86,7 @@ final class OperatorErrorTests: ChaosTestCase {
             "--listen", "127.0.0.1:\(reservation.ports[0])", "--join", cluster.url(of: "a"), "--rejoin",
         ])
         XCTAssertEqual(end.status, 1, end.errors)
-        XCTAssertTrue(end.errors.contains("another --id"), end.errors)
+        XCTAssertTrue(end.errors.contains("a different --id"), end.errors)
         let left = try await cluster.client().members()
         XCTAssertEqual(left, members)
     }

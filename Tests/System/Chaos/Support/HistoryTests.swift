@@ -26,7 +26,7 @@ final class HistoryTests: ChaosTestCase {
         try await cluster.kill("c")
         try await cluster.relaunch("c")
         try await waitUntilStopped("c", in: cluster)
-        XCTAssertTrue(cluster.log(of: "c").contains("this node's history and another's differ"))
+        XCTAssertTrue(cluster.log(of: "c").contains("this node's log has diverged"))
 
         // Also where nobody is there to find it.
         try await cluster.kill("c")
