@@ -25,7 +25,8 @@ let package = Package(
         .library(name: "TandemTesting", targets: ["TandemTesting"]),
     ],
     dependencies: [
-        .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
+        // CommandDescription uses `_dumpHelp()`, which may change in a minor release.
+        .package(url: "https://github.com/apple/swift-argument-parser", .upToNextMinor(from: "1.8.2")),
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
         .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
@@ -85,12 +86,18 @@ let package = Package(
         .target(
             name: "Gateway",
             dependencies: [
-                "COpenAPI", "CZlib", "Coding", "HTTPClient", "HTTPServer", "Messaging", "Node", "Raft", "Replica",
+                "API", "COpenAPI", "CZlib", "Coding", "HTTPClient", "HTTPServer", "Messaging", "Node", "Raft",
+                "Replica",
                 "Storage", httpTypes, logging,
             ],
             swiftSettings: rules
         ),
-        .target(name: "TandemClient", dependencies: ["HTTPClient", "Messaging", httpTypes], swiftSettings: rules),
+        .target(name: "API", dependencies: ["Messaging"], swiftSettings: rules),
+        .target(
+            name: "TandemClient",
+            dependencies: ["API", "HTTPClient", "Messaging", httpTypes],
+            swiftSettings: rules
+        ),
         .target(
             name: "TandemTesting",
             dependencies: ["HTTPClient", "TandemClient", httpTypes],
@@ -100,7 +107,8 @@ let package = Package(
         .executableTarget(
             name: "tandem",
             dependencies: [
-                "CAllocator", "Coding", "Gateway", "HTTPClient", "HTTPServer", "MessageIndex", "Messaging", "Node",
+                "API", "CAllocator", "Coding", "Gateway", "HTTPClient", "HTTPServer", "MessageIndex", "Messaging",
+                "Node",
                 "Raft", "Storage", "TandemClient", "Threads", argumentParser, httpTypes, logging,
             ],
             swiftSettings: rules

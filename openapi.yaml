@@ -1923,7 +1923,7 @@ components:
           schema: { $ref: '#/components/schemas/Problem' }
           example:
             type: /problems/invalid-field
-            title: A field is not valid
+            title: Invalid field
             status: 422
             detail: The field timestamp is set by the server; leave it out.
             instance: /messages
@@ -1981,9 +1981,9 @@ components:
           schema: { $ref: '#/components/schemas/Problem' }
           example:
             type: /problems/no-primary
-            title: No primary is known
+            title: No primary available
             status: 503
-            detail: No primary was found while the request was held.
+            detail: No primary became available within --hold. Retry, or check /status.
             instance: /messages
             outcome: not-accepted
     ChangeUnavailable:

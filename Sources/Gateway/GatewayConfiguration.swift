@@ -71,9 +71,9 @@ package struct GatewayConfiguration: Sendable {
         forwardRetryInterval: Duration = .milliseconds(100),
         peerTimeout: Duration = .seconds(30)
     ) {
-        precondition(copiesMin >= 1, "a message has at least one copy, not \(copiesMin)")
-        precondition(1...listLimitMax ~= listLimit, "a list has 1 to \(listLimitMax) messages, not \(listLimit)")
-        precondition(hold <= requestTimeout, "a request held for \(hold) can't be answered within \(requestTimeout)")
+        precondition(copiesMin >= 1, "copiesMin must be at least 1, not \(copiesMin)")
+        precondition(1...listLimitMax ~= listLimit, "listLimit must be 1 to \(listLimitMax), not \(listLimit)")
+        precondition(hold <= requestTimeout, "hold (\(hold)) must not exceed requestTimeout (\(requestTimeout))")
         self.server = server
         self.advertisedURL = advertisedURL
         self.hosts = hosts

@@ -66,7 +66,7 @@ package final class HTTPClient: Sendable {
         case .closed:
             completion(.failure(HTTPClientError(.closed, "the client is closed", mayHaveBeenReceived: false)))
         case .overloaded:
-            let message = "too many requests are unfinished; send again when some are done"
+            let message = "too many requests in flight; retry later"
             completion(.failure(HTTPClientError(.overloaded, message, mayHaveBeenReceived: false)))
         }
         return HTTPClientCall(id: id, inbox: inbox)

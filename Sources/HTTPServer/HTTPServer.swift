@@ -35,10 +35,10 @@ package final class HTTPServer: Sendable {
         connectionClosed: @escaping @Sendable (_ tag: String) -> Void,
         refusal: @escaping @Sendable (Refusal, RequestSummary?) -> Response
     ) {
-        precondition(configuration.requestLoops > 0, "no loop for ordinary requests")
+        precondition(configuration.requestLoops > 0, "requestLoops must be positive")
         precondition(
             configuration.headerBytesMax <= 16 * 1024 && configuration.urlBytesMax <= 8 * 1024,
-            "the library's 32 KiB a connection hold no more than 16 KiB of headers and 8 KiB of URL"
+            "libmicrohttpd's 32 KiB connection buffer limits headers to 16 KiB and the URL to 8 KiB"
         )
         self.configuration = configuration
         self.logger = logger
@@ -51,7 +51,7 @@ package final class HTTPServer: Sendable {
     /// machine lacks resources.
     package func start() throws(HTTPServerError) -> UInt16 {
         let isNew = phase.withLock { if case .new = $0 { true } else { false } }
-        precondition(isNew, "a server is started once")
+        precondition(isNew, "the server was already started")
         _ = MHDDaemon.prepareProcess
         let configuration = try configurationWithinDescriptors()
         let listeners = try ListeningSocket.all(host: configuration.host, port: configuration.port)
@@ -116,7 +116,7 @@ package final class HTTPServer: Sendable {
         configuration.connectionsReservedForPeers = shares.peers
         if shares.clients < configuration.connectionsMax {
             logger.warning(
-                "fewer connections than configured: raise the limit of open files (ulimit -n)",
+                "connection limit reduced: raise the open file limit (ulimit -n)",
                 metadata: [
                     "configured": "\(configuration.connectionsMax)", "allowed": "\(shares.clients)",
                     "open-files": "\(limit)",

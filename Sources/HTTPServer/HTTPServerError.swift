@@ -21,7 +21,7 @@ package struct HTTPServerError: Error, Equatable, CustomStringConvertible {
     package static func portInUse(_ port: UInt16, of host: String = "127.0.0.1") -> HTTPServerError {
         HTTPServerError(
             code: .portInUse(port),
-            message: "port \(port) of \(host) is in use: stop what listens there, or choose another port"
+            message: "port \(port) of \(host) is in use: stop the process that uses it, or choose another port"
         )
     }
 
@@ -29,7 +29,7 @@ package struct HTTPServerError: Error, Equatable, CustomStringConvertible {
         HTTPServerError(
             code: .badAddress,
             message:
-                "can't listen on \"\(host)\" (\(reason)): give an IPv4 or IPv6 address of this machine, or localhost"
+                "can't listen on \"\(host)\" (\(reason)): use localhost or an IP address of this machine"
         )
     }
 
@@ -45,15 +45,15 @@ package struct HTTPServerError: Error, Equatable, CustomStringConvertible {
     static func tooFewDescriptors(_ limit: Int, needed: Int) -> HTTPServerError {
         HTTPServerError(
             code: .noResources,
-            message: "this process may have \(limit) files open, and a node needs at least \(needed): raise the limit "
-                + "(ulimit -n, or LimitNOFILE= in a systemd unit)"
+            message: "the open file limit is \(limit), but a node needs at least \(needed): raise it (ulimit -n, or "
+                + "LimitNOFILE= in a systemd unit)"
         )
     }
 
     static func noResources(_ what: String, reason: String) -> HTTPServerError {
         HTTPServerError(
             code: .noResources,
-            message: "can't open \(what) (\(reason)): raise the limit of open files (ulimit -n)"
+            message: "can't open \(what) (\(reason)): raise the open file limit (ulimit -n)"
         )
     }
 }

@@ -1,26 +1,25 @@
 import HTTPTypes
 
 extension TandemClient {
-    /// Makes another node the primary: a planned change, for maintenance. Requests that arrive meanwhile wait.
+    /// Transfers leadership, for example before maintenance. Requests wait during the transfer.
     ///
     /// ```swift
     /// let primary = try await client.transferPrimary(to: "b")
     /// print(primary.url)
     /// ```
     ///
-    /// - Parameter node: The voter to take over; nil leaves the choice to the primary.
-    /// - Returns: The primary as it is then: also where it was that already.
-    /// - Throws: `.outcomeUnknown` if it may or may not have changed: ask for the status. With every other code, it did
-    ///   not.
+    /// - Parameter node: The voter to become primary, or nil to let the primary choose.
+    /// - Returns: The resulting primary. The call also succeeds if `node` was already the primary.
+    /// - Throws: `.outcomeUnknown` if the change may have been applied. Any other code means that it was not.
     @discardableResult
     public func transferPrimary(to node: String? = nil) async throws(TandemError) -> ClusterStatus.Leader {
         var call = Call(.post, "/leader", isWrite: true)
         call.body = try Self.encode(Transfer(to: node))
-        return try Self.decode(LeaderReport.self, from: try await perform(call), of: call).leader
+        let leader = try Self.decode(LeaderReport.self, from: try await perform(call), of: call).leader
+        return ClusterStatus.Leader(id: leader.id, url: leader.url)
     }
 
-    /// Lets one node go on alone, where its cluster has lost too many to elect a primary. The client must have been
-    /// made with the URL of that node alone.
+    /// Forces a node to become primary after a loss of quorum. Create the client with only that node's URL.
     ///
     /// ```swift
     /// let survivor = TandemClient(urls: ["http://127.0.0.1:12346"])
@@ -29,10 +28,10 @@ extension TandemClient {
     /// ```
     ///
     /// - Parameters:
-    ///   - epoch: As the node's status has it. In any other, nothing happens.
-    ///   - acceptingLoss: Also where messages that were acknowledged may be missing on this node.
-    /// - Throws: `.outcomeUnknown` if it may or may not have happened: ask for the status. With every other code, it
-    ///   did not; where messages may be missing, the error says which.
+    ///   - epoch: The epoch from the node's status. The node rejects any other value.
+    ///   - acceptingLoss: Whether to proceed even if the node may lack acknowledged messages. If false, the error
+    ///     reports which ids are at risk.
+    /// - Throws: `.outcomeUnknown` if the change may have been applied. Any other code means that it was not.
     @discardableResult
     public func promote(in epoch: UInt64, acceptingLoss: Bool = false) async throws(TandemError) -> PromotionReport {
         var call = Call(.post, "/promote", isWrite: true)
@@ -42,14 +41,6 @@ extension TandemClient {
     }
 }
 
-/// What a promotion has begun.
-public struct PromotionReport: Hashable, Sendable, Decodable {
-    /// The epoch in which the node goes on.
-    public let epoch: UInt64
-    /// Acknowledged messages with greater ids may be missing; nil: none is.
-    public let mayLackAfter: UInt64?
-}
-
 /// The body of `POST /promote`.
 private struct PromotionRequest: Encodable {
     var epoch: UInt64
@@ -57,15 +48,14 @@ private struct PromotionRequest: Encodable {
 }
 
 extension TandemClient {
-    /// The members of the cluster, as the first node that answers knows them.
+    /// Returns the cluster's members, as reported by the first node that responds.
     public func members() async throws(TandemError) -> [ClusterMember] {
         let call = Call(.get, "/members", isWrite: false)
         return try Self.decode(MemberList.self, from: try await perform(call), of: call).members
     }
 
-    /// Makes a learner of a node, which must have been started with `--join`. Who is to be a voter is promoted later,
-    /// by `setKind(of:to:)` or by its own asking. A node that is a member already stays what it is, so the call may be
-    /// repeated.
+    /// Adds a node that was started with `--join` as a learner. It becomes a voter later, at its own request or through
+    /// `setKind(of:to:)`. The call is idempotent: an existing member keeps its kind.
     ///
     /// ```swift
     /// let status = try await client.status(of: "http://10.0.0.4:12345")
@@ -74,7 +64,7 @@ extension TandemClient {
     /// }
     /// ```
     ///
-    /// - Throws: `.outcomeUnknown` if it may or may not have been added; with every other code, it was not.
+    /// - Throws: `.outcomeUnknown` if the change may have been applied. Any other code means that it was not.
     @discardableResult
     public func addMember(
         _ id: String,
@@ -84,11 +74,11 @@ extension TandemClient {
         try await change(MemberBody(id: id, url: url, incarnation: incarnation))
     }
 
-    /// Adds a node that was started with `--join` as a member of this kind. A node that is a voter already loses its
-    /// vote by `as: "learner"`; a call without a kind is `addMember(_:url:incarnation:)`, which leaves it a voter.
+    /// Adds a node that was started with `--join` as the given kind of member. Passing `learner` demotes an existing
+    /// voter; use `addMember(_:url:incarnation:)` to avoid that.
     ///
     /// - Parameter kind: `learner`, or `witness` for a node that was started as one.
-    /// - Throws: `.outcomeUnknown` if it may or may not have been added; with every other code, it was not.
+    /// - Throws: `.outcomeUnknown` if the change may have been applied. Any other code means that it was not.
     @discardableResult
     public func addMember(
         _ id: String,
@@ -99,8 +89,7 @@ extension TandemClient {
         try await change(MemberBody(id: id, kind: kind, url: url, incarnation: incarnation))
     }
 
-    /// Promotes a learner that has caught up, or makes a learner of a voter. Waits for one that has not caught up, as
-    /// long as the call may take.
+    /// Promotes a learner or demotes a voter. Waits up to `Configuration.timeout` for a learner to catch up.
     ///
     /// - Parameter kind: `voter` or `learner`.
     @discardableResult
@@ -108,18 +97,15 @@ extension TandemClient {
         try await change(MemberBody(id: id, kind: kind))
     }
 
-    /// Tells the cluster where a member is reached now. Members that move are found by themselves as a rule; this is
-    /// for one that can't reach the others.
+    /// Updates a member's URL. This is needed only if the member can't reach its peers to announce the change.
     ///
-    /// - Parameter url: Where it listens, such as `http://10.0.0.4:12345`.
+    /// - Parameter url: The new URL, such as `http://10.0.0.4:12345`.
     @discardableResult
     public func setURL(of id: String, to url: String) async throws(TandemError) -> ClusterMember {
         try await change(MemberBody(id: id, url: url))
     }
 
-    /// Removes a member for good. The primary can be removed as well: it hands over.
-    ///
-    /// - Returns: The member as it was.
+    /// Permanently removes a member and returns it. A removed primary transfers leadership.
     @discardableResult
     public func removeMember(_ id: String) async throws(TandemError) -> ClusterMember {
         var call = Call(.delete, "/members", isWrite: true)
@@ -127,23 +113,11 @@ extension TandemClient {
         return try Self.decode(MemberReport.self, from: try await perform(call), of: call).member
     }
 
-    private func change(_ wish: MemberBody) async throws(TandemError) -> ClusterMember {
+    private func change(_ update: MemberBody) async throws(TandemError) -> ClusterMember {
         var call = Call(.post, "/members", isWrite: true)
-        call.body = try Self.encode(wish)
+        call.body = try Self.encode(update)
         return try Self.decode(MemberReport.self, from: try await perform(call), of: call).member
     }
-}
-
-/// One member of a cluster.
-public struct ClusterMember: Hashable, Codable, Sendable {
-    /// The member's name.
-    public let id: String
-    /// `voter`, `learner` or `witness`.
-    public let kind: String
-    /// The URL at which others reach it.
-    public let url: String
-    /// A random id of its data directory, which tells it from others that had its name.
-    public let incarnation: String
 }
 
 /// The body of `POST` and `DELETE /members`.
@@ -154,22 +128,7 @@ private struct MemberBody: Encodable {
     var incarnation: String?
 }
 
-/// The answer to `POST` and `DELETE /members`.
-private struct MemberReport: Decodable {
-    var member: ClusterMember
-}
-
-/// The answer to `GET /members`.
-private struct MemberList: Decodable {
-    var members: [ClusterMember]
-}
-
 /// The body of `POST /leader`.
 private struct Transfer: Encodable {
     var to: String?
-}
-
-/// The answer to `POST /leader`.
-private struct LeaderReport: Decodable {
-    var leader: ClusterStatus.Leader
 }

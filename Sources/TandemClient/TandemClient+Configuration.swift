@@ -3,20 +3,19 @@ import HTTPClient
 extension TandemClient {
     /// A client's limits and credentials. The defaults suit a cluster with default settings.
     public struct Configuration: Hashable, Sendable {
-        /// The most time for a call with all its attempts.
+        /// The timeout for a call, including all retries.
         public var timeout: Duration = .seconds(15)
-        /// The most time that one attempt may go without a byte sent or received. It should exceed the nodes'
-        /// `--request-timeout`.
+        /// The idle timeout for one attempt. It should exceed the nodes' `--request-timeout`.
         public var attemptTimeout: Duration = .seconds(6)
-        /// The most time for connecting to a node.
+        /// The timeout for connecting to a node.
         public var connectTimeout: Duration = .seconds(2)
-        /// How often `follow` asks for new messages if the nodes' release has no streams.
+        /// The polling interval of `follow` if the server version does not support streams.
         public var pollInterval: Duration = .milliseconds(200)
         /// The token sent with every call as `Authorization: Bearer …`, for a proxy that checks it. Nodes don't yet.
         public var token: String?
-        /// The most bytes of one answer. The default has room for the largest page that a node sends.
+        /// The maximum response size. The default fits the largest page that a node returns.
         public var responseBytesMax: Int = 160 << 20
-        /// A PEM file with the authorities that nodes' certificates may come from; nil: those of the system.
+        /// A PEM file of trusted CA certificates, or nil to use the system trust store.
         public var authoritiesFile: String?
         /// A PEM file with this client's certificate, for a proxy that requires one.
         public var certificateFile: String?

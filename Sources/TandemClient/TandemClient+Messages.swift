@@ -2,13 +2,13 @@ import HTTPTypes
 public import Messaging
 
 extension TandemClient {
-    /// Sends a message. When this returns, the message is on disk on enough machines that losing one loses nothing.
+    /// Sends a message and returns when the cluster has durably committed it.
     ///
     /// ```swift
     /// do {
     ///     let message = try await client.send(from: "alice", to: "bob", content: "hello")
     /// } catch where error.code == .outcomeUnknown {
-    ///     // Stored or not: look before you send again.
+    ///     // Check whether the message was stored before you retry.
     /// }
     /// ```
     ///
@@ -16,12 +16,11 @@ extension TandemClient {
     ///   - sender: 1 to 256 bytes, no control characters.
     ///   - recipient: 1 to 256 bytes, no control characters.
     ///   - content: Any text up to the cluster's `--max-message`.
-    ///   - copies: Take the message only if this many voters can hold it now; nil leaves it to the cluster.
-    ///   - idempotencyKey: Names this message, so that sending it again under the same key, also by another program,
-    ///     does not store it twice. Clusters that do not keep keys refuse it. Without one, the client draws one, and
-    ///     goes without where the cluster does not keep keys.
-    /// - Returns: The message as the cluster keeps it, with its id and time.
-    /// - Throws: `.outcomeUnknown` if it may or may not be stored; with every other code, it is not.
+    ///   - copies: The number of voters that must be available to store a copy, or nil for the cluster's default.
+    ///   - idempotencyKey: Deduplicates retries, even across processes. A cluster without key support rejects it. If
+    ///     nil, the client generates a key when the cluster supports keys.
+    /// - Returns: The stored message, with its id and timestamp.
+    /// - Throws: `.outcomeUnknown` if the message may have been stored. Any other code means that it was not.
     public func send(
         from sender: String,
         to recipient: String,
@@ -33,7 +32,7 @@ extension TandemClient {
         return try await send(message, copies: copies, idempotencyKey: idempotencyKey)
     }
 
-    /// The same, also of a message that expires.
+    /// Sends a message that may have an expiry.
     ///
     /// ```swift
     /// let code = OutgoingMessage(sender: "door", recipient: "bob", content: "4711", expires: .after(.seconds(600)))
@@ -51,7 +50,7 @@ extension TandemClient {
         return try Self.decode(Message.self, from: try await perform(call), of: call)
     }
 
-    /// Sends several messages at once: all are stored, with ids one after the other, or none is.
+    /// Sends a batch atomically: the cluster stores all messages with consecutive ids, or none.
     ///
     /// ```swift
     /// let drafts = lines.map { OutgoingMessage(sender: "alice", recipient: "bob", content: $0) }
@@ -60,11 +59,11 @@ extension TandemClient {
     ///
     /// - Parameters:
     ///   - messages: At least one; at most the cluster's `--max-batch`.
-    ///   - copies: Take them only if this many voters can hold them now; nil leaves it to the cluster.
-    ///   - idempotencyKey: As with one message; it names all of them.
-    /// - Returns: The messages as the cluster keeps them, in the same order.
-    /// - Throws: `.outcomeUnknown` if they may or may not be stored; with every other code, none is. Where one can't be
-    ///   stored, `problem` has its `position`.
+    ///   - copies: The number of voters that must be available to store a copy, or nil for the cluster's default.
+    ///   - idempotencyKey: Deduplicates retries of the entire batch.
+    /// - Returns: The stored messages, in the same order.
+    /// - Throws: `.outcomeUnknown` if the batch may have been stored. Any other code means that it was not.
+    ///   `problem.position` identifies an invalid message.
     public func send(
         _ messages: [OutgoingMessage],
         copies: Int? = nil,
@@ -77,9 +76,9 @@ extension TandemClient {
         return try Self.decode([Message].self, from: try await perform(call), of: call)
     }
 
-    /// One message, or nil if the cluster has none under this id.
+    /// Returns the message with this id, or nil if it does not exist.
     ///
-    /// - Throws: `.rejected` with status 410 if retention has removed it.
+    /// - Throws: `.rejected` with status 410 if retention has deleted the message.
     public func message(
         id: UInt64,
         consistency: ReadConsistency = .linearizable
@@ -94,7 +93,7 @@ extension TandemClient {
     }
 }
 
-/// A message that is to be sent.
+/// A message to send.
 public struct OutgoingMessage: Hashable, Codable, Sendable {
     /// 1 to 256 bytes, no control characters.
     public var sender: String
@@ -102,8 +101,7 @@ public struct OutgoingMessage: Hashable, Codable, Sendable {
     public var recipient: String
     /// Any text up to the cluster's `--max-message`.
     public var content: String
-    /// When the message expires, after which nobody is given it; nil: never. Earlier releases refuse messages that
-    /// expire.
+    /// When delivery of the message stops, or nil for never. Servers without expiry support reject this field.
     public var expires: Expiry?
 
     /// A message that does not expire.

@@ -3,7 +3,7 @@ import HTTPTypes
 public import Messaging
 
 extension TandemClient {
-    /// A page of messages, in the order of their ids or the newest first.
+    /// Returns a page of messages, ordered by id.
     ///
     /// ```swift
     /// var after: UInt64 = 0
@@ -16,17 +16,16 @@ extension TandemClient {
     /// let newest = try await client.messages(recipient: "bob", limit: 10, order: .descending).messages
     /// ```
     ///
-    /// A node that has not finished its index may find nothing at first, though there is more: this is waited out, for
-    /// up to `Configuration.timeout`.
+    /// If the node is rebuilding its index, the call waits for up to `Configuration.timeout`.
     ///
     /// - Parameters:
-    ///   - recipient: Only messages to this one.
-    ///   - sender: Only messages from this one.
-    ///   - after: Only ids above this one; 0 begins at the start.
-    ///   - limit: The most messages; nil leaves it to the cluster.
-    ///   - consistency: What the read may miss.
-    ///   - order: `.descending` gives the newest first.
-    ///   - before: Only ids below this one.
+    ///   - recipient: Filters by recipient.
+    ///   - sender: Filters by sender.
+    ///   - after: The exclusive lower bound on ids, or 0 to start at the oldest message.
+    ///   - limit: The maximum page size, or nil for the server's default.
+    ///   - consistency: The consistency level of the read.
+    ///   - order: `.descending` returns the newest messages first.
+    ///   - before: The exclusive upper bound on ids.
     public func messages(
         recipient: String? = nil,
         sender: String? = nil,
@@ -83,7 +82,7 @@ extension TandemClient {
         }
     }
 
-    /// An id that is at least that of every message there is, and less than that of every message to come.
+    /// Returns a cursor for the end of the log: only future messages have greater ids.
     ///
     /// ```swift
     /// let latest = try await client.latestID()

@@ -1,7 +1,7 @@
 import HTTPTypes
 
 extension TandemClient {
-    /// How the cluster looks from the first node that answers.
+    /// Returns the cluster status, as reported by the first node that responds.
     ///
     /// ```swift
     /// let status = try await client.status()
@@ -13,23 +13,15 @@ extension TandemClient {
         return try Self.decode(ClusterStatus.self, from: try await perform(call), of: call)
     }
 
-    /// How the cluster looks from one node, which need not be among those of the client. Asks once: whether just this
-    /// node answers now is the question.
-    ///
-    /// - Parameter url: Where the node listens.
+    /// Returns the status of the node at `url`, without retrying. The URL need not be one of the client's.
     public func status(of url: String) async throws(TandemError) -> ClusterStatus {
         let call = Call(.get, "/status", isWrite: false)
         return try Self.decode(ClusterStatus.self, from: try await performOnce(call, at: url), of: call)
     }
 
-    /// The version of the first node that answers.
+    /// Returns the version of the first node that responds.
     public func version() async throws(TandemError) -> String {
         let call = Call(.get, "/version", isWrite: false)
-        return try Self.decode(NodeVersion.self, from: try await perform(call), of: call).version
+        return try Self.decode(VersionReport.self, from: try await perform(call), of: call).version
     }
-}
-
-/// The body of `GET /version`.
-private struct NodeVersion: Decodable {
-    var version: String
 }

@@ -1,3 +1,4 @@
+@_exported public import API
 import HTTPClient
 import HTTPTypes
 @_exported public import Messaging
@@ -5,8 +6,8 @@ import Synchronization
 
 /// Sends and receives messages through a Tandem cluster.
 ///
-/// Give it the URLs of some or all nodes; any of them takes any call. While a cluster changes its primary, calls wait
-/// and try again by themselves, but never in a way that could store a message twice: each has a key of its own.
+/// Pass the URLs of one or more nodes; any node accepts any call. During a failover the client retries automatically,
+/// and uses idempotency keys to prevent duplicates.
 ///
 /// ```swift
 /// let client = TandemClient(urls: ["http://127.0.0.1:12345", "http://127.0.0.1:12346"])
@@ -19,18 +20,18 @@ import Synchronization
 /// client.close()
 /// ```
 ///
-/// A client may be used from any number of tasks at once; make one and keep it, so that connections are used again.
+/// The client is safe for concurrent use. Share one instance to reuse connections.
 public final class TandemClient: Sendable {
     let configuration: Configuration
     private let http: HTTPClient
     let nodes: Nodes
     private let onProgress: (@Sendable (CallProgress) -> Void)?
 
-    /// Makes a client. Nothing is sent before the first call.
+    /// Creates a client, which connects on the first call.
     ///
     /// - Parameters:
-    ///   - urls: The URLs of nodes of one cluster, such as `http://127.0.0.1:12345`; at least one. They are tried in
-    ///     this order until one answers, which is then preferred.
+    ///   - urls: One or more node URLs of the same cluster, such as `http://127.0.0.1:12345`. The client tries them in
+    ///     order, then prefers the node that responded.
     ///   - configuration: The client's limits and credentials.
     public convenience init(urls: [String], configuration: Configuration = Configuration()) {
         self.init(urls: urls, configuration: configuration, onProgress: nil)
@@ -49,7 +50,7 @@ public final class TandemClient: Sendable {
         http = HTTPClient(name: "tandem", tls: configuration.tls)
     }
 
-    /// Ends all calls under way with `TandemError.Code.closed`, and closes all connections. Later calls fail.
+    /// Closes all connections. In-flight and later calls fail with `TandemError.Code.closed`.
     public func close() {
         http.close()
     }
@@ -144,7 +145,7 @@ public final class TandemClient: Sendable {
         do {
             try await Task.sleep(for: delay * Double.random(in: 1...1.25))
         } catch {
-            throw TandemError(.cancelled, "the task was cancelled while it waited: \(reason)")
+            throw TandemError(.cancelled, "the task was cancelled while waiting to retry: \(reason)")
         }
     }
 }

@@ -1,4 +1,4 @@
-/// Why a call failed, and what may be done about it.
+/// The error that client calls throw. Its code indicates whether a retry is safe.
 ///
 /// ```swift
 /// do {
@@ -6,7 +6,7 @@
 /// } catch {
 ///     switch error.code {
 ///     case .unavailable: retryLater(text)                       // nothing was stored
-///     case .outcomeUnknown: lookBeforeSendingAgain(text)
+///     case .outcomeUnknown: checkBeforeRetrying(text)
 ///     default: report(error.message, field: error.problem?.field)
 ///     }
 /// }
@@ -14,14 +14,13 @@
 public struct TandemError: Error, Hashable, Sendable {
     /// The kinds of failure. Later versions may add more.
     public struct Code: Hashable, Sendable, CustomStringConvertible {
-        /// The cluster refused the call, and would do so again; `problem` says why. Nothing was stored.
+        /// The cluster rejected the call, and a retry would fail too; see `problem`. Nothing was stored.
         public static let rejected = Code("rejected")
-        /// No node could serve the call in time: there was no primary, no quorum, no connection or no room. Nothing was
-        /// stored, and it is safe to try again later.
+        /// No primary, quorum, connection or disk space was available in time. Nothing was stored; a retry is safe.
         public static let unavailable = Code("unavailable")
         /// The message may or may not be stored.
         public static let outcomeUnknown = Code("outcomeUnknown")
-        /// The answer is not from a Tandem node, or exceeds `Configuration.responseBytesMax`.
+        /// The response is not from a Tandem node, or exceeds `Configuration.responseBytesMax`.
         public static let invalidResponse = Code("invalidResponse")
         /// The task was cancelled. Nothing was stored.
         public static let cancelled = Code("cancelled")
@@ -34,14 +33,14 @@ public struct TandemError: Error, Hashable, Sendable {
         private init(_ name: String) { description = name }
     }
 
-    /// What kind of failure this is.
+    /// The category of the failure.
     public let code: Code
-    /// A sentence for people.
+    /// A human-readable description.
     public let message: String
-    /// What the cluster itself said; nil if the failure did not come from there.
+    /// The server's error response, if there was one.
     public let problem: ProblemDetails?
 
-    /// Makes an error, for tests and for stand-ins of a client.
+    /// Creates an error, for tests and mock clients.
     public init(_ code: Code, _ message: String, problem: ProblemDetails? = nil) {
         self.code = code
         self.message = message

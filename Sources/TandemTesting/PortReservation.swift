@@ -27,7 +27,7 @@ package final class PortReservation: Sendable {
         }
         guard ports.count == count else {
             locks.forEach { close($0) }
-            throw ThrowawayClusterError(.couldNotStart, "Of \(count) free ports, only \(ports.count) were found.")
+            throw ThrowawayClusterError(.couldNotStart, "Found only \(ports.count) of \(count) required free ports.")
         }
         self.ports = ports
         self.locks = locks

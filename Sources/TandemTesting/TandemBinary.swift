@@ -6,7 +6,7 @@ package enum TandemBinary {
     package static func locate(environment: [String: String] = ProcessInfo.processInfo.environment) throws -> String {
         if let path = environment["TANDEM_BINARY"], !path.isEmpty {
             if FileManager.default.isExecutableFile(atPath: path) { return path }
-            throw ThrowawayClusterError(.binaryNotFound, "TANDEM_BINARY is \(path), which is not a program.")
+            throw ThrowawayClusterError(.binaryNotFound, "TANDEM_BINARY is \(path), which is not executable.")
         }
         let test = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
         // `swift test` runs the bundle itself; other runners are given its path.
@@ -16,8 +16,8 @@ package enum TandemBinary {
         if let found = (besides + onPath).first(where: FileManager.default.isExecutableFile(atPath:)) { return found }
         throw ThrowawayClusterError(
             .binaryNotFound,
-            "No tandem program at \(besides.joined(separator: ", ")) or on the PATH. Build it with "
-                + "`swift build --product tandem`, or name one in TANDEM_BINARY."
+            "No tandem executable at \(besides.joined(separator: ", ")) or on the PATH. Run `swift build --product "
+                + "tandem`, or set TANDEM_BINARY."
         )
     }
 }

@@ -3,10 +3,10 @@ import Glibc
 import Synchronization
 public import TandemClient
 
-/// A cluster of real `tandem` processes on free ports of this machine, for one test.
+/// A temporary cluster of real `tandem` processes on free local ports, for one test.
 ///
-/// Its nodes are called `a`, `b`, …, the witness of a pair `w`. They keep their data in a temporary directory. `stop()`
-/// ends them and removes it; they also end when the test program does, even when that crashes.
+/// The nodes are named `a`, `b`, …, and a witness `w`. `stop()` kills them and deletes their temporary directory. They
+/// also exit if the test process exits or crashes.
 ///
 /// ```swift
 /// final class OrderTests: XCTestCase {
@@ -30,8 +30,7 @@ public import TandemClient
 /// }
 /// ```
 public final class ThrowawayCluster: Sendable {
-    /// The names of the nodes, in the order in which they list each other: the first is the first primary, and a
-    /// witness is the last. Nodes that joined later follow.
+    /// The node names: the initial primary, the other voters, the witness, then nodes that joined later.
     public var nodes: [String] { founders + joined.withLock { $0.map(\.name) } }
     /// The name of the witness, which votes and holds no messages; nil if there is none.
     public let witness: String?
@@ -60,16 +59,15 @@ public final class ThrowawayCluster: Sendable {
     private let processes = Mutex<[String: NodeProcess]>([:])
     private let clients = Mutex<[TandemClient]>([])
 
-    /// Starts a cluster and waits until all its nodes serve.
+    /// Starts a cluster and waits until all nodes are ready.
     ///
     /// - Parameters:
-    ///   - nodes: how many voters: 1, 2, 3 or 5.
-    ///   - witness: whether a witness stands by them; only for two voters. Then either takes over when the other is
-    ///     lost.
-    ///   - flags: further flags of `tandem serve` for every node.
-    ///   - directory: where to make the cluster's own directory; by default where temporary files go.
-    ///   - time: how long to wait.
-    /// - Throws: `ThrowawayClusterError`, with the nodes' logs where one of them is at fault.
+    ///   - nodes: The number of voters: 1, 2, 3 or 5.
+    ///   - witness: Whether to add a witness for automatic failover. Requires two voters.
+    ///   - flags: Additional `tandem serve` flags for every node.
+    ///   - directory: The parent of the cluster's directory. Defaults to the system's temporary directory.
+    ///   - time: The startup timeout.
+    /// - Throws: `ThrowawayClusterError`, which includes the logs if a node failed.
     public static func start(
         nodes: Int = 3,
         witness: Bool = false,
@@ -115,8 +113,8 @@ public final class ThrowawayCluster: Sendable {
         places: [String: NodePlace],
         parent: URL
     ) throws {
-        precondition([1, 2, 3, 5].contains(count), "a cluster of \(count) voters; it takes 1, 2, 3 or 5")
-        precondition(!hasWitness || count == 2, "a witness beside \(count) voters; it takes 2")
+        precondition([1, 2, 3, 5].contains(count), "a cluster requires 1, 2, 3 or 5 voters, not \(count)")
+        precondition(!hasWitness || count == 2, "a witness requires 2 voters, not \(count)")
         witness = hasWitness ? "w" : nil
         founders = ["a", "b", "c", "d", "e"].dropLast(5 - count) + (hasWitness ? ["w"] : [])
         self.flags = flags
@@ -133,9 +131,9 @@ public final class ThrowawayCluster: Sendable {
         try? FileManager.default.removeItem(at: directory)
     }
 
-    /// Ends all nodes at once, like `kill -9`, and removes their directory.
+    /// Kills all nodes and deletes their directory.
     ///
-    /// - Parameter printingLogs: whether to print the end of every node's log first, for tests that failed.
+    /// - Parameter printingLogs: Whether to print the tail of each node's log first, to diagnose a failed test.
     public func stop(printingLogs: Bool = false) async {
         if printingLogs { print(logs(lines: 400)) }
         for client in clients.withLock({ $0 }) { client.close() }
@@ -148,26 +146,24 @@ public final class ThrowawayCluster: Sendable {
         try? FileManager.default.removeItem(at: directory)
     }
 
-    /// Starts one more node, which joins the cluster by itself, and waits until it serves. A future voter begins as a
-    /// learner, and may still be one on return.
+    /// Adds a node and waits until it is ready. A voter joins as a learner, and may still be one on return.
     ///
     /// - Parameters:
-    ///   - node: a name that no other node has had.
-    ///   - learner: whether it stays a learner.
+    ///   - node: A name that the cluster has not used before.
+    ///   - learner: Whether the node remains a learner.
     public func join(_ node: String, learner: Bool = false, within time: Duration = .seconds(30)) async throws {
-        guard !nodes.contains(node) else { throw ThrowawayClusterError(.misuse, "There is a node \(node) already.") }
+        guard !nodes.contains(node) else { throw ThrowawayClusterError(.misuse, "Node \(node) already exists.") }
         let late = Joined(name: node, ports: try PortReservation(count: 1))
         joined.withLock { $0.append(late) }
         try await launch(node, joiningWith: learner ? ["--learner"] : [])
         try await waitUntilServing([node], within: time)
     }
 
-    /// Starts a node that has ended with an empty data directory. It is another node under the same name and address,
-    /// and joins the cluster by itself, with the kind of the former one.
+    /// Replaces a stopped node with an empty one, which joins with the same name, address and kind.
     ///
-    /// - Parameter rejoining: whether the former one is still a member, so that it is removed first.
+    /// - Parameter rejoining: Whether the old node is still a member and must be removed first.
     public func replace(_ node: String, rejoining: Bool = false, within time: Duration = .seconds(30)) async throws {
-        guard running(node) == nil else { throw ThrowawayClusterError(.misuse, "Node \(node) still runs.") }
+        guard running(node) == nil else { throw ThrowawayClusterError(.misuse, "Node \(node) is still running.") }
         try FileManager.default.removeItem(at: dataDirectory(of: node))
         let asWitness = node == witness ? ["--witness", "\(node)=\(url(of: node))"] : []
         try await launch(node, joiningWith: asWitness + (rejoining ? ["--rejoin"] : []))
@@ -176,7 +172,7 @@ public final class ThrowawayCluster: Sendable {
 
     private func launch(_ node: String, joiningWith flags: [String]) async throws {
         guard let host = nodes.first(where: { running($0) != nil }) else {
-            throw ThrowawayClusterError(.misuse, "No node runs that \(node) could join.")
+            throw ThrowawayClusterError(.misuse, "Node \(node) can't join: no node is running.")
         }
         joinFlags.withLock { $0[node] = ["--join", url(of: host)] + flags }
         try await launch(node)
@@ -198,14 +194,14 @@ public final class ThrowawayCluster: Sendable {
     /// The URLs at which clients reach the nodes, in the order of `nodes`.
     public var urls: [String] { nodes.map(url(of:)) }
 
-    /// A client of one node, or of all of them if none is named. `stop()` closes it.
+    /// Creates a client for one node, or for all nodes by default. `stop()` closes it.
     public func client(for node: String? = nil) -> TandemClient {
         let client = TandemClient(urls: node.map { [url(of: $0)] } ?? urls)
         clients.withLock { $0.append(client) }
         return client
     }
 
-    /// A node's process id; nil if it does not run.
+    /// A node's process id, or nil if it is not running.
     public func processID(of node: String) -> Int32? {
         running(node)?.processID
     }
@@ -219,7 +215,7 @@ public final class ThrowawayCluster: Sendable {
         (try? String(contentsOf: logFile(of: node), encoding: .utf8)) ?? ""
     }
 
-    /// The end of every node's log, under its name.
+    /// The tail of each node's log, labelled with the node's name.
     public func logs(lines: Int = 40) -> String {
         nodes.map { node in
             let last = log(of: node).split(separator: "\n").suffix(lines).joined(separator: "\n")
@@ -250,7 +246,7 @@ public final class ThrowawayCluster: Sendable {
 
     /// Starts a node's process without waiting until it serves.
     func launch(_ node: String) async throws {
-        guard running(node) == nil else { throw ThrowawayClusterError(.misuse, "Node \(node) already runs.") }
+        guard running(node) == nil else { throw ThrowawayClusterError(.misuse, "Node \(node) is already running.") }
         var arguments = (places[node]?.launcher ?? []) + [binary]
         arguments += ["serve", "--id", node] + addressFlags(of: node)
         arguments += ["--data", dataDirectory(of: node).path]

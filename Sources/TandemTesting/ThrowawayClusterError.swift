@@ -1,20 +1,20 @@
-/// Why a throwaway cluster could not do what a test asked.
+/// An error from a `ThrowawayCluster` operation.
 public struct ThrowawayClusterError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// What kind of thing went wrong.
+    /// The category of the failure.
     public enum Code: Hashable, Sendable {
-        /// There is no `tandem` program in the places where it was looked for.
+        /// The `tandem` executable was not found.
         case binaryNotFound
-        /// A node could not be started, ended before it served, or did not end as it should.
+        /// A node failed to start, exited before it was ready, or exited abnormally.
         case couldNotStart
-        /// Something did not happen in time.
+        /// The operation timed out.
         case timedOut
         /// The cluster has no node with that name, or the node's state does not allow the call.
         case misuse
     }
 
-    /// What kind of thing went wrong.
+    /// The category of the failure.
     public var code: Code
-    /// What happened and what to do about it. If a node is at fault, the end of its log is included.
+    /// The cause and remedy. Includes the tail of the log if a node failed.
     public var message: String
 
     /// The same as `message`.

@@ -144,7 +144,7 @@ class BadInputTests: GatewayTestCase {
 
     func testBodiesThatAreNotAMessage() async throws {
         try await checkSends([
-            Row("[]", 422, "invalid-body", says: "no message in the body"),
+            Row("[]", 422, "invalid-body", says: "contains no messages"),
             Row("[\(Self.draft),7]", 422, "invalid-body", says: "Message 2: This is a number"),
             Row(
                 "[\(Self.draft),{}]",
@@ -242,8 +242,8 @@ class BadInputTests: GatewayTestCase {
             ("copies=", 400, "invalid-parameter", "copies", "\"\""),
             ("copies=1&copies=1", 400, "invalid-parameter", "copies", "2 times"),
             ("copies=9", 422, "too-many-copies", "copies", "2 voters"),
-            ("copy=1", 400, "unknown-parameter", "copy", "has copies"),
-            ("after=1", 400, "unknown-parameter", "after", "has copies"),
+            ("copy=1", 400, "unknown-parameter", "copy", "accepts copies"),
+            ("after=1", 400, "unknown-parameter", "after", "accepts copies"),
         ]
         try await checkSends(
             rows.map { row in
@@ -278,13 +278,13 @@ class BadInputTests: GatewayTestCase {
             ("/messages?wait=61s", "invalid-parameter", "wait", "at most 60s"),
             ("/messages?follow=yes", "invalid-parameter", "follow", "true, false"),
             ("/messages/abc", "invalid-parameter", "id", "\"abc\""),
-            ("/messages/-1", "invalid-parameter", "id", "a number"),
-            ("/messages/1.5", "invalid-parameter", "id", "a number"),
-            ("/messages/18446744073709551616", "invalid-parameter", "id", "a number"),
+            ("/messages/-1", "invalid-parameter", "id", "numeric"),
+            ("/messages/1.5", "invalid-parameter", "id", "numeric"),
+            ("/messages/18446744073709551616", "invalid-parameter", "id", "numeric"),
             ("/messages/1?limit=1", "unknown-parameter", "limit", "consistency"),
-            ("/status?pretty", "unknown-parameter", "pretty", "has none"),
+            ("/status?pretty", "unknown-parameter", "pretty", "accepts no parameters"),
             ("/readyz?exclude=luck", "invalid-parameter", "exclude", "caught-up"),
-            ("/version?x=1", "unknown-parameter", "x", "has none"),
+            ("/version?x=1", "unknown-parameter", "x", "accepts no parameters"),
         ]
         for row in rows {
             let reply = try await ask(.get, row.target)

@@ -132,7 +132,7 @@ class OperationTests: GatewayTestCase {
         replica.update { $0.status.health.lost = [7...9] }
         let ready = try await ask(.get, "/readyz")
         XCTAssertEqual(ready.status, 503)
-        XCTAssertTrue(ready.text.contains("[-]whole failed: parts of the log are damaged\n"), ready.text)
+        XCTAssertTrue(ready.text.contains("[-]whole failed: the log has corrupt entries\n"), ready.text)
         replica.update { state in
             state.readFailure = .repairing
             state.readOutcomes = [.readable(through: 1)]
@@ -153,7 +153,7 @@ class OperationTests: GatewayTestCase {
         let ready = try await ask(.get, "/readyz")
         XCTAssertEqual(ready.status, 503)
         XCTAssertTrue(
-            ready.text.contains("[-]indexed failed: the index of recipients and senders is being made\n"),
+            ready.text.contains("[-]indexed failed: the message index is being rebuilt\n"),
             ready.text
         )
         let refused = try await ask(.get, "/messages?recipient=bob")
@@ -166,7 +166,7 @@ class OperationTests: GatewayTestCase {
         replica.update { $0.status.historyDiffers = true }
         let ready = try await ask(.get, "/readyz")
         XCTAssertEqual(ready.status, 503)
-        XCTAssertTrue(ready.text.contains("[-]whole failed: the node's history is not known"), ready.text)
+        XCTAssertTrue(ready.text.contains("[-]whole failed: the log may have diverged"), ready.text)
         for path in ["/messages", "/messages?consistency=stale", "/messages/1", "/messages/1?consistency=stale"] {
             let refused = try await ask(.get, path)
             try assertProblem(refused, 503, "history-differs")

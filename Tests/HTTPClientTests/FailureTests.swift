@@ -72,7 +72,7 @@ final class FailureTests: HTTPClientTestCase {
         let error = try failure(of: HTTPClientRequest(url: server.url, stallTimeout: .milliseconds(60)))
         XCTAssertEqual(error.code, .timedOut)
         XCTAssertTrue(error.mayHaveBeenReceived)
-        XCTAssertTrue(error.message.contains("no byte moved"), error.message)
+        XCTAssertTrue(error.message.contains("idle timeout"), error.message)
     }
 
     func testStallWhileTheServerDoesNotRead() throws {

@@ -62,7 +62,7 @@ final class CallPlanTests: XCTestCase {
     func testNamesEveryNodeWhereNobodyListens() {
         XCTAssertEqual(
             reason([.failure(Self.refused), .failure(Self.refused)]),
-            "nobody listens at http://a or http://b"
+            "connection refused by http://a or http://b"
         )
     }
 

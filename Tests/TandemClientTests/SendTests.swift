@@ -164,7 +164,7 @@ final class SendTests: TandemClientTestCase {
             try await client.send(from: "alice", to: "bob", content: "hello")
         }
         XCTAssertEqual(error.code, .unavailable)
-        XCTAssertEqual(error.message, "nobody listens at \(one) or \(other)")
+        XCTAssertEqual(error.message, "connection refused by \(one) or \(other)")
         XCTAssertNil(error.problem)
     }
 

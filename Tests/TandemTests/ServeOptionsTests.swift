@@ -206,12 +206,12 @@ final class ServeOptionsTests: XCTestCase {
     }
 
     func testAddressesAreRefusedWithTheReason() {
-        assertRefused("--advertise", "http://0.0.0.0:12345", saying: "every address of a machine")
-        assertRefused("--voter", "a=http://[::]:12345", saying: "every address of a machine")
+        assertRefused("--advertise", "http://0.0.0.0:12345", saying: "wildcard address")
+        assertRefused("--voter", "a=http://[::]:12345", saying: "wildcard address")
         assertRefused("--host", "http://tandem.example", saying: "without http://")
-        assertRefused("--host", "*.example.org", saying: "write each host in full")
+        assertRefused("--host", "*.example.org", saying: "list each host")
         assertRefused("--listen", "127.0.0.1:0", saying: "1 to 65535")
-        assertRefused("--join", "https://h:1", saying: "write http://h:1")
+        assertRefused("--join", "https://h:1", saying: "use http://h:1")
         assertRefused("--hold", "5", saying: "50ms, 2s, 5m, 1h or 7d")
         assertRefused("--max-message", "1MB", saying: "64KiB, 1MiB")
         assertRefused("--id", "a b", saying: "1 to 64 of the characters")

@@ -61,7 +61,7 @@ final class ValueTests: XCTestCase {
             ("", "host"), (":12345", "0.0.0.0:PORT"), ("*:12345", "0.0.0.0:PORT"), ("localhost", "and a port"),
             ("localhost:", "port is missing"), ("localhost:0", "1 to 65535"), ("localhost:65536", "1 to 65535"),
             ("localhost:http", "1 to 65535"), ("::1:80", "brackets"), ("[::1:80", "]"), ("[::1]80", "[ADDRESS]:PORT"),
-            ("[1.2.3.4]:80", "no IPv6 address"), ("10.0.0.256:80", "no IPv4 address"), ("http://h:1", "not a URL"),
+            ("[1.2.3.4]:80", "not an IPv6"), ("10.0.0.256:80", "not an IPv4"), ("http://h:1", "not a URL"),
             ("a b:1", "neither"),
         ] {
             assertRefused(text, by: SocketAddress.init(parsing:), saying: words)
@@ -90,9 +90,9 @@ final class ValueTests: XCTestCase {
 
     func testSaysWhatIsWrongWithAURL() {
         for (text, words) in [
-            ("", "host is missing"), ("http://", "host is missing"), ("https://h:1", "write http://h:1"),
-            ("ftp://h:1", "begins with http://"), ("tandem", "write http://tandem:12345"),
-            ("http://h:1/status", "write http://h:1."), ("http://h:1?x", "write http://h:1."),
+            ("", "host is missing"), ("http://", "host is missing"), ("https://h:1", "use http://h:1"),
+            ("ftp://h:1", "start with http://"), ("tandem", "use http://tandem:12345"),
+            ("http://h:1/status", "use http://h:1."), ("http://h:1?x", "use http://h:1."),
             ("http://u@h:1", "user names"), ("http://h:99999", "1 to 65535"), ("http://h:0", "1 to 65535"),
         ] {
             assertRefused(text, by: BaseURL.init(parsing:), saying: words)
@@ -110,7 +110,7 @@ final class ValueTests: XCTestCase {
         }
         for (text, words) in [
             ("app.example.com", "the scheme"), ("a b://h", "the scheme"), ("https://", "the scheme"),
-            ("https://h/path", "Use https://h."), ("https://*.example.com", "write each host in full"),
+            ("https://h/path", "Use https://h."), ("https://*.example.com", "list each host"),
         ] {
             assertRefused(text, by: WebOrigin.text(parsing:), saying: words)
         }

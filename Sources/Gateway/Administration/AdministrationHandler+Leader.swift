@@ -36,10 +36,10 @@ extension AdministrationHandler {
         case .notAccepted(let reason): relay.settle(pending, after: reason)
         case .noSuccessor: pending.exchange.refuse(noSuccessor(target))
         case .alreadyUnderWay:
-            pending.exchange.refuse(Problem(.transferUnderWay, "An earlier hand-over has not ended yet."))
+            pending.exchange.refuse(Problem(.transferUnderWay, "A leadership transfer is in progress. Retry shortly."))
         case .timedOut:
             pending.exchange.refuse(
-                Problem(.transferFailed, "The successor did not take over in time; the primary is the same.")
+                Problem(.transferFailed, "The transfer timed out and the primary is unchanged. Retry it.")
             )
         }
     }
@@ -53,12 +53,12 @@ extension AdministrationHandler {
 
     private func noSuccessor(_ target: NodeID?) -> Problem {
         guard let target else {
-            return Problem(.noSuccessor, "No other voter that holds messages can be reached.")
+            return Problem(.noSuccessor, "No other voter that stores messages is reachable. See /status.")
         }
         guard let member = replica.status.members.first(where: { $0.id == target }) else {
-            return Problem(.noSuchMember, "No member is called \(target).", .init(field: "to"))
+            return Problem(.noSuchMember, "Member \(target) not found. See /members.", .init(field: "to"))
         }
-        let reason = member.kind == .voter ? "can't be reached" : "is a \(member.kind.name), not a voter"
+        let reason = member.kind == .voter ? "is unreachable" : "is a \(member.kind.name), not a voter"
         return Problem(.noSuccessor, "\(target) \(reason).", .init(field: "to"))
     }
 }
@@ -71,9 +71,4 @@ extension TransferOutcome {
         case .transferred, .noSuccessor, .notAccepted: false
         }
     }
-}
-
-/// The answer to `POST /leader`.
-package struct LeaderReport: Encodable, Sendable {
-    package var leader: NodeAddress
 }

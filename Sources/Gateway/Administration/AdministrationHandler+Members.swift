@@ -8,7 +8,9 @@ import Replica
 extension AdministrationHandler {
     func listMembers(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
-        call.exchange.respond(.json(MemberList(replica.status)))
+        let status = replica.status
+        let list = MemberList(cluster: status.clusterID?.description, members: status.members.map(\.member.report))
+        call.exchange.respond(.json(list))
     }
 
     func setMember(_ call: RoutedRequest) throws(Problem) {
@@ -82,10 +84,10 @@ extension AdministrationHandler {
     ) {
         let status = replica.status
         guard let member = status.members.first(where: { $0.id == id })?.member else {
-            return refuse(Problem(.noSuchMember, "No member is called \(id).", named("id")), status, pending)
+            return refuse(Problem(.noSuchMember, "Member \(id) not found. See /members.", named("id")), status, pending)
         }
         guard incarnation == nil || incarnation == member.incarnation else {
-            let detail = "The member called \(id) is another node."
+            let detail = "Member \(id) has a different incarnation. See /members."
             return refuse(Problem(.memberExists, detail, named("incarnation")), status, pending)
         }
         make(.remove(id), for: pending) { answer(.ok, member, status, pending) }
@@ -118,40 +120,15 @@ extension AdministrationHandler {
         _ pending: PendingRequest
     ) {
         pending.exchange.respond {
-            .json(MemberReport(cluster: status.clusterID?.description, member: MemberList.Member(member)), status: code)
+            .json(MemberReport(cluster: status.clusterID?.description, member: member.report), status: code)
         }
     }
 }
 
-/// The answer to `GET /members`.
-package struct MemberList: Encodable, Sendable {
-    @OrNull package var cluster: String?
-    package var members: [Member]
-
-    package struct Member: Encodable, Sendable {
-        package var id: String
-        package var kind: String
-        package var url: String
-        package var incarnation: String
-
-        init(_ member: Membership.Member) {
-            id = member.id.rawValue
-            kind = member.kind.name
-            url = member.url
-            incarnation = member.incarnation.rawValue.hexadecimal
-        }
+extension Membership.Member {
+    fileprivate var report: ClusterMember {
+        ClusterMember(id: id.rawValue, kind: kind.name, url: url, incarnation: incarnation.rawValue.hexadecimal)
     }
-
-    init(_ status: ReplicaStatus) {
-        cluster = status.clusterID?.description
-        members = status.members.map { Member($0.member) }
-    }
-}
-
-/// The answer to `POST` and `DELETE /members`: the member as it is after the change, or as it was before its removal.
-package struct MemberReport: Encodable, Sendable {
-    @OrNull package var cluster: String?
-    package var member: MemberList.Member
 }
 
 extension ReplicaStatus.Member {

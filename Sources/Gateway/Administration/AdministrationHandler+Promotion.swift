@@ -27,13 +27,6 @@ extension AdministrationHandler {
     }
 }
 
-/// The answer to `POST /promote`.
-package struct PromotionReport: Encodable, Sendable {
-    package var epoch: UInt64
-    /// Messages with greater ids may be missing; null: none is.
-    @OrNull package var mayLackAfter: UInt64?
-}
-
 /// The body of `POST /promote`.
 private struct PromotionBody {
     var epoch: UInt64
@@ -54,8 +47,8 @@ private struct PromotionBody {
                 epoch = number
             case ("acceptLoss", .boolean(let isTrue)) where acceptsLoss == nil: acceptsLoss = isTrue
             case ("epoch", _): throw Self.noEpoch
-            case ("acceptLoss", _): throw .invalidField("acceptLoss", "must be true or false, once")
-            default: throw .invalidField(member.name, "is unknown here; the fields are epoch, acceptLoss")
+            case ("acceptLoss", _): throw .invalidField("acceptLoss", "must appear once and be true or false")
+            default: throw .invalidField(member.name, "is unknown; valid fields are epoch, acceptLoss")
             }
         }
         guard let epoch else { throw Self.noEpoch }
@@ -64,7 +57,7 @@ private struct PromotionBody {
 
     private static let noEpoch = Problem.invalidField(
         "epoch",
-        "must be the number of the epoch that you saw in cluster.epoch of /status, once"
+        "must appear once and be the value of cluster.epoch in /status"
     )
 }
 
@@ -75,30 +68,29 @@ extension Problem {
             let url = status.members.first { $0.id == leader }?.url ?? ""
             self.init(
                 .primaryKnown,
-                "The primary is \(leader) at \(url): there is nothing to be promoted for.",
+                "The cluster has a primary, \(leader) at \(url). To change it, use tandem transfer.",
                 Members(primary: NodeAddress(id: leader.rawValue, url: url))
             )
         case .tooSoon:
             self.init(
                 .promotionTooSoon,
-                "There was a primary only a moment ago, and the others may elect one by themselves."
+                "The cluster may still elect a primary. Retry in a second."
             )
         case .otherEpoch(let number):
-            self.init(.otherEpoch, "The cluster is in epoch \(number).", Members(field: "epoch"))
+            self.init(.otherEpoch, "The cluster is in epoch \(number). Check /status.", Members(field: "epoch"))
         case .notAVoter:
-            self.init(.notPromotable, "This node is not a voter that holds messages, or it may not lead.")
+            self.init(.notPromotable, "This node is not an eligible voter. Promote another node.")
         case .mayLoseMessages(let last):
             self.init(
                 .lossNotAccepted,
-                "Others could acknowledge messages without this node. It is known to have everything up to id \(last), "
-                    + "and has entries up to \(status.lastIndex); of the messages with greater ids than \(last), some "
-                    + "may be missing. To go on without them, accept the loss: tandem promote --accept-loss.",
+                "This node has every acknowledged message up to id \(last), but later ones may be missing (its log "
+                    + "ends at index \(status.lastIndex)). To promote it anyway, run tandem promote --accept-loss.",
                 Members(field: "acceptLoss")
             )
         case .removed:
-            self.init(.notPromotable, "This node was removed from its cluster, which goes on without it. See /status.")
+            self.init(.notPromotable, "This node was removed from its cluster and can't be promoted. See /status.")
         case .diverged:
-            self.init(.promotedApart, "This node has stopped: another one was promoted without it. See /status.")
+            self.init(.promotedApart, "This node stopped serving because another node was promoted. See /status.")
         }
     }
 }

@@ -7,7 +7,7 @@ import Replica
 extension AdministrationHandler {
     func showRetention(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
-        call.exchange.respond(.json(RetentionReport(replica.status.retention)))
+        call.exchange.respond(.json(replica.status.retention.report))
     }
 
     func setRetention(_ call: RoutedRequest) throws(Problem) {
@@ -19,7 +19,7 @@ extension AdministrationHandler {
             onPrimary(pending) {
                 replica.retain(policy) { outcome in
                     switch outcome {
-                    case .set: pending.exchange.respond { .json(RetentionReport(policy)) }
+                    case .set: pending.exchange.respond { .json(policy.report) }
                     case .notAccepted(let reason): relay.settle(pending, after: reason)
                     }
                 }
@@ -28,23 +28,13 @@ extension AdministrationHandler {
     }
 }
 
-/// The answer to `GET` and `PUT /retention`. Null means no limit.
-package struct RetentionReport: Encodable, Sendable {
-    /// In the form in which it is sent, such as `7d`.
-    @OrNull package var maxAge: String?
-    @OrNull package var maxMessages: UInt64?
-    @OrNull package var maxBytes: UInt64?
-
-    init(_ policy: RetentionPolicy) {
-        maxAge = policy.maxAge.map { Duration.milliseconds($0).shortForm }
-        maxMessages = policy.maxMessages
-        maxBytes = policy.maxBytes
-    }
-}
-
 extension RetentionPolicy {
     private static let example = #"{"maxAge":"7d","maxMessages":1000000,"maxBytes":20000000000}"#
     private static let names = "maxAge, maxMessages, maxBytes"
+
+    fileprivate var report: MessageRetention {
+        MessageRetention(maxAge: maxAge.map { .milliseconds($0) }, maxMessages: maxMessages, maxBytes: maxBytes)
+    }
 
     /// Reads the body of `PUT /retention`. Members that are missing or null have no limit.
     init(json body: [UInt8]) throws(Problem) {
@@ -64,14 +54,14 @@ extension RetentionPolicy {
             case ("maxAge", _): throw Self.noAge
             case ("maxMessages", let value): maxMessages = try Self.count(value, "maxMessages", least: 1)
             case ("maxBytes", let value): maxBytes = try Self.count(value, "maxBytes", least: Self.bytesMin)
-            default: throw .invalidField(member.name, "is unknown here; the fields are \(Self.names)")
+            default: throw .invalidField(member.name, "is unknown; valid fields are \(Self.names)")
             }
         }
     }
 
     private static let noAge = Problem.invalidField(
         "maxAge",
-        "must be a string with a whole number and its unit, such as \"7d\" or \"12h\", and at least \"1s\"; or null"
+        "must be null or a duration of at least \"1s\": an integer with a unit, such as \"7d\" or \"12h\""
     )
 
     private static func count(
@@ -80,7 +70,7 @@ extension RetentionPolicy {
         least: UInt64
     ) throws(Problem) -> UInt64 {
         guard let number = value.wholeNumber, number >= least, number <= UInt64(Int64.max) else {
-            throw .invalidField(field, "must be a whole number from \(least) to \(Int64.max); or null")
+            throw .invalidField(field, "must be null or an integer from \(least) to \(Int64.max)")
         }
         return number
     }

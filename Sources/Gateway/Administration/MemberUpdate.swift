@@ -18,12 +18,12 @@ struct MemberUpdate: Equatable, Sendable {
         incarnation = try Self.incarnation(fields)
         if let word = fields["kind"] {
             guard let kind = Membership.Member.Kind(name: word) else {
-                throw .invalidField("kind", "is \"\(word)\"; it is voter, learner or witness")
+                throw .invalidField("kind", "must be voter, learner or witness, not \"\(word)\"")
             }
             self.kind = kind
         }
         if let url = fields["url"] {
-            guard Self.isBaseURL(url) else {
+            guard BaseURL.isValidMemberURL(url) else {
                 throw .invalidField("url", "must be http://HOST:PORT, without a path")
             }
             self.url = url
@@ -46,13 +46,6 @@ struct MemberUpdate: Equatable, Sendable {
     }
 
     static let incarnationRule = "16 hexadecimal digits"
-
-    private static func isBaseURL(_ url: String) -> Bool {
-        guard url.hasPrefix("http://") else { return false }
-        let authority = url.dropFirst("http://".count)
-        return (1...255).contains(authority.utf8.count)
-            && authority.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f && !"/?#@\\\"<>".utf8.contains($0) }
-    }
 }
 
 extension Incarnation {
@@ -77,8 +70,8 @@ enum MembershipStep: Equatable {
         if let incarnation = update.incarnation, incarnation != member.incarnation {
             throw Problem(
                 .memberExists,
-                "Another node is a member under the name \(update.id). If it is gone for good, remove it "
-                    + "first, or start this one with --rejoin.",
+                "Another node is already a member named \(update.id). If that node is permanently lost, remove it or "
+                    + "start this node with --rejoin.",
                 .init(field: "incarnation")
             )
         }
@@ -96,7 +89,7 @@ enum MembershipStep: Equatable {
             case (.witness, _), (_, .witness):
                 throw Problem(
                     .membershipRefused,
-                    "\(update.id) is a \(member.kind.name): remove it, and add it anew as a \(kind.name).",
+                    "\(update.id) is a \(member.kind.name). Remove it, then add it again as a \(kind.name).",
                     .init(field: "kind")
                 )
             }
@@ -107,13 +100,13 @@ enum MembershipStep: Equatable {
         guard update.url != nil || update.incarnation != nil else {
             throw Problem(
                 .noSuchMember,
-                "No member is called \(update.id). To add it, send url and incarnation.",
+                "Member \(update.id) not found. To add it, include url and incarnation.",
                 .init(field: "id")
             )
         }
-        guard let url = update.url else { throw .invalidField("url", "is missing: \(update.id) is to become a member") }
+        guard let url = update.url else { throw .invalidField("url", "is required to add member \(update.id)") }
         guard let incarnation = update.incarnation else {
-            throw .invalidField("incarnation", "is missing: \(update.id) is to become a member")
+            throw .invalidField("incarnation", "is required to add member \(update.id)")
         }
         // A voter begins as a learner, so that it holds up nothing while it catches up.
         let kind: Membership.Member.Kind = update.kind == .witness ? .witness : .learner

@@ -9,12 +9,12 @@ extension IdempotencyKey {
     static func read(from request: Request) throws(Problem) -> IdempotencyKey? {
         guard let field = request.header(.idempotencyKey) else { return nil }
         guard !field.contains(", ") || request.headers[fields: .idempotencyKey].count == 1 else {
-            throw Problem(.invalidKey, "There is more than one Idempotency-Key.")
+            throw Problem(.invalidKey, "The request must have only one Idempotency-Key.")
         }
         guard let key = IdempotencyKey(unquoted(field)) else {
             throw Problem(
                 .invalidKey,
-                "An Idempotency-Key has 1 to \(bytesMax) visible ASCII characters and spaces, in quotes or not."
+                "Idempotency-Key must be 1 to \(bytesMax) printable ASCII characters, optionally quoted."
             )
         }
         return key

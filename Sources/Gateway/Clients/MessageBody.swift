@@ -126,7 +126,7 @@ struct MessageBody: Sendable {
         return problem
     }
 
-    private static let noMessage = Problem(.invalidBody, "There is no message in the body, or an array is empty.")
+    private static let noMessage = Problem(.invalidBody, "The body contains no messages, or an empty array.")
 
     private static func tooMany(_ limit: Int) -> Problem {
         Problem(

@@ -29,7 +29,7 @@ struct DocumentHandler: Sendable {
         guard let page = ProblemType(rawValue: name)?.page ?? ReplicaStatus.Problem.Name(rawValue: name)?.page else {
             throw Problem(
                 .noSuchProblem,
-                "There is no problem \(name).",
+                "The problem type \(name) does not exist.",
                 .init(allowed: ProblemType.allCases.map(\.rawValue))
             )
         }
@@ -41,10 +41,4 @@ struct DocumentHandler: Sendable {
             )
         )
     }
-}
-
-/// The body of `/version`.
-package struct VersionReport: Encodable, Sendable {
-    package var name = "tandem"
-    package var version: String
 }

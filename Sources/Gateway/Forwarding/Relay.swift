@@ -19,7 +19,7 @@ struct Relay: Sendable {
             pending.refuse(Problem(reason))
         case .noPrimary where isForwarded, .removed where isForwarded, .stopping where isForwarded:
             // The forwarding node looks for another primary, which it would not do after a 503.
-            pending.refuse(Problem(.notPrimary, "This node is not the primary, and knows of none."))
+            pending.refuse(Problem(.notPrimary, "This node knows of no primary. Retry shortly."))
         case .notPrimary(let primary):
             pass(pending, to: primary)
         case .overwritten where pending.hold > .zero:
@@ -60,7 +60,7 @@ struct Relay: Sendable {
                 pending.refuse(.timedOut)
             case .success(let response): pending.exchange.respond(response)
             case .failure where forwardedRequest?.isGivenUp == true:
-                let message = "another node is the primary now"
+                let message = "the primary has changed"
                 let error = HTTPClientError(.connectionLost, message, mayHaveBeenReceived: true)
                 recover(pending, from: error, of: primary)
             case .failure(let error): recover(pending, from: error, of: primary)
@@ -86,7 +86,10 @@ struct Relay: Sendable {
         case .closed, .cancelled: pending.refuse(Problem(NotAccepted.stopping))
         case .responseTooLarge, .invalidURL:
             pending.refuse(
-                Problem(.noPrimary, "The answer of the primary at \(primary.url) can't be passed on: \(error.message).")
+                Problem(
+                    .noPrimary,
+                    "This node can't relay the response of the primary at \(primary.url): \(error.message)."
+                )
             )
         }
     }
@@ -99,7 +102,7 @@ struct Relay: Sendable {
         replica.awaitPrimary(otherThan: former.id, within: wait) { next in
             guard next != nil || pending.hold > .zero else {
                 return pending.refuse(
-                    Problem(.noPrimary, "The primary at \(former.url) could not be reached, and no other was found.")
+                    Problem(.noPrimary, "The primary at \(former.url) is unreachable. Retry after the failover.")
                 )
             }
             pending.attempt(pending)

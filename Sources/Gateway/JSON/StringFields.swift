@@ -13,7 +13,7 @@ struct StringFields {
         var values: [String: String] = [:]
         for member in members {
             guard names.contains(member.name) else {
-                throw .invalidField(member.name, "is unknown here; the fields are \(names.joined(separator: ", "))")
+                throw .invalidField(member.name, "is unknown; valid fields are \(names.joined(separator: ", "))")
             }
             guard case .string(let text) = member.value else {
                 throw .invalidField(member.name, "must be a string, not \(member.value.kind)")

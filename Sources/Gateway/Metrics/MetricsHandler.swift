@@ -36,18 +36,18 @@ struct MetricsHandler: Sendable {
     }
 
     private func addNode(_ status: ReplicaStatus, to metrics: inout MetricsText) {
-        metrics.begin("node_info", .gauge, "What this node is; always 1.")
+        metrics.begin("node_info", .gauge, "Node metadata as labels; always 1.")
         metrics.add(
             "node_info",
             ["node": status.nodeID.rawValue, "kind": status.kind.name, "version": version],
             1
         )
         let uptime = (ContinuousClock.now - lifecycle.startedAt) / .seconds(1)
-        metrics.add("uptime_seconds", .gauge, "How long the process has run.", uptime)
-        metrics.add("ready", .gauge, "Whether the node should get requests.", status.isReady ? 1 : 0)
+        metrics.add("uptime_seconds", .gauge, "Time since the process started.", uptime)
+        metrics.add("ready", .gauge, "Whether the node is ready to serve requests.", status.isReady ? 1 : 0)
         metrics.add("primary", .gauge, "Whether the node is the primary.", status.role == .leader ? 1 : 0)
-        metrics.add("term", .gauge, "The term; each election begins a new one.", Double(status.term))
-        metrics.begin("problem", .gauge, "Problems that /status lists; each is explained at /problems/NAME.")
+        metrics.add("term", .gauge, "The current Raft term.", Double(status.term))
+        metrics.begin("problem", .gauge, "Active problems from /status; see /problems/NAME.")
         for name in ReplicaStatus.Problem.Name.allCases {
             let isThere = status.problems.contains { $0.name == name }
             metrics.add("problem", ["name": name.rawValue], isThere ? 1 : 0)
@@ -55,14 +55,14 @@ struct MetricsHandler: Sendable {
     }
 
     private func addLog(_ status: ReplicaStatus, to metrics: inout MetricsText) {
-        metrics.add("messages", .gauge, "Messages that this node keeps.", Double(status.messageCount))
-        metrics.begin("log_index", .gauge, "How far the log has come: on disk, committed, applied.")
+        metrics.add("messages", .gauge, "Messages retained on this node.", Double(status.messageCount))
+        metrics.begin("log_index", .gauge, "The last persisted, committed and applied log index.")
         metrics.add("log_index", ["state": "last"], Double(status.lastIndex))
         metrics.add("log_index", ["state": "committed"], Double(status.commitIndex))
         metrics.add("log_index", ["state": "applied"], Double(status.appliedIndex))
         metrics.add("storage_bytes", .gauge, "The size of the log on disk.", Double(status.storageBytes))
         if let free = status.freeBytes {
-            metrics.add("storage_free_bytes", .gauge, "The free room on the node's disk.", Double(free))
+            metrics.add("storage_free_bytes", .gauge, "Free disk space.", Double(free))
         }
     }
 
@@ -73,8 +73,8 @@ struct MetricsHandler: Sendable {
             metrics.begin(name, .gauge, help)
             for (id, value) in known { metrics.add(name, ["member": id], value) }
         }
-        add("member_reachable", "Whether this node can count on the member.") { $0.reachable.map { $0 ? 1 : 0 } }
-        add("member_lag_entries", "Entries that the member lacks, as the primary knows.") {
+        add("member_reachable", "Whether the member is reachable from this node.") { $0.reachable.map { $0 ? 1 : 0 } }
+        add("member_lag_entries", "Replication lag in log entries, measured by the primary.") {
             $0.lagEntries.map { Double($0) }
         }
         add("member_clock_offset_seconds", "How far the member's clock is ahead of this node's.") { member in
@@ -85,7 +85,7 @@ struct MetricsHandler: Sendable {
     private func addRequests(_ routes: [Route], to metrics: inout MetricsText) {
         let measured = routes.map { (method: $0.method.rawValue, path: $0.path.description, $0.metrics.values) }
             .filter { !$0.2.answers.isEmpty }
-        metrics.begin("http_requests_total", .counter, "Answers to requests that a path and method exist for.")
+        metrics.begin("http_requests_total", .counter, "HTTP responses to requests that matched a route.")
         for (method, path, values) in measured {
             for (status, count) in values.answers.sorted(by: { $0.key < $1.key }) {
                 let labels: KeyValuePairs = ["method": method, "path": path, "status": "\(status)"]
@@ -108,15 +108,16 @@ struct MetricsHandler: Sendable {
         let replicaMetrics = status.metrics
         let histograms: [(String, String, LatencyHistogram)] = [
             (
-                "commit_duration_seconds", "The time from taking a write to answering it, on a primary.",
+                "commit_duration_seconds", "Write latency on the primary, from proposal to response.",
                 replicaMetrics.commits
             ),
             (
-                "replication_duration_seconds", "The time from sending entries to a member until they are on its disk.",
+                "replication_duration_seconds",
+                "Replication latency, from sending entries until a member has persisted them.",
                 replicaMetrics.replications
-            ), ("sync_duration_seconds", "How long syncs of the log took.", status.syncs),
+            ), ("sync_duration_seconds", "Log fsync latency.", status.syncs),
             (
-                "turn_duration_seconds", "How long each turn of the replica took.",
+                "turn_duration_seconds", "Duration of one replica event loop iteration.",
                 status.turns
             ),
         ]
@@ -127,10 +128,10 @@ struct MetricsHandler: Sendable {
         metrics.add(
             "leader_changes_total",
             .counter,
-            "How often the node saw another leader, or none.",
+            "Leader changes seen, including losses of the leader.",
             Double(replicaMetrics.leaderChanges)
         )
-        metrics.begin("waiting_requests", .gauge, "Requests that wait for a primary, or for enough copies.")
+        metrics.begin("waiting_requests", .gauge, "Requests waiting for a primary or for enough copies.")
         metrics.add("waiting_requests", ["for": "primary"], Double(replicaMetrics.heldRequests))
         metrics.add("waiting_requests", ["for": "commit"], Double(replicaMetrics.pendingWrites))
     }
@@ -168,22 +169,27 @@ struct MetricsHandler: Sendable {
             }
         }
         add("http_connections", .gauge, "Open connections.", \.connections)
-        add("http_parked_requests", .gauge, "Waiting requests, and streams with nothing to send.", \.parked)
-        add("http_hang_ups_total", .counter, "Clients that went away while their request waited.", \.hangUpsTotal)
-        add("http_request_body_bytes_total", .counter, "The bodies that clients and members sent.", \.bodyBytesInTotal)
+        add("http_parked_requests", .gauge, "Suspended requests and idle streams.", \.parked)
+        add("http_hang_ups_total", .counter, "Clients that disconnected before the response.", \.hangUpsTotal)
+        add(
+            "http_request_body_bytes_total",
+            .counter,
+            "Body bytes received from clients and peers.",
+            \.bodyBytesInTotal
+        )
         add(
             "http_response_body_bytes_total",
             .counter,
-            "The bodies that clients and members were sent.",
+            "Body bytes sent to clients and peers.",
             \.bodyBytesOutTotal
         )
         metrics.add(
             "http_descriptor_shortages_total",
             .counter,
-            "Connections that were dropped because no more files could be opened.",
+            "Connections dropped because the process ran out of file descriptors.",
             Double(server.descriptorShortagesTotal)
         )
-        metrics.begin("http_refusals_total", .counter, "Requests and connections that the server refused by itself.")
+        metrics.begin("http_refusals_total", .counter, "Requests and connections rejected before routing.")
         for (reason, count) in server.refusalsTotal.sorted(by: { $0.key < $1.key }) {
             metrics.add("http_refusals_total", ["reason": reason], Double(count))
         }

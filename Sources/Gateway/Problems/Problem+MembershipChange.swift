@@ -5,24 +5,24 @@ extension Problem {
     init(_ refusal: MembershipChange.Refusal) {
         switch refusal {
         case .unknownMember:
-            self.init(.noSuchMember, "No member has this name.")
+            self.init(.noSuchMember, "Member not found. See /members.")
         case .duplicateMember:
-            self.init(.memberExists, "A member has this name, incarnation or URL already.")
+            self.init(.memberExists, "Another member uses this name, incarnation or URL.")
         case .wrongKind:
             self.init(.membershipRefused, "Only learners can be promoted, only voters demoted.")
         case .lastVoter:
-            self.init(.membershipRefused, "It is the last voter that holds the messages.")
+            self.init(.membershipRefused, "This is the last voter that stores messages. Add another first.")
         case .witnessRules:
             self.init(
                 .membershipRefused,
-                "Beside a witness there are exactly two voters and at most one learner. To replace a voter, first let "
-                    + "the new node join (tandem serve --join), then remove the old one. For more voters, or for only "
-                    + "one, remove the witness first."
+                "A cluster with a witness must have exactly two voters and at most one learner. To replace a voter, "
+                    + "add the new node (tandem serve --join), then remove the old one. To change the number of "
+                    + "voters, remove the witness first."
             )
         case .unsettled:
-            self.init(.changeUnderWay, "An earlier change, or the primary's first entry, is not committed yet.")
+            self.init(.changeUnderWay, "An earlier membership or leader change is not committed yet. Retry shortly.")
         case .lagging(let node, let entries):
-            self.init(.memberBehind, "\(node) lacks \(entries) entries, or was not heard of lately.")
+            self.init(.memberBehind, "\(node) lags by \(entries) entries or is unresponsive. Retry when it catches up.")
         }
     }
 }

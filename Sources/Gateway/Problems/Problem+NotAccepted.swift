@@ -28,33 +28,33 @@ extension Problem {
                 headers: [.primary: primary.url]
             )
         case .noPrimary:
-            self.init(.noPrimary, "No primary was found while the request was held.")
+            self.init(.noPrimary, "No primary became available within --hold. Retry, or check /status.")
         case .noQuorum:
-            self.init(.noQuorum, "Fewer than a majority of the voters can be reached.")
+            self.init(.noQuorum, "This node can't reach a majority of the voters. Retry, or check /status.")
         case .tooFewCopies(let available):
             self.init(
                 .tooFewCopies,
-                "Voters that hold messages and can be counted on now: \(available).",
+                "Available voters that store messages: \(available). Retry later, or request fewer copies.",
                 Members(copiesAtHand: available)
             )
         case .overloaded:
-            self.init(.overloaded, "Too many requests wait to be stored.")
+            self.init(.overloaded, "The write queue is full. Retry with backoff.")
         case .diskFull:
-            self.init(.diskFull, "Too few nodes have room on their disks.")
-        case .expired: self = .invalidField("expires", "lies in the past")
+            self.init(.diskFull, "Too few nodes have disk space. Free space, or reduce retention.")
+        case .expired: self = .invalidField("expires", "is in the past")
         case .notKnownToAll(let feature):
             self.init(
                 .notSupportedYet,
-                "\(feature) works once every node runs a version that knows it: see mixed-versions in /status."
+                "\(feature) requires a newer version on every node. See mixed-versions in /status."
             )
         case .forming:
-            self.init(.forming, "Not all of the listed members have been up yet.")
+            self.init(.forming, "The cluster is waiting for its initial members. See /status.")
         case .removed:
-            self.init(.notAMember, "This node was removed from the cluster.")
+            self.init(.notAMember, "This node was removed from the cluster. Use another node.")
         case .repairing:
-            self.init(.repairing, "This node can't read all of its log, and gets what is missing from the others.")
+            self.init(.repairing, "This node is repairing its log from its peers. Retry, or use another node.")
         case .overwritten:
-            self.init(.overwritten, "The primary changed, and another entry took the place of this one.")
+            self.init(.overwritten, "The primary changed before the write was committed. Retry the request.")
         case .stopping:
             self.init(.stopping, "The node is shutting down.")
         }

@@ -8,25 +8,25 @@ extension Problem {
         case .badRequest(let reason):
             self.init(.badRequest, reason)
         case .headersTooLarge:
-            self.init(.headersTooLarge, "The header fields are more, or larger, than this server reads.")
+            self.init(.headersTooLarge, "The request has too many or too large headers. Reduce them.")
         case .urlTooLong:
-            self.init(.urlTooLong, "The URL is longer than this server reads.")
+            self.init(.urlTooLong, "The URL exceeds the length limit. Shorten it.")
         case .bodyTooLarge(let limit):
-            self.init(.bodyTooLarge, "The body has more than \(limit) bytes.", Members(limit: limit))
+            self.init(.bodyTooLarge, "The body exceeds \(limit) bytes.", Members(limit: limit))
         case .unsupportedTransferEncoding:
-            self.init(.unsupportedTransferEncoding, "The only transfer encoding this server reads is chunked.")
+            self.init(.unsupportedTransferEncoding, "The only supported Transfer-Encoding is chunked.")
         case .unsupportedVersion:
-            self.init(.unsupportedVersion, "This server speaks HTTP/1.1.")
+            self.init(.unsupportedVersion, "This HTTP version is not supported. Use HTTP/1.1.")
         case .lengthRequired:
-            self.init(.lengthRequired, "The request has no body, or one of unknown length.")
+            self.init(.lengthRequired, "Send a body with Content-Length or chunked encoding.")
         case .requestTimeout:
-            self.init(.requestTimeout, "The request did not arrive in time.")
+            self.init(.requestTimeout, "The server timed out reading the request. Retry it.")
         case .answerTimeout:
-            self.init(.timedOut, "The request was not finished in time.")
+            self.init(.timedOut, "The server timed out processing the request.")
         case .overloaded:
             self.init(.overloaded, "The node's memory budget is exhausted. Retry later, or raise --max-memory.")
         case .tooManyConnections:
-            self.init(.tooManyConnections, "The node has as many connections as it serves.")
+            self.init(.tooManyConnections, "The node is at its connection limit. Retry later.")
         case .draining:
             self.init(.stopping, "The node is shutting down.")
         }

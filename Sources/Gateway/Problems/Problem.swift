@@ -1,16 +1,11 @@
+@_exported public import API
 import HTTPClient
 package import HTTPServer
 package import HTTPTypes
 
 /// An error as clients see it: RFC 9457 "problem details", `application/problem+json`.
 package struct Problem: Error, Sendable {
-    /// What became of a write. Absent from reads.
-    package enum Outcome: String, Encodable, Sendable {
-        /// Nothing is stored, and nothing of the request ever will be: it is safe to send it again.
-        case notAccepted = "not-accepted"
-        /// It may or may not be stored.
-        case unknown
-    }
+    package typealias Outcome = ProblemDetails.Outcome
 
     package let type: ProblemType
     /// A sentence about this occurrence.
@@ -65,12 +60,6 @@ package struct Problem: Error, Sendable {
             self.primary = primary
         }
     }
-}
-
-/// A node by name and URL, in problems and in `/status`.
-package struct NodeAddress: Encodable, Hashable, Sendable {
-    package var id: String
-    package var url: String
 }
 
 // MARK: As a response
@@ -133,7 +122,7 @@ extension Problem {
 
 // Problems that several calls have.
 extension Problem {
-    static let timedOut = Problem(.timedOut, "The request was not finished in time, or lost on its way.")
+    static let timedOut = Problem(.timedOut, "The request timed out, or the connection to the primary was lost.")
 
     static func invalidField(_ field: String, _ rule: String) -> Problem {
         Problem(.invalidField, "The field \(field.excerpt) \(rule).", .init(field: field.excerpt))

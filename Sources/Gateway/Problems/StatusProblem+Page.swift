@@ -11,69 +11,67 @@ extension ReplicaStatus.Problem.Name {
         switch self {
         case .degraded:
             ProblemPage(
-                title: "The primary works without its backup",
-                meaning: "The backup of a pair with a witness is away, hangs or can't keep up, for longer than "
-                    + "`--degrade-after`. The primary goes on with the witness's vote. It alone has the newest "
-                    + "messages, and says so in each reply (`Durability: fsync; copies=1`). Requests for two copies "
-                    + "(`copies=2`, or `--min-copies 2` on the node) get 503. If the primary is lost now, the "
-                    + "cluster waits for it, so that nothing acknowledged is lost.",
-                remedy: "Bring the backup back. It catches up by itself, and the replies say `copies=2` again."
+                title: "The primary is running without its backup",
+                meaning: "In a pair with a witness, the backup has been unreachable or lagging for longer than "
+                    + "`--degrade-after`. The primary commits with the witness's vote and has the only copy of new "
+                    + "messages (`Durability: fsync; copies=1`). Writes that require two copies (`copies=2` or "
+                    + "`--min-copies 2`) fail with 503. If the primary fails now, the cluster waits for it to avoid "
+                    + "losing acknowledged messages.",
+                remedy: "Restore the backup. It catches up automatically, and responses report `copies=2` again."
             )
         case .memberUnreachable:
             ProblemPage(
-                title: "A member does not answer",
-                meaning: "The primary can't reach a member of the cluster. There is one copy fewer; or, if "
-                    + "the member is the witness, nobody can take over if another member is lost as well.",
-                remedy: "Start the member, or mend the network between the two. It catches up by itself."
+                title: "A member is unreachable",
+                meaning: "The primary can't reach a member, so messages have one copy fewer. If the member is the "
+                    + "witness, the cluster can't survive another failure.",
+                remedy: "Start the member or fix the network. The member catches up automatically."
             )
         case .mixedVersions:
             ProblemPage(
-                title: "Some nodes run an earlier version",
-                meaning: "A cluster is upgraded node by node, and works meanwhile. New features are used only once "
-                    + "every member runs a version that knows them.",
-                remedy: "Stop the nodes named in `detail` one after the other, and start them with the new version."
+                title: "Some nodes run an older version",
+                meaning: "The cluster stays available during a rolling upgrade, but enables new features only when "
+                    + "every member supports them.",
+                remedy: "Restart the nodes listed in `detail` with the new version, one at a time."
             )
         case .clockOff:
             ProblemPage(
-                title: "The clock of a machine is wrong",
-                meaning: "The wall clock of this node differs from most members' by more than `--max-clock-offset`. "
-                    + "The node dates messages by the others' clocks, hands over if it is the primary, and leads "
-                    + "only if nobody else can. While it leads, no message is removed for its age. With only two "
-                    + "clocks, nobody can tell which one is right.",
-                remedy: "Have every machine set its clock by the network: `apt install chrony`, or "
-                    + "`timedatectl set-ntp true` for systemd-timesyncd. `timedatectl` shows whether it does."
+                title: "Clock skew detected",
+                meaning: "This node's clock differs from the majority's by more than `--max-clock-offset`. The node "
+                    + "takes timestamps from its peers' clocks, transfers leadership, and leads only if no other node "
+                    + "can. While it leads, age-based retention is paused. With only two nodes, the cluster can't "
+                    + "determine which clock is wrong.",
+                remedy: "Enable NTP on every machine: `apt install chrony`, or `timedatectl set-ntp true` for "
+                    + "systemd-timesyncd. Verify with `timedatectl`."
             )
         case .differentMembers:
             ProblemPage(
-                title: "The nodes list different members",
+                title: "The initial member lists differ",
                 meaning:
-                    "A cluster forms once, of nodes that were all started with the same `--voter` and `--witness` "
-                    + "list, in the same order. `detail` says which one was not.",
+                    "To bootstrap a cluster, all nodes need the same `--voter` and `--witness` options in the same "
+                    + "order. `detail` identifies the node that differs.",
                 remedy: "Start every node with the same list."
             )
         case .joining:
             ProblemPage(
-                title: "The node waits to join",
-                meaning: "The node was started with `--join`, and asks a cluster to admit it. `detail` has "
-                    + "the answer.",
+                title: "The node is waiting to join",
+                meaning: "The node was started with `--join` and is not admitted yet. `detail` has the last response.",
                 remedy:
-                    "If it lasts, look at `detail`: start a node at that URL, or remove the member that has this name."
+                    "If this persists, check `detail`: start a node at that URL, or remove the conflicting member."
             )
         case .diskFilling:
             ProblemPage(
-                title: "The disk will soon be full",
-                meaning: "Nine tenths of the room for this node's log are used, or only a few megabytes are "
-                    + "left. Once the disk is full, messages are refused with 507.",
+                title: "Disk space is low",
+                meaning: "The log has used 90% of the available space, or only a few megabytes remain. When the disk "
+                    + "is full, writes fail with 507.",
                 remedy:
-                    "Make room, or have the cluster keep messages for less long: `tandem retention set`. That works "
-                    + "on a full disk too."
+                    "Free disk space, or reduce retention with `tandem retention set`, even on a full disk."
             )
         case .noReserve:
             ProblemPage(
-                title: "The room kept for emergencies is missing",
-                meaning: "A node keeps an empty file (`--reserve`, 1 MiB), whose room it needs for the small writes "
-                    + "that free a full disk. There was no room to make it, or it has been used.",
-                remedy: "Make room on the disk of that node, and restart it."
+                title: "The disk reserve is missing",
+                meaning: "A node preallocates a file (`--reserve`, 1 MiB) for the writes needed to recover from a full "
+                    + "disk. The node has used this reserve, or had no space to create it.",
+                remedy: "Free disk space on the node, then restart it."
             )
         case .diskFull, .forming, .historyDiffers, .indexing, .noPrimary, .notAMember, .overloaded, .promotedApart,
             .repairing:

@@ -84,7 +84,7 @@ extension ClientHandler {
             pending.exchange.refuse(
                 Problem(
                     .notCaughtUp,
-                    "The node has not applied \(index) yet.",
+                    "The node has not applied entry \(index) yet. Retry, or use another node.",
                     .init(parameter: "min_id")
                 )
             )
@@ -162,8 +162,8 @@ extension ClientHandler {
             exchange.refuse(Problem(.indexing, detail))
         case .expired: exchange.refuse(.noLongerKept("The message has expired.", replica.status))
         case .storage(let reason):
-            logger.error("a client's read failed", metadata: ["reason": "\(reason)"])
-            exchange.refuse(Problem(.storageFailure, "Reading messages from this node's disk failed."))
+            logger.error("failed to read messages for a client", metadata: ["reason": "\(reason)"])
+            exchange.refuse(Problem(.storageFailure, "This node failed to read its disk. Use another node."))
         }
     }
 }

@@ -13,7 +13,7 @@ extension ClientHandler {
         let consistency: Consistency = try call.query.word("consistency") ?? .linearizable
         let text = call.pathValues["id"] ?? ""
         guard let id = UInt64(decimalDigits: text) else {
-            throw Query.invalid("id", text, "a message's id: a number")
+            throw Query.invalid("id", text, "a numeric message id")
         }
         try requireSameHistory()
         let status = replica.status
@@ -101,7 +101,7 @@ extension ClientHandler {
     private static func noSuchMessage(_ id: UInt64, _ consistency: ConsistencyReport) -> Problem {
         Problem(
             .noSuchMessage,
-            "No message has the id \(id).",
+            "Message \(id) does not exist.",
             headers: [.consistency: consistency.fieldValue]
         )
     }

@@ -16,8 +16,7 @@ struct ClusterCheck: Sendable {
         if let cluster = cluster(), expected != cluster, expected != Self.unknown {
             throw Problem(
                 .anotherCluster,
-                "This node belongs to cluster \(cluster), and the client works with \(expected): it was given URLs "
-                    + "of both."
+                "This node belongs to cluster \(cluster), but the client expects \(expected). Use URLs of one cluster."
             )
         }
         // The cluster may have been formed by the time of the answer.

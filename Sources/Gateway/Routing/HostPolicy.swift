@@ -16,7 +16,7 @@ package struct HostPolicy: Sendable {
         guard names.contains(name) || names.contains("*") || Self.isAddress(name) else {
             throw Problem(
                 .unknownHost,
-                "This node does not answer for the host \(host). Use its address, or start it with --host \(name)."
+                "The host \(host) is not allowed. Use the node's IP address, or start the node with --host \(name)."
             )
         }
     }

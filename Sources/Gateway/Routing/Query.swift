@@ -12,10 +12,12 @@ package struct Query: Sendable {
                     .init(parameter: name, allowed: route.parameters)
                 )
             }
-            let known = route.parameters.isEmpty ? "has none" : "has \(route.parameters.joined(separator: ", "))"
+            let known =
+                route.parameters.isEmpty
+                ? "accepts no parameters" : "accepts \(route.parameters.joined(separator: ", "))"
             throw Problem(
                 .unknownParameter,
-                "There is no parameter \(name): \(route.method) \(route.path) \(known).",
+                "Unknown parameter \(name): \(route.method) \(route.path) \(known).",
                 .init(parameter: name, allowed: route.parameters)
             )
         }
@@ -31,7 +33,7 @@ package struct Query: Sendable {
         guard values.count <= 1 else {
             throw Problem(
                 .invalidParameter,
-                "The parameter \(name) is given \(values.count) times; once is allowed.",
+                "The parameter \(name) appears \(values.count) times. Specify it once.",
                 .init(parameter: name)
             )
         }
@@ -51,7 +53,7 @@ package struct Query: Sendable {
     func word<Word: RawRepresentable<String> & CaseIterable>(_ name: String) throws(Problem) -> Word? {
         guard let text = try one(name) else { return nil }
         guard let word = Word(rawValue: text) else {
-            throw Self.invalid(name, text, "one of these", Word.allCases.map(\.rawValue))
+            throw Self.invalid(name, text, "one of", Word.allCases.map(\.rawValue))
         }
         return word
     }
@@ -60,7 +62,7 @@ package struct Query: Sendable {
         let list = allowed.map { ": \($0.joined(separator: ", "))" } ?? ""
         return Problem(
             .invalidParameter,
-            "The parameter \(name) is \"\(value)\"; allowed is \(rule)\(list).",
+            "The parameter \(name) is \"\(value)\"; expected \(rule)\(list).",
             .init(parameter: name, allowed: allowed)
         )
     }

@@ -54,7 +54,7 @@ package struct Router: Sendable {
             if request.path == "*", request.method == .options {
                 return exchange.respond(routes.options)
             }
-            throw Problem(.noSuchPath, "There is nothing at \(request.path).")
+            throw Problem(.noSuchPath, "No endpoint matches \(request.path). See /openapi.yaml.")
         }
         let method = request.method == .head ? .get : request.method
         guard let route = candidates.first(where: { $0.method == method }) else {
@@ -65,7 +65,7 @@ package struct Router: Sendable {
             let allowed = candidates.methods
             throw Problem(
                 .methodNotAllowed,
-                "\(request.path) has no \(request.method).",
+                "\(request.path) does not support \(request.method). See the Allow header.",
                 .init(allowed: allowed),
                 headers: [.allow: allowed.joined(separator: ", ")]
             )

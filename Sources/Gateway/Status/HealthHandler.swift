@@ -30,30 +30,30 @@ struct HealthHandler: Sendable {
     private func readiness(_ status: ReplicaStatus) -> [Check] {
         [
             Check(name: "running", failure: lifecycle.isStopping ? "the node is shutting down" : nil),
-            Check(name: "formed", failure: status.role == .forming ? "the cluster has not been formed yet" : nil),
+            Check(name: "formed", failure: status.role == .forming ? "the cluster is bootstrapping" : nil),
             Check(name: "whole", failure: Self.unfitness(of: status)),
             Check(
                 name: "indexed",
-                failure: status.isIndexing ? "the index of recipients and senders is being made" : nil
+                failure: status.isIndexing ? "the message index is being rebuilt" : nil
             ),
             Check(name: "leader", failure: status.leader == nil ? "no primary is known" : nil),
             // Without a primary, nobody knows what a node lacks.
             Check(
                 name: "caught-up",
-                failure: status.isReady || status.leader == nil ? nil : "the node is behind or just elected"
+                failure: status.isReady || status.leader == nil ? nil : "the node is lagging or newly elected"
             ),
         ]
     }
 
     private static func unfitness(of status: ReplicaStatus) -> String? {
-        guard status.health.isIntact else { return "parts of the log are damaged" }
-        return status.historyDiffers ? "the node's history is not known to be the others'" : nil
+        guard status.health.isIntact else { return "the log has corrupt entries" }
+        return status.historyDiffers ? "the log may have diverged from the cluster's" : nil
     }
 
     private func respond(to call: RoutedRequest, with checks: [Check]) throws(Problem) {
         let excluded = call.query.all("exclude")
         if let unknown = excluded.first(where: { name in !checks.contains { $0.name == name } }) {
-            throw Query.invalid("exclude", unknown, "one of these", checks.map(\.name))
+            throw Query.invalid("exclude", unknown, "one of", checks.map(\.name))
         }
         let isVerbose = try call.query.one("verbose").map { $0 != "false" && $0 != "0" } ?? false
         let counted = checks.filter { !excluded.contains($0.name) }

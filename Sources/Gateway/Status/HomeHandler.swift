@@ -37,8 +37,8 @@ struct HomePage {
     let commands: String
 
     private static let links = [
-        ("status", "how the node and its cluster are"), ("messages?order=desc", "the newest messages"),
-        ("openapi.yaml", "the whole interface"),
+        ("status", "node and cluster status"), ("messages?order=desc", "the newest messages"),
+        ("openapi.yaml", "the API specification"),
     ]
 
     init(_ status: ReplicaStatus, unreadiness: String?, version: String) {

@@ -17,17 +17,17 @@ extension HTTPTransfer {
     private func explanation(_ result: ccurl_result, _ handle: CurlHandle) -> (HTTPClientError.Code, String) {
         switch result.outcome {
         case CCURL_INVALID_URL:
-            return (.invalidURL, "not a usable http or https URL (\(handle.errorText))")
+            return (.invalidURL, "invalid http or https URL (\(handle.errorText))")
         case CCURL_COULD_NOT_CONNECT where result.system_error == ECONNREFUSED && handle.hasSent:
-            return (.refused, "the connection ended before an answer came, and the next one was refused")
+            return (.refused, "the connection closed before a response, and reconnecting was refused")
         case CCURL_COULD_NOT_CONNECT where result.system_error == ECONNREFUSED:
-            return (.refused, "nobody listens there: the connection was refused")
+            return (.refused, "connection refused")
         case CCURL_COULD_NOT_CONNECT, CCURL_CONNECT_TIMED_OUT, CCURL_OUT_OF_MEMORY:
             return (.couldNotConnect, handle.errorText)
         case CCURL_STOPPED_BY_OWNER where isTooLarge:
-            return (.responseTooLarge, "the response is larger than the \(request.responseBytesMax) bytes allowed")
+            return (.responseTooLarge, "the response exceeds the limit of \(request.responseBytesMax) bytes")
         case CCURL_NOT_HTTP:
-            return (.connectionLost, "the answer is not HTTP (\(handle.errorText))")
+            return (.connectionLost, "the response is not HTTP (\(handle.errorText))")
         case CCURL_TOO_MANY_REDIRECTS:
             return (.connectionLost, "more than \(request.redirectsMax) redirects in a row")
         default:

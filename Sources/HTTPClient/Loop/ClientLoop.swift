@@ -43,7 +43,7 @@ struct ClientLoop {
             switch command {
             case .start(let job): admit(job)
             case .cancel(let id):
-                if let transfer = transfers[id] { giveUp(transfer, .cancelled, "given up by the caller") }
+                if let transfer = transfers[id] { giveUp(transfer, .cancelled, "cancelled by the caller") }
             case .resume(let id):
                 guard let transfer = transfers[id], case .running(let handle) = transfer.phase else { continue }
                 transfer.progress()
@@ -122,7 +122,7 @@ struct ClientLoop {
         guard due <= now else { return }
         for transfer in transfers.values.filter({ $0.deadline <= now }) {
             let isOver = transfer.job.deadline <= now
-            giveUp(transfer, .timedOut, isOver ? "not done in time" : "no byte moved for too long")
+            giveUp(transfer, .timedOut, isOver ? "request timed out" : "idle timeout exceeded")
         }
         nextSweep = transfers.values.lazy.map(\.deadline).min()
     }

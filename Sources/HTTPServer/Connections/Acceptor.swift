@@ -50,7 +50,7 @@ final class Acceptor {
         lingeringMax = min(max(configuration.connectionsMax / 4, 16), 1024)
         peekRoom = [UInt8](repeating: 0, count: RequestPeek.bytesMax(configuration))
         guard watcher.watch(environment.control.wake, key: Self.wakeKey), watchListeners() else {
-            throw .noResources("an epoll entry", reason: "the kernel refused it")
+            throw .noResources("an epoll entry", reason: "epoll_ctl failed")
         }
     }
 
@@ -153,7 +153,7 @@ final class Acceptor {
         pausedUntil = now + .milliseconds(100)
         // One log line is enough for a lasting shortage.
         if lastPause.map({ $0 + .seconds(10) < now }) ?? true {
-            environment.logger.warning("accepting connections with pauses", metadata: ["reason": "\(reason)"])
+            environment.logger.warning("throttling new connections", metadata: ["reason": "\(reason)"])
         }
         lastPause = now
     }

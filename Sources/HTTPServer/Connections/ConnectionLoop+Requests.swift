@@ -87,7 +87,7 @@ extension ConnectionLoop {
     ) throws(Refusal) -> Connection.Head {
         guard let targetBytes = connection.target else { throw .urlTooLong }
         if let refusal = inspected.refusal { throw refusal }
-        guard let method else { throw .badRequest("The method is no HTTP token.") }
+        guard let method else { throw .badRequest("The method is not a valid HTTP token.") }
         let target: RequestTarget
         do throws(RequestTarget.Malformed) {
             target = try RequestTarget(targetBytes)

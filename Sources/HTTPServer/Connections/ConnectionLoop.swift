@@ -58,7 +58,7 @@ final class ConnectionLoop {
         }
         guard let daemon = MHDDaemon(loop: loop, connectionsMax: environment.configuration.allConnectionsMax + 64)
         else {
-            return isReady(.noResources("a libmicrohttpd daemon", reason: "it did not start"))
+            return isReady(.noResources("a libmicrohttpd daemon", reason: "initialization failed"))
         }
         isReady(nil)
         loop.serve(daemon)

@@ -126,15 +126,15 @@ struct InspectedHead {
 
     private static let badRequests: [(violation: Int32, sentence: String)] = [
         (CMICROHTTPD_BAD_NAME, HeaderLine.nameRule),
-        (CMICROHTTPD_BAD_VALUE, "A header's value holds a control character."),
-        (CMICROHTTPD_REPEATED_LENGTH, "There is more than one Content-Length."),
+        (CMICROHTTPD_BAD_VALUE, "A header value contains a control character."),
+        (CMICROHTTPD_REPEATED_LENGTH, "The request has more than one Content-Length."),
         (CMICROHTTPD_BAD_LENGTH, "Content-Length is not a number."),
-        (CMICROHTTPD_LENGTH_AND_ENCODING, "Content-Length and Transfer-Encoding exclude each other."),
-        (CMICROHTTPD_ENCODING_BEFORE_1_1, "HTTP/1.0 has no Transfer-Encoding."),
-        (CMICROHTTPD_MISSING_HOST, "There is no Host header."),
-        (CMICROHTTPD_REPEATED_HOST, "There is more than one Host header."),
-        (CMICROHTTPD_LOST_BYTES, "A header is folded over more than one line, holds a NUL or has no name."),
-        (CMICROHTTPD_REPEATED_TYPE, "There is more than one Content-Type."),
+        (CMICROHTTPD_LENGTH_AND_ENCODING, "Content-Length and Transfer-Encoding can't be combined."),
+        (CMICROHTTPD_ENCODING_BEFORE_1_1, "HTTP/1.0 does not support Transfer-Encoding."),
+        (CMICROHTTPD_MISSING_HOST, "The Host header is missing."),
+        (CMICROHTTPD_REPEATED_HOST, "The request has more than one Host header."),
+        (CMICROHTTPD_LOST_BYTES, "A header is folded over more than one line, contains a NUL or has no name."),
+        (CMICROHTTPD_REPEATED_TYPE, "The request has more than one Content-Type."),
     ]
 
     static func refusal(forViolations violations: Int32) -> Refusal? {

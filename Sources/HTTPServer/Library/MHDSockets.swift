@@ -173,7 +173,7 @@ final class Watcher {
 
     init() throws(HTTPServerError) {
         descriptor = cmicrohttpd_watcher()
-        guard descriptor >= 0 else { throw .noResources("an epoll", reason: errorText(-descriptor)) }
+        guard descriptor >= 0 else { throw .noResources("an epoll instance", reason: errorText(-descriptor)) }
     }
 
     deinit { cmicrohttpd_close(descriptor) }

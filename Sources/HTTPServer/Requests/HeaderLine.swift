@@ -10,14 +10,14 @@ struct HeaderLine {
             throw .badRequest("A header is folded over more than one line.")
         }
         guard let colon = line.firstIndex(of: UInt8(ascii: ":")) else { throw .badRequest("A header has no colon.") }
-        guard !line.contains(0) else { throw .badRequest("A header holds a NUL.") }
+        guard !line.contains(0) else { throw .badRequest("A header contains a NUL.") }
         name = line[..<colon]
         guard !name.isEmpty, name.allSatisfy(\.isToken) else { throw .badRequest(Self.nameRule) }
         let start = line[(colon + 1)...].drop(while: \.isBlank)
         value = start.dropLast(start.reversed().prefix(while: \.isBlank).count)
     }
 
-    static let nameRule = "A header's name is empty, or holds more than letters, digits and !#$%&'*+-.^_`|~."
+    static let nameRule = "A header name must consist of one or more letters, digits or !#$%&'*+-.^_`|~."
 
     func isNamed(_ lowercased: String) -> Bool {
         name.count == lowercased.utf8.count && zip(name, lowercased.utf8).allSatisfy { $0 | 0x20 == $1 }

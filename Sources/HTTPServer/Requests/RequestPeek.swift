@@ -31,7 +31,7 @@ enum RequestPeek: Equatable {
     private static func read(_ bytes: ArraySlice<UInt8>, _ limits: HTTPServerConfiguration) throws(Refusal) -> Self {
         var rest = bytes.drop { $0 == UInt8(ascii: "\r") || $0 == UInt8(ascii: "\n") }
         if let first = rest.first, !first.isToken {
-            throw .badRequest("This is not HTTP.")  // TLS, most likely
+            throw .badRequest("The request is not HTTP.")  // TLS, most likely
         }
         guard let requestLine = line(from: &rest) else {
             guard rest.count <= limits.urlBytesMax + otherBytes / 2, bytes.count < bytesMax(limits) else {
@@ -78,7 +78,7 @@ enum RequestPeek: Equatable {
         guard words.count == 3, !words[0].isEmpty, words[0].allSatisfy(\.isToken), !words[1].isEmpty,
             let major = majorVersion(words[2])
         else {
-            throw .badRequest("The request line is not a method, a target and HTTP/1.1 with one space between them.")
+            throw .badRequest("The request line must be a method, a target and HTTP/1.1, separated by single spaces.")
         }
         guard major == UInt8(ascii: "1") else { throw .unsupportedVersion }
         guard words[1].count <= limits.urlBytesMax else { throw .urlTooLong }

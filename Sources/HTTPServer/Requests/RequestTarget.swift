@@ -16,7 +16,7 @@ struct RequestTarget: Sendable {
     /// Throws a sentence for the client about what is wrong.
     init(_ bytes: [UInt8]) throws(Malformed) {
         guard bytes.allSatisfy({ $0 > 0x20 && $0 != 0x7f && $0 != UInt8(ascii: "#") }) else {
-            throw Malformed(reason: "The request target holds a control character, a space or a fragment.")
+            throw Malformed(reason: "The request target contains a control character, a space or a fragment.")
         }
         guard let raw = String(validating: bytes, as: UTF8.self) else {
             throw Malformed(reason: "The request target is not UTF-8.")

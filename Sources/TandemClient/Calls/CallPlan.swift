@@ -74,7 +74,7 @@ struct CallPlan {
         guard failure.code == .refused else { return next(because: answer ?? error) }
         silent.append(Nodes.base(of: url))
         return next(
-            because: answer ?? TandemError(.unavailable, "nobody listens at \(silent.joined(separator: " or "))")
+            because: answer ?? TandemError(.unavailable, "connection refused by \(silent.joined(separator: " or "))")
         )
     }
 

@@ -7,7 +7,7 @@ extension TandemClient {
         do {
             return Array(try JSONEncoder().encode(value))
         } catch {
-            throw TandemError(.rejected, "the message can't be written as JSON: \(error)")
+            throw TandemError(.rejected, "failed to encode the request as JSON: \(error)")
         }
     }
 
@@ -21,7 +21,7 @@ extension TandemClient {
             return try JSONDecoder().decode(type, from: Data(response.body))
         } catch {
             let message =
-                "\(call.method.rawValue) \(call.target): the answer is not what Tandem sends. See what the URL leads to"
+                "\(call.method.rawValue) \(call.target): unexpected response; check that the URL points to Tandem"
             // Whatever answered, it has taken the message.
             throw TandemError(call.isWrite ? .outcomeUnknown : .invalidResponse, message)
         }

@@ -8,7 +8,7 @@ extension TandemError {
         let problem = ProblemDetails(response)
         let status = response.status.code
         // A proxy may say 503 for the nodes behind it, but only another program answers a right request with 404.
-        let hint = 400..<500 ~= status ? ", which is not how Tandem answers: see what the URL leads to" : ""
+        let hint = 400..<500 ~= status ? "; check that the URL points to Tandem" : ""
         let text = problem.map { "\($0.title): \($0.detail ?? "")" } ?? "status \(status)\(hint)"
         self.init(Self.code(status, problem, call), "\(call.method.rawValue) \(url): \(text)", problem: problem)
     }

@@ -82,7 +82,7 @@ actor StreamSubscriber {
         // The node stops, has lost its primary, or is a witness beside nodes without streams. This read waits until the
         // cluster serves, or reports that it does not.
         client.nodes.turnAway()
-        try await client.sleep(CallPlan.firstPause, because: "a node has ended its stream")
+        try await client.sleep(CallPlan.firstPause, because: "the node closed the stream")
         let page = try await client.messages(recipient: recipient, sender: sender, after: after)
         // An event's name leads back to where an operator's promotion began anew; an id does not.
         guard lastEvent == nil, !page.messages.isEmpty else { return }
@@ -119,7 +119,7 @@ actor StreamSubscriber {
                 do {
                     fetched.append(try decoder.decode(Message.self, from: Data(event.data)))
                 } catch {
-                    throw TandemError(.invalidResponse, "an event of the stream is not a message: \(error)")
+                    throw TandemError(.invalidResponse, "failed to decode a stream event: \(error)")
                 }
                 isFruitful = true
             case "gap":

@@ -1,12 +1,7 @@
 public import Messaging
 
 extension TandemClient {
-    /// Messages as they come, in the order of their ids, without end.
-    ///
-    /// Failovers are waited out. The sequence throws when no node answered for `Configuration.timeout`, or when the
-    /// cluster refuses the read; go on from there with the id of the last message as `after`. It ends without an error
-    /// when its task is cancelled. Where messages after `after` are no longer kept it throws `.rejected`, and
-    /// `problem.firstId` is the first one that is left.
+    /// Subscribes to messages in id order, reconnecting automatically after a failover.
     ///
     /// ```swift
     /// for try await message in client.follow(recipient: "bob", after: lastSeen) {
@@ -14,13 +9,16 @@ extension TandemClient {
     /// }
     /// ```
     ///
-    /// Messages come as a stream from one node, and from the next one where that ends. Little more is fetched than is
-    /// taken. Messages that expire before they are taken are skipped.
+    /// The sequence throws if no node responds within `Configuration.timeout` or the cluster rejects the read. To
+    /// resume, pass the last id received as `after`. If later messages were deleted, it throws `.rejected` with the
+    /// oldest retained id in `problem.firstId`. Cancelling the task ends the sequence without an error.
+    ///
+    /// The stream applies backpressure, and skips messages that expire before the caller consumes them.
     ///
     /// - Parameters:
-    ///   - recipient: Only messages to this one.
-    ///   - sender: Only messages from this one.
-    ///   - after: Only ids above this one; 0 begins at the start.
+    ///   - recipient: Filters by recipient.
+    ///   - sender: Filters by sender.
+    ///   - after: The id to resume after, or 0 to start at the oldest message.
     public func follow(
         recipient: String? = nil,
         sender: String? = nil,
@@ -50,15 +48,15 @@ extension TandemClient {
         }
     }
 
-    /// Messages that come after this call, without end: `follow` from the latest id there is.
+    /// Subscribes to the messages stored after this call.
     ///
     /// ```swift
     /// for try await message in try await client.followLatest(recipient: "bob") { print(message.content) }
     /// ```
     ///
     /// - Parameters:
-    ///   - recipient: Only messages to this one.
-    ///   - sender: Only messages from this one.
+    ///   - recipient: Filters by recipient.
+    ///   - sender: Filters by sender.
     public func followLatest(
         recipient: String? = nil,
         sender: String? = nil

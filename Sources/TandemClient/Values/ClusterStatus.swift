@@ -2,7 +2,7 @@ public import Messaging
 
 /// The state of a node and its cluster, as the node sees it: `GET /status`.
 public struct ClusterStatus: Hashable, Codable, Sendable {
-    /// The node that answered.
+    /// The responding node.
     public let node: Node
     /// The cluster it belongs to.
     public let cluster: Cluster
@@ -16,20 +16,19 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public let leader: Leader?
     /// The last entry in the node's log.
     public let lastIndex: UInt64
-    /// The term of that entry; nil from nodes that don't send it. Of several logs, the one with the greatest last term
-    /// is the newest, and among equal terms the longest.
+    /// The term of the last entry, or nil from older nodes. Compare logs by `lastTerm`, then by `lastIndex`.
     public let lastTerm: UInt64?
     /// The last entry that is known to be committed.
     public let commitIndex: UInt64
-    /// The last entry that the node's answers include.
+    /// The last entry that is visible to reads on this node.
     public let appliedIndex: UInt64
-    /// The oldest message that is kept; nil if there is none.
+    /// The id of the oldest retained message, if any.
     public let firstId: UInt64?
-    /// The newest message; nil if there is none.
+    /// The id of the newest message, if any.
     public let lastId: UInt64?
-    /// How many messages are kept.
+    /// The number of retained messages.
     public let messages: UInt64
-    /// Whether the cluster works with fewer copies than it should.
+    /// Whether the cluster is running with reduced redundancy.
     public let degraded: Bool
     /// All members, as this node sees them.
     public let members: [Member]
@@ -37,61 +36,60 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public let clock: Clock
     /// The node's disk.
     public let storage: Storage
-    /// Problems that an operator should look at; empty if all is well.
+    /// Problems that need an operator's attention. Empty if the node is healthy.
     public let problems: [Problem]
 
-    /// The node that answered.
+    /// The responding node.
     public struct Node: Hashable, Codable, Sendable {
-        /// Its name, such as `a`.
+        /// The node's name, such as `a`.
         public let id: String
-        /// A random id of its data directory; nil from nodes that don't send it.
+        /// The random id of the data directory, or nil from older nodes.
         public let incarnation: String?
-        /// The URL at which others reach it.
+        /// The advertised URL.
         public let url: String
         /// `voter`, `learner` or `witness`.
         public let kind: String
-        /// The version that it runs.
+        /// The server version.
         public let version: String
-        /// How long it has been running.
+        /// The time since the process started.
         public let uptimeSeconds: UInt64
     }
 
     /// The identity of a cluster.
     public struct Cluster: Hashable, Codable, Sendable {
-        /// A random id, drawn when the cluster was formed; nil before.
+        /// A random id assigned at bootstrap, or nil until then.
         public let id: String?
-        /// Grows with each promotion by an operator.
+        /// Increases with each forced promotion.
         public let epoch: UInt64
-        /// The latest format that all members can read. It grows once the last member is upgraded. Nil from nodes that
-        /// don't send it.
+        /// The newest data format that all members support, or nil from older nodes.
         public let format: UInt8?
     }
 
     /// The primary.
     public struct Leader: Hashable, Codable, Sendable {
-        /// Its name.
+        /// The node's name.
         public let id: String
-        /// The URL at which others reach it.
+        /// The advertised URL.
         public let url: String
     }
 
-    /// A member, as the node that answered sees it. Unknown values are nil.
+    /// A member, as seen by the responding node. Unknown values are nil.
     public struct Member: Hashable, Codable, Sendable {
-        /// Its name.
+        /// The node's name.
         public let id: String
-        /// The URL at which others reach it.
+        /// The advertised URL.
         public let url: String
         /// `voter`, `learner` or `witness`.
         public let kind: String
         /// The last entry known to be on its disk.
         public let matchIndex: UInt64?
-        /// How many entries it lacks.
+        /// The replication lag, in log entries.
         public let lagEntries: UInt64?
-        /// Milliseconds since it was last heard.
+        /// Milliseconds since the last contact.
         public let lastContactMs: Int64?
-        /// How far its clock is ahead of the answering node's, in milliseconds.
+        /// How far the member's clock is ahead of the responding node's, in milliseconds.
         public let clockOffsetMs: Double?
-        /// Whether it answers.
+        /// Whether the member is reachable.
         public let reachable: Bool?
     }
 
@@ -99,11 +97,11 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public struct Clock: Hashable, Codable, Sendable {
         /// The hybrid logical clock.
         public let hlc: HybridTimestamp
-        /// Whether the kernel says that something, such as NTP, keeps the clock right.
+        /// Whether the kernel reports the clock as synchronized, for example by NTP.
         public let synchronized: Bool?
         /// The clock's error according to the kernel, in milliseconds.
         public let offsetMs: Double?
-        /// The greatest possible error, in milliseconds.
+        /// The maximum clock error, in milliseconds.
         public let maxErrorMs: Double?
     }
 
@@ -111,23 +109,23 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public struct Storage: Hashable, Codable, Sendable {
         /// Bytes in use.
         public let bytes: UInt64
-        /// Free bytes; nil if the node does not know, as before it takes part in a cluster.
+        /// Free bytes, or nil if unknown, for example before the node joins a cluster.
         public let freeBytes: UInt64?
-        /// The time within which 99 of 100 syncs end, in milliseconds.
+        /// The p99 fsync latency, in milliseconds.
         public let fsyncMsP99: Double?
-        /// How often the whole log was read since the start to find damage.
+        /// The number of complete scans for log corruption since startup.
         public let scrubs: UInt64
-        /// How many entries of the log can't be read now.
+        /// The number of log entries that are currently corrupt.
         public let damagedEntries: UInt64
-        /// How many entries were repaired from other nodes' copies since the start.
+        /// The number of entries repaired from peers since startup.
         public let repairedEntries: UInt64
     }
 
-    /// A problem that an operator should look at.
+    /// A problem that needs an operator's attention.
     public struct Problem: Hashable, Codable, Sendable {
         /// A short name, such as `disk-full`.
         public let name: String
-        /// What is wrong, and what to do.
+        /// The cause and remedy.
         public let detail: String
     }
 }

@@ -1,20 +1,20 @@
 public import Messaging
 
-/// Some messages, and where the next page begins.
+/// A page of messages with the cursor for the next page.
 public struct MessagePage: Hashable, Sendable {
-    /// The messages, in the order asked for.
+    /// The messages, in the requested order.
     public let messages: [Message]
-    /// The `after` of the next page; if the newest come first, its `before`.
+    /// The cursor for the next page. Pass it as `after`, or as `before` in descending order.
     public let next: UInt64
-    /// Whether the next page has messages already.
+    /// Whether more messages are available now.
     public let hasMore: Bool
-    /// What the read was, as the node says it: `linearizable`, or `stale; applied=1042; age=12`.
+    /// The consistency that the node reported: `linearizable`, or `stale; applied=1042; age=12`.
     public let consistency: String?
 
     /// The id just before the first message of an ascending page, or `next` if the page is empty.
     package var start: UInt64 { messages.first.map { max($0.id, 1) - 1 } ?? next }
 
-    /// Makes a page, for tests and for stand-ins of a client.
+    /// Creates a page, for tests and mock clients.
     public init(messages: [Message], next: UInt64, hasMore: Bool, consistency: String? = nil) {
         self.messages = messages
         self.next = next
@@ -31,10 +31,10 @@ public enum MessageOrder: String, Hashable, Sendable {
     case descending = "desc"
 }
 
-/// What a read may miss.
+/// The consistency level of a read.
 public enum ReadConsistency: String, Hashable, Sendable {
-    /// Nothing: the read includes every message acknowledged before it began. Needs a primary.
+    /// The read includes every message acknowledged before it began. Requires a primary.
     case linearizable
-    /// The newest messages: a node answers at once with what it has, even without a primary.
+    /// The node responds from its local state, even without a primary. Recent messages may be missing.
     case stale
 }

@@ -5,71 +5,66 @@ extension ProblemType {
     static let noSuchMember = ProblemType(
         "no-such-member",
         .notFound,
-        "No member has this name",
-        means: "The cluster has no member with the name that was given.",
-        remedy: "`GET /members` lists them."
+        "Member not found",
+        means: "The cluster has no member with the given name.",
+        remedy: "List the members with `GET /members`."
     )
 
     static let noSuccessor = ProblemType(
         "no-successor",
         .conflict,
-        "Nobody can take over",
-        means: "The node named can't take over, or no other node can: it can't be reached, or it is a learner or a "
-            + "witness, which never lead.",
-        remedy: "Nothing changed. `GET /status` shows who is missing; name another, or none, so that the cluster "
-            + "chooses."
+        "No eligible successor",
+        means: "The requested successor, or every other node, is unreachable, a learner or a witness.",
+        remedy: "Nothing changed. Choose a reachable voter from `GET /status`, or omit `to`."
     )
 
     static let memberExists = ProblemType(
         "member-exists",
         .conflict,
-        "Another node is that member",
-        means: "A member has the name, URL or incarnation given already. A node that comes back with an empty data "
-            + "directory is another node, with another incarnation: it has forgotten what it promised.",
-        remedy: "Nothing changed. If the old member is gone for good, remove it first; else choose another name."
+        "Member already exists",
+        means: "Another member uses this name, URL or incarnation. A node that restarts with an empty data directory "
+            + "has lost its log and votes, so it counts as a new node with a new incarnation.",
+        remedy: "Nothing changed. Remove the old member if it is permanently lost, or choose another name."
     )
 
     static let membershipRefused = ProblemType(
         "membership-refused",
         .conflict,
-        "The membership change is refused",
-        means: "The cluster would not work with these members; `detail` says why.",
-        remedy: "Nothing changed. Do first what `detail` names."
+        "Membership change rejected",
+        means: "The change would result in an unsupported cluster configuration.",
+        remedy: "Nothing changed. Follow the instructions in `detail`, then retry."
     )
 
     static let changeUnderWay = ProblemType(
         "change-under-way",
         .serviceUnavailable,
-        "The membership is changing",
-        means: "Members are changed one at a time, and an earlier change is not committed yet; or the primary is new "
-            + "and has not committed anything yet.",
-        remedy: "Nothing was changed: send the request again."
+        "Membership change in progress",
+        means: "The cluster applies one membership change at a time. An earlier change, or the first entry of a new "
+            + "primary, is not committed yet.",
+        remedy: "Nothing changed. Retry the request."
     )
 
     static let memberBehind = ProblemType(
         "member-behind",
         .serviceUnavailable,
-        "The member lacks entries",
-        means: "A learner becomes a voter only once it has caught up, because commits might have to wait for it "
-            + "before. `detail` says how much it lacks.",
-        remedy: "Nothing changed: send again. `GET /status` of the primary shows how far the member is."
+        "Member is lagging",
+        means: "A learner must catch up before it becomes a voter, or it could delay commits. `detail` has its lag.",
+        remedy: "Nothing changed. Retry later. `GET /status` on the primary shows the replication lag."
     )
 
     static let transferUnderWay = ProblemType(
         "transfer-under-way",
         .serviceUnavailable,
-        "The primary is handing over",
-        means: "An earlier request to change the primary has not ended yet. It takes no longer than a few election "
-            + "timeouts.",
-        remedy: "Nothing was changed: send the request again."
+        "Leadership transfer in progress",
+        means: "An earlier leadership transfer is still running. It lasts at most a few election timeouts.",
+        remedy: "Nothing changed. Retry the request."
     )
 
     static let transferFailed = ProblemType(
         "transfer-failed",
         .serviceUnavailable,
-        "The hand-over failed",
-        means: "The successor did not take over in time, so the primary goes on as before. It may be too slow, or cut "
-            + "off from the other voters.",
-        remedy: "Nothing changed: send again, or name another successor."
+        "Leadership transfer failed",
+        means: "The successor was not elected in time. It may be slow, or partitioned from the other voters.",
+        remedy: "The primary is unchanged. Retry, or choose another successor."
     )
 }

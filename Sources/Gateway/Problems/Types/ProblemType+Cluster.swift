@@ -6,65 +6,62 @@ extension ProblemType {
         "not-primary",
         .misdirectedRequest,
         "This node is not the primary",
-        means: "Only the primary takes writes, and this node is set not to forward them (`--not-primary reject`). "
-            + "Reads need the primary too if this node holds no messages or is far behind.",
+        means: "Only the primary accepts writes, and forwarding is disabled on this node (`--not-primary reject`). "
+            + "Reads also need the primary if this node stores no messages or lags far behind.",
         remedy: "Send the request to the node in `primary`."
     )
 
     static let noPrimary = ProblemType(
         "no-primary",
         .serviceUnavailable,
-        "No primary is known",
-        means: "The node knows of no primary and found none while it held the request (`--hold`). An election takes "
-            + "well under a second; if this lasts, a majority is missing.",
-        remedy: "Nothing was stored: send again. `GET /status` shows who is missing. Reads with `consistency=stale` "
-            + "go on."
+        "No primary available",
+        means: "The node found no primary within `--hold`. An election normally takes less than a second, so a "
+            + "persistent error means that the cluster has lost its quorum.",
+        remedy: "Nothing was stored. Retry, and check `GET /status` for unreachable members. Reads with "
+            + "`consistency=stale` still work."
     )
 
     static let notAMember = ProblemType(
         "not-a-member",
         .serviceUnavailable,
         "The node is not a member",
-        means: "Either the node was removed from the cluster, or it has a new data directory although the other "
-            + "nodes already belong to a cluster. A node that lost its data can't continue under its old name, "
-            + "because it has forgotten what it promised.",
-        remedy: "Nothing was stored: send the request again, to another node. Operators: stop a node that was "
-            + "removed. If a node lost its data directory, put the directory back, or let the node join with "
-            + "`--rejoin`."
+        means: "The node was removed, or it has a new data directory while its peers already form a cluster. A node "
+            + "that has lost its log and votes can't safely resume its membership.",
+        remedy: "Nothing was stored. Retry on another node. Operators: stop a removed node. If the data directory was "
+            + "lost, restore it or start the node with `--rejoin`."
     )
 
     static let noQuorum = ProblemType(
         "no-quorum",
         .serviceUnavailable,
-        "Too few nodes can be reached",
-        means: "Fewer than a majority of the voters can be reached from this node. Taking the write could lose it.",
-        remedy: "Nothing was stored: send again, to another node if this one may be cut off. `GET /status` shows who "
-            + "is missing. Reads with `consistency=stale` go on."
+        "No quorum",
+        means: "This node can't reach a majority of the voters, so it can't commit writes.",
+        remedy: "Nothing was stored. Retry, on another node if this one may be partitioned. `GET /status` shows "
+            + "unreachable members. Reads with `consistency=stale` still work."
     )
 
     static let tooFewCopies = ProblemType(
         "too-few-copies",
         .serviceUnavailable,
-        "Fewer copies at hand than asked for",
-        means: "The write asks for more copies than there are voters that can be reached now, by `copies` or by the "
-            + "node's `--min-copies`. In a pair with a witness, a backup that can't keep up does not count: see "
-            + "`/problems/degraded`.",
-        remedy: "Nothing was stored: send again once the missing voter is back, or ask for fewer copies."
+        "Too few copies available",
+        means: "`copies` or `--min-copies` exceeds the number of available voters (`copiesAtHand`). In a pair with a "
+            + "witness, a lagging backup counts as unavailable: see `/problems/degraded`.",
+        remedy: "Nothing was stored. Retry when the voter is back, or request fewer copies."
     )
 
     static let forming = ProblemType(
         "forming",
         .serviceUnavailable,
-        "The cluster has not been formed yet",
-        means: "A new cluster forms once, when all of its listed members are up.",
-        remedy: "Nothing was stored: send again. `GET /status` shows who is missing."
+        "The cluster is bootstrapping",
+        means: "A new cluster starts serving only after all of its initial members have started.",
+        remedy: "Nothing was stored. Start the members that `GET /status` reports as missing, then retry."
     )
 
     static let overwritten = ProblemType(
         "overwritten",
         .serviceUnavailable,
-        "Another entry took its place",
-        means: "The primary changed before the write was on enough nodes, and the new primary went on without it.",
-        remedy: "Nothing was stored, and nothing of it ever will be: send again."
+        "Write discarded during failover",
+        means: "The primary changed before the write reached a quorum, and the new primary overwrote the log entry.",
+        remedy: "The write was not stored and never will be. Retry it."
     )
 }

@@ -5,81 +5,81 @@ extension ProblemType {
     static let requestTimeout = ProblemType(
         "request-timeout",
         .requestTimeout,
-        "The request did not arrive in time",
-        means: "The header and body must arrive within 30 seconds.",
-        remedy: "Send again. Nothing of the request was acted on."
+        "Timed out reading the request",
+        means: "The headers and body must arrive within 30 seconds.",
+        remedy: "The request had no effect. Retry it."
     )
 
     static let lengthRequired = ProblemType(
         "length-required",
         .lengthRequired,
-        "The length of the body is not known",
+        "Content length required",
         means: "The request has a body but neither `Content-Length` nor `Transfer-Encoding: chunked`.",
-        remedy: "Send one of the two. HTTP libraries do so by themselves."
+        remedy: "Set one of these headers. Most HTTP libraries do so automatically."
     )
 
     static let bodyTooLarge = ProblemType(
         "body-too-large",
         .contentTooLarge,
         "The body is too large",
-        means: "The body has more bytes than `limit`. It leaves room for a message of the greatest size with every "
-            + "character escaped.",
-        remedy: "Send less, or have the operator raise `--max-message` on every node: the limit follows from it."
+        means: "The body exceeds `limit` bytes, which is enough for a maximum-size message with every character "
+            + "escaped.",
+        remedy: "Send a smaller body, or raise `--max-message`, which determines the limit, on every node."
     )
 
     static let messageTooLarge = ProblemType(
         "message-too-large",
         .contentTooLarge,
         "The message is too large",
-        means: "The field `content` has more bytes of UTF-8 than `limit`.",
-        remedy: "Send less, or have the operator raise `--max-message` on every node."
+        means: "The UTF-8 encoding of `content` exceeds `limit` bytes.",
+        remedy: "Send a smaller message, or raise `--max-message` on every node."
     )
 
     static let tooManyMessages = ProblemType(
         "too-many-messages",
         .contentTooLarge,
-        "Too many messages at once",
+        "The batch is too large",
         means: "The request has more messages than `limit`.",
-        remedy: "Nothing was stored. Send them in several requests."
+        remedy: "Nothing was stored. Split the batch into several requests."
     )
 
     static let urlTooLong = ProblemType(
         "url-too-long",
         .uriTooLong,
         "The URL is too long",
-        means: "The URL has more than 8 KiB.",
-        remedy: "Send a shorter one."
+        means: "The URL exceeds 8 KiB.",
+        remedy: "Shorten the URL."
     )
 
     static let headersTooLarge = ProblemType(
         "headers-too-large",
         .requestHeaderFieldsTooLarge,
-        "The header is too large",
-        means: "There are more than 100 header fields, or they have more than 16 KiB together.",
-        remedy: "Send fewer or shorter ones."
+        "The headers are too large",
+        means: "The request has more than 100 headers, or their total size exceeds 16 KiB.",
+        remedy: "Send fewer or shorter headers."
     )
 
     static let unsupportedTransferEncoding = ProblemType(
         "unsupported-transfer-encoding",
         .notImplemented,
-        "Unknown transfer encoding",
-        means: "The only `Transfer-Encoding` that this server reads is `chunked`.",
-        remedy: "Send the body as it is, with its length or chunked."
+        "Unsupported transfer encoding",
+        means: "The only supported `Transfer-Encoding` is `chunked`.",
+        remedy: "Send the body with `Content-Length` or `Transfer-Encoding: chunked`."
     )
 
     static let unsupportedVersion = ProblemType(
         "unsupported-http-version",
         .httpVersionNotSupported,
-        "Unknown version of HTTP",
-        means: "This server speaks HTTP/1.1, and HTTP/1.0.",
-        remedy: "Send HTTP/1.1. Behind a proxy, have it do so."
+        "Unsupported HTTP version",
+        means: "The server supports HTTP/1.1 and HTTP/1.0.",
+        remedy: "Configure the client or proxy to use HTTP/1.1."
     )
 
     static let tooManyConnections = ProblemType(
         "too-many-connections",
         .serviceUnavailable,
         "Too many connections",
-        means: "The node serves as many connections as it is set to.",
-        remedy: "Send again in a second, to another node if there is one. Reuse connections."
+        means: "The node has reached its connection limit.",
+        remedy: "Retry in a second, or use another node. Reuse connections."
     )
 }

@@ -5,61 +5,56 @@ extension ProblemType {
     static let primaryKnown = ProblemType(
         "primary-known",
         .conflict,
-        "There is a primary",
-        means: "`POST /promote` lets one node go on alone after a cluster has lost too many. This node is the "
-            + "primary or knows it, so nothing is lost.",
-        remedy: "Nothing changed. To change the primary of a cluster that works, use `POST /leader`."
+        "The cluster has a primary",
+        means: "`POST /promote` recovers a cluster that has lost its quorum. This cluster still has a primary.",
+        remedy: "Nothing changed. To transfer leadership in a healthy cluster, use `POST /leader`."
     )
 
     static let otherEpoch = ProblemType(
         "other-epoch",
         .conflict,
-        "The cluster is in another epoch",
-        means: "Each promotion begins an epoch, and the request names the epoch that its sender saw. Another "
-            + "promotion was made since.",
-        remedy: "Nothing changed. Look at `/status` of every node again before you decide."
+        "Epoch mismatch",
+        means: "The epoch in the request is not the current one. Each forced promotion starts a new epoch.",
+        remedy: "Nothing changed. Check `/status` on every node for another promotion before you retry."
     )
 
     static let notPromotable = ProblemType(
         "not-promotable",
         .conflict,
-        "This node can't go on alone",
-        means: "Only a voter that holds messages can go on alone. This node is a witness or a learner, was removed, "
-            + "or has lost what it promised.",
-        remedy: "Nothing changed. Promote another node; `members` of `/status` has each one's kind."
+        "This node can't be promoted",
+        means: "Only a voter that stores messages can be promoted. This node is a witness or a learner, was removed, "
+            + "or has lost its persistent state.",
+        remedy: "Nothing changed. Promote another voter from `members` in `/status`."
     )
 
     static let lossNotAccepted = ProblemType(
         "loss-not-accepted",
         .conflict,
-        "Messages may be missing here",
-        means: "Messages could be acknowledged without this node, so some of them may be missing here. `detail` says "
-            + "up to which id it has all of them. The others are on the lost nodes, and their ids may be given to "
-            + "new messages.",
-        remedy: "Nothing changed. If there is any way, bring a lost node back. If there is none, promote the "
-            + "survivor with the greatest `lastTerm` in `/status`, and among equal ones the one with the "
-            + "greatest `lastIndex`: repeat the request there with `\"acceptLoss\":true` (`tandem promote "
-            + "--accept-loss`)."
+        "Promotion may lose messages",
+        means: "The cluster may have acknowledged messages that this node never received. `detail` gives the id up to "
+            + "which its log is complete. Promotion discards the missing messages, and their ids may be reused.",
+        remedy: "Nothing changed. Restore a lost node if possible. Otherwise choose the survivor with the highest "
+            + "`lastTerm` in `/status`, breaking ties by `lastIndex`, and repeat the request there with "
+            + "`\"acceptLoss\":true` (`tandem promote --accept-loss`)."
     )
 
     static let promotedApart = ProblemType(
         "promoted-apart",
         .conflict,
-        "Two nodes went on apart",
-        means: "A promoted node met another one that had gone on without it. Either both were promoted, or the other "
-            + "one may have acknowledged messages that the promoted one never got. Their messages can't be merged, "
-            + "so the nodes that notice this stop: they only serve stale reads.",
-        remedy: "Choose whose messages to keep; `?consistency=stale` shows what each knows to be acknowledged. Stop "
-            + "the other node, set its data directory aside, and restart the one you keep. Then remove the "
-            + "other (`tandem member remove`), and start it with an empty directory and `--join`."
+        "Split brain detected",
+        means: "A promoted node contacted a node that had continued independently: both were promoted, or the other "
+            + "node may have acknowledged messages that the promoted node lacks. The logs can't be merged, so nodes "
+            + "that detect the conflict serve only stale reads.",
+        remedy: "Compare the nodes' messages with `?consistency=stale` and choose a node to keep. Stop the other node, "
+            + "move its data directory aside, and restart the node you keep. Then remove the other node (`tandem "
+            + "member remove`) and start it with an empty directory and `--join`."
     )
 
     static let promotionTooSoon = ProblemType(
         "promotion-too-soon",
         .serviceUnavailable,
-        "It is too soon to promote",
-        means: "This node heard a primary, or was started, so recently that the others may still elect one by "
-            + "themselves.",
-        remedy: "Nothing changed. Wait a second; if there is still no primary, send again."
+        "Too soon to promote",
+        means: "This node started or heard from a primary very recently, so an election may still succeed.",
+        remedy: "Nothing changed. Wait a second, and retry if there is still no primary."
     )
 }

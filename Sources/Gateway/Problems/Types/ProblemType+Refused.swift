@@ -7,54 +7,50 @@ extension ProblemType {
         .unprocessableContent,
         "The body is invalid",
         means: "The body is JSON but not an object (or an array of them), a malformed form, or not UTF-8.",
-        remedy: "Send one object: to `/messages`, for example, "
-            + "`{\"sender\":\"alice\",\"recipient\":\"bob\",\"content\":\"hello\"}`."
+        remedy: "Send a JSON object, such as `{\"sender\":\"alice\",\"recipient\":\"bob\",\"content\":\"hello\"}`."
     )
 
     static let invalidField = ProblemType(
         "invalid-field",
         .unprocessableContent,
-        "A field is not valid",
-        means: "The field of the body named in `field` is missing, has the wrong type, is too long, is given twice, "
-            + "is set by the server, or does not exist.",
-        remedy: "`detail` says which. In a message, `sender` and `recipient` have 1 to 256 bytes and no control "
-            + "characters; `content` is any string up to `--max-message`; `id`, `timestamp` and `hlc` are the "
-            + "server's."
+        "Invalid field",
+        means: "The body field named in `field` is missing, unknown, duplicated, read-only, too long or of the wrong "
+            + "type.",
+        remedy: "See `detail`. `sender` and `recipient` must be 1 to 256 bytes without control characters, and "
+            + "`content` a string of up to `--max-message` bytes. The server assigns `id`, `timestamp` and `hlc`."
     )
 
     static let keyReused = ProblemType(
         "key-reused",
         .unprocessableContent,
-        "The key was used for something else",
-        means: "Another request is already stored under this `Idempotency-Key`. A key stands for one request.",
-        remedy: "Nothing was stored. Use another key for another message; repeat the same message unchanged, "
-            + "byte for byte."
+        "Idempotency key reused",
+        means: "This `Idempotency-Key` was already used for a different request.",
+        remedy: "Nothing was stored. Use a new key for a new message, and do not modify a message when you retry it."
     )
 
     static let foreignPage = ProblemType(
         "foreign-page",
         .forbidden,
-        "A web page elsewhere may not do this",
-        means: "A browser sent this request for a page of another origin, and did not have to ask first. So any page "
-            + "that its reader was lured to could send it.",
-        remedy: "Send JSON from web pages, and have the operator allow their origin with `--cors-origin`."
+        "Cross-origin request rejected",
+        means: "A browser sent a cross-origin request that needs no CORS preflight. The node rejects such requests to "
+            + "prevent cross-site request forgery.",
+        remedy: "Send JSON from web pages, and allow their origin with `--cors-origin`."
     )
 
     static let tooManyCopies = ProblemType(
         "too-many-copies",
         .unprocessableContent,
         "More copies than voters",
-        means: "`copies` asks for more copies than the cluster has members that can hold one (`limit`).",
-        remedy: "Ask for fewer, or let the operator add voters."
+        means: "`copies` exceeds the number of voters that store messages (`limit`).",
+        remedy: "Request fewer copies, or add voters."
     )
 
     static let conflictingParameters = ProblemType(
         "conflicting-parameters",
         .unprocessableContent,
-        "The parameters exclude each other",
-        means: "Each parameter of the URL is valid by itself, but not together with the others. `detail` says which "
-            + "exclude each other.",
-        remedy: "Leave one of them out."
+        "Conflicting parameters",
+        means: "The query parameters named in `detail` can't be combined.",
+        remedy: "Remove one of the parameters."
     )
 
     static let preconditionFailed = ProblemType(
@@ -69,29 +65,25 @@ extension ProblemType {
     static let unknownHost = ProblemType(
         "unknown-host",
         .misdirectedRequest,
-        "The node does not answer for this host",
-        means: "The header field `Host` is neither an address nor a name of this node. Without this check, any web "
-            + "page could use a node that its reader can reach (DNS rebinding).",
-        remedy: "Use the node's address or its own name, or have the operator add the name with `--host`."
+        "Host not allowed",
+        means: "The `Host` header is neither an IP address nor a configured name. This check prevents DNS rebinding.",
+        remedy: "Use the node's IP address or advertised name, or allow the name with `--host`."
     )
 
     static let anotherCluster = ProblemType(
         "another-cluster",
         .misdirectedRequest,
         "The node belongs to another cluster",
-        means: "The client names the cluster that it works with in the header field `Tandem-Cluster`, and this node "
-            + "belongs to another one. The client was given URLs of both.",
-        remedy: "Nothing was done. Give the client the URLs of one cluster; `cluster.id` of `GET /status` tells which "
-            + "nodes belong together. If they should be one, a node may have lost its data directory and formed a "
-            + "cluster of its own: start it with an empty directory, `--join` and `--rejoin`."
+        means: "The `Tandem-Cluster` header does not match this node's cluster. The client has URLs of two clusters.",
+        remedy: "The request had no effect. Use only nodes with the same `cluster.id` in `GET /status`. If a node lost "
+            + "its data and formed a new cluster, start it with an empty directory, `--join` and `--rejoin`."
     )
 
     static let foreignPeer = ProblemType(
         "foreign-peer",
         .conflict,
         "Not a peer of this cluster",
-        means: "Internal: the request names a cluster that this node is not in, or a member it does not know.",
-        remedy: "Nothing for a client to do. Operators: check that every node lists the same members, and that no "
-            + "node came back with another data directory."
+        means: "Internal: the peer request came from another cluster or an unknown member.",
+        remedy: "Operators: check that every node lists the same members and uses its original data directory."
     )
 }

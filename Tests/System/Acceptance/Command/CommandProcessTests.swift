@@ -61,8 +61,8 @@ final class CommandProcessTests: CommandTestCase {
         XCTAssertEqual(
             result.errors,
             """
-            tandem: waiting: nobody listens at http://127.0.0.1:9
-            tandem: nobody listens at http://127.0.0.1:9
+            tandem: waiting: connection refused by http://127.0.0.1:9
+            tandem: connection refused by http://127.0.0.1:9
 
             """
         )
@@ -87,7 +87,7 @@ final class CommandProcessTests: CommandTestCase {
         defer { process.terminate() }
         XCTAssertTrue(String(decoding: output.fileHandleForReading.availableData, as: UTF8.self).contains("before"))
         try await cluster.kill("a")
-        try await waitUntil { try String(contentsOfFile: errors, encoding: .utf8).contains("nobody listens at") }
+        try await waitUntil { try String(contentsOfFile: errors, encoding: .utf8).contains("connection refused") }
         try await cluster.restart("a")
         _ = try await client.send(from: "a", to: "b", content: "after")
         let rest = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)

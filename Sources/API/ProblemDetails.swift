@@ -1,10 +1,10 @@
-/// What a node says about an error: RFC 9457 problem details.
+/// An error response: RFC 9457 problem details.
 public struct ProblemDetails: Hashable, Codable, Sendable {
-    /// What became of a write.
+    /// The outcome of a failed write.
     public enum Outcome: String, Codable, Sendable {
-        /// Nothing is stored, and nothing of the request ever will be.
+        /// The write was not stored and never will be, so a retry is safe.
         case notAccepted = "not-accepted"
-        /// It may or may not be stored.
+        /// The write may or may not have been stored.
         case unknown
     }
 
@@ -12,40 +12,44 @@ public struct ProblemDetails: Hashable, Codable, Sendable {
     public struct Node: Hashable, Codable, Sendable {
         /// The node's name, such as `a`.
         public let id: String
-        /// The URL at which it listens.
+        /// The advertised URL.
         public let url: String
+
+        package init(id: String, url: String) { (self.id, self.url) = (id, url) }
     }
 
-    /// The type of the problem: a path on the node that leads to an explanation, such as `/problems/no-primary`.
+    /// The problem type, as the path of its documentation on the node, such as `/problems/no-primary`.
     public let type: String
-    /// The type in a few words.
+    /// A short summary of the problem type.
     public let title: String
     /// The HTTP status.
     public let status: Int
-    /// A sentence about this occurrence.
+    /// An explanation of this occurrence.
     public let detail: String?
     /// The path of the request.
     public let instance: String?
-    /// What became of a write; nil for reads.
+    /// The outcome of a write, or nil for a read.
     public let outcome: Outcome?
-    /// The name of the wrong field.
+    /// The name of the invalid field.
     public let field: String?
-    /// The position of the wrong message among several, from 1.
+    /// The 1-based position of the invalid message in a batch.
     public let position: Int?
-    /// The name of the wrong parameter.
+    /// The name of the invalid parameter.
     public let parameter: String?
-    /// The first message that is still kept, if the requested ones are not.
+    /// The oldest retained id, if the requested messages were deleted.
     public let firstId: UInt64?
-    /// The node that takes writes, if the one asked does not.
+    /// The primary, if the request must be sent there.
     public let primary: Node?
 
     /// The last part of `type`, such as `no-primary`.
     public var name: String { type.split(separator: "/").last.map(String.init) ?? type }
 }
 
+package typealias NodeAddress = ProblemDetails.Node
+
 extension ProblemDetails {
-    /// Messages that were asked for are no longer kept. A page has this as its answer; a stream reports it by an event.
-    init(firstKept: UInt64) {
+    /// The 410 response that corresponds to a stream's report of deleted messages.
+    package init(firstKept: UInt64) {
         self.init(
             type: "/problems/no-longer-kept",
             title: "The message is no longer kept",

@@ -1,74 +1,71 @@
-import ArgumentParser
 import Glibc
 
-/// A host and a port as people write them: `127.0.0.1:12345`, `[::1]:12345`, `tandem.example.org`. The only place that
-/// checks them.
-struct Authority: Hashable, Sendable {
+/// A host and an optional port: `127.0.0.1:12345`, `[::1]:12345`, `tandem.example.org`.
+package struct Authority: Hashable, Sendable {
     /// A name or an address; IPv6 without its brackets.
-    var host: String
+    package var host: String
     /// 1 to 65535; nil if none is written.
-    var port: UInt16?
+    package var port: UInt16?
 
-    init(host: String, port: UInt16?) {
+    package init(host: String, port: UInt16?) {
         self.host = host
         self.port = port
     }
 
-    /// - Throws: `ValidationError`, which says what is wrong and what is right.
-    init(parsing text: some StringProtocol) throws {
+    package init(parsing text: some StringProtocol) throws {
         let (hostText, portText) = try Self.parts(of: String(text))
         port = try portText.map(Self.port)
         host = String(hostText)
         if text.hasPrefix("[") || host.contains(":") {
-            guard Self.isAddress(host, AF_INET6) else { throw ValidationError("\(host) is no IPv6 address.") }
+            guard Self.isAddress(host, AF_INET6) else { throw AddressError("\(host) is not an IPv6 address.") }
             return
         }
-        guard !host.isEmpty else { throw ValidationError("The host is missing before the port.") }
+        guard !host.isEmpty else { throw AddressError("The host is missing before the port.") }
         guard !host.contains("*") else {
-            throw ValidationError("* stands for nothing here: write each host in full.")
+            throw AddressError("Wildcards are not supported: list each host.")
         }
         guard host.unicodeScalars.allSatisfy(Self.isPartOfName) else {
-            throw ValidationError("A host is a name or an IP address, and \"\(host)\" is neither.")
+            throw AddressError("\"\(host)\" is neither a host name nor an IP address.")
         }
         if host.allSatisfy({ $0.isNumber || $0 == "." }), !Self.isAddress(host, AF_INET) {
-            throw ValidationError("\(host) is no IPv4 address: that is four numbers from 0 to 255.")
+            throw AddressError("\(host) is not an IPv4 address: expected four numbers from 0 to 255.")
         }
     }
 
     /// The text in a URL.
-    var text: String {
+    package var text: String {
         let host = host.contains(":") ? "[\(host)]" : host
         return port.map { "\(host):\($0)" } ?? host
     }
 
     /// Whether it stands for every address of a machine, so that others can't use it.
-    var isWildcard: Bool { host == "0.0.0.0" || host == "::" }
+    package var isWildcard: Bool { host == "0.0.0.0" || host == "::" }
 
     private static func parts(of text: String) throws -> (host: Substring, port: Substring?) {
         if text.hasPrefix("[") {
             guard let end = text.firstIndex(of: "]") else {
-                throw ValidationError("The ] after the address is missing.")
+                throw AddressError("The ] after the address is missing.")
             }
             let rest = text[text.index(after: end)...]
             guard rest.isEmpty || rest.hasPrefix(":") else {
-                throw ValidationError("A port is written as [ADDRESS]:PORT.")
+                throw AddressError("Expected [ADDRESS]:PORT.")
             }
             return (text[text.index(after: text.startIndex)..<end], rest.isEmpty ? nil : rest.dropFirst())
         }
         guard let colon = text.lastIndex(of: ":") else { return (text[...], nil) }
         guard text.firstIndex(of: ":") == colon else {
-            throw ValidationError("An IPv6 address stands in brackets: [::1]:12345.")
+            throw AddressError("Enclose an IPv6 address in brackets: [::1]:12345.")
         }
         return (text[..<colon], text[text.index(after: colon)...])
     }
 
     private static func port(_ text: Substring) throws -> UInt16 {
-        guard !text.isEmpty else { throw ValidationError("The port is missing after the colon.") }
+        guard !text.isEmpty else { throw AddressError("The port is missing after the colon.") }
         guard text.utf8.allSatisfy({ (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }) else {
-            throw ValidationError("\"\(text)\" is no port: that is a number from 1 to 65535.")
+            throw AddressError("\"\(text)\" is not a port: expected a number from 1 to 65535.")
         }
         guard let port = UInt16(text), port > 0 else {
-            throw ValidationError("There is no port \(text): ports go from 1 to 65535.")
+            throw AddressError("Port \(text) is out of range: expected 1 to 65535.")
         }
         return port
     }
@@ -82,13 +79,11 @@ struct Authority: Hashable, Sendable {
         var address = in6_addr()
         return inet_pton(family, text, &address) == 1
     }
-}
 
-extension Authority {
     /// The host name by which clients address a node; `*` for any. A port beside it does not count.
-    static func hostName(parsing text: String) throws -> String {
+    package static func hostName(parsing text: String) throws -> String {
         guard !text.contains("://") else {
-            throw ValidationError("Write the host alone, without \(text.prefix { $0 != ":" })://.")
+            throw AddressError("Specify only the host, without \(text.prefix { $0 != ":" })://.")
         }
         if text != "*" { _ = try Authority(parsing: text) }
         return text

@@ -1,0 +1,57 @@
+/// The address of a node: `http://HOST:PORT`, without a path.
+package struct BaseURL: Hashable, Sendable {
+    private let authority: Authority
+
+    /// The URL without a trailing slash.
+    package var text: String { "http://\(authority.text)" }
+
+    /// Parses `http://HOST`, `http://HOST:PORT` or `HOST:PORT`.
+    package init(parsing argument: String) throws {
+        guard !argument.contains(",") else { throw AddressError("For several nodes, repeat the option.") }
+        let (scheme, address) = try Self.split(argument)
+        authority = try Authority(parsing: address)
+        guard scheme != nil || authority.port != nil else {
+            throw AddressError("The port is missing: use http://\(address):12345.")
+        }
+    }
+
+    /// Parses a URL that other machines will connect to.
+    package init(parsingReachable argument: String) throws {
+        try self.init(parsing: argument)
+        guard !authority.isWildcard else {
+            throw AddressError("\(authority.host) is a wildcard address: use an address that other nodes can reach.")
+        }
+    }
+
+    /// Whether `url` can be stored verbatim in the membership. Host and port are not parsed, because released nodes
+    /// accept forms that `Authority` rejects, such as IPv6 zones.
+    package static func isValidMemberURL(_ url: String) -> Bool {
+        guard let address = try? split(url).address, url == "http://\(address)" else { return false }
+        return (1...255).contains(address.utf8.count)
+            && address.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f && !"\\\"<>".utf8.contains($0) }
+    }
+
+    private static func split(_ url: String) throws -> (scheme: String?, address: Substring) {
+        var rest = url.drop(while: \.isWhitespace)
+        while rest.last?.isWhitespace == true { rest.removeLast() }
+        let scheme = rest.firstRange(of: "://").map { range in
+            defer { rest = rest[range.upperBound...] }
+            return rest[..<range.lowerBound].lowercased()
+        }
+        let address = rest.prefix { !"/?#".contains($0) }
+        guard scheme != "https" else { throw AddressError("Nodes don't support https: use http://\(address).") }
+        guard scheme == nil || scheme == "http" else { throw AddressError("The URL must start with http://.") }
+        guard ["", "/"].contains(rest.dropFirst(address.count)) else {
+            throw AddressError("The URL must not have a path or query: use http://\(address).")
+        }
+        guard !address.contains("@") else { throw AddressError("URLs can't contain user names: use http://HOST:PORT.") }
+        return (scheme, address)
+    }
+}
+
+/// An invalid URL, host or port.
+struct AddressError: Error, CustomStringConvertible {
+    let description: String
+
+    init(_ description: String) { self.description = description }
+}
