@@ -36,9 +36,9 @@ let package = Package(
     targets: [
         // The pure core.
         .target(name: "CChecksum"),
-        .target(name: "Raft", dependencies: ["CChecksum", collections], swiftSettings: rules),
-        .target(name: "Messaging", swiftSettings: rules),
-        .target(name: "Coding", dependencies: ["Messaging"], swiftSettings: rules),
+        .target(name: "Raft", dependencies: ["CChecksum", "Coding", collections], swiftSettings: rules),
+        .target(name: "Messaging", dependencies: ["Coding"], swiftSettings: rules),
+        .target(name: "Coding", swiftSettings: rules),
 
         // Threads of our own, for work that waits.
         .target(name: "CThreads"),
@@ -46,11 +46,11 @@ let package = Package(
         .target(name: "Threads", dependencies: ["CThreads"], swiftSettings: rules),
 
         // The thin shell, from the disk and the network up to the command.
-        .target(name: "Storage", dependencies: ["Raft"], swiftSettings: rules),
+        .target(name: "Storage", dependencies: ["Coding", "Raft"], swiftSettings: rules),
         // What replicas decide outside of Raft: the same in the server and in the simulator.
         .target(
             name: "Replica",
-            dependencies: ["Messaging", "Raft", "Storage", collections],
+            dependencies: ["Coding", "Messaging", "Raft", "Storage", collections],
             swiftSettings: rules
         ),
         .target(name: "SimulatedDisk", dependencies: ["Raft", "Storage"], swiftSettings: rules),
@@ -76,7 +76,7 @@ let package = Package(
         .target(
             name: "Node",
             dependencies: [
-                "CClock", "HTTPClient", "MessageIndex", "Messaging", "Raft", "Replica", "Storage", "Threads",
+                "CClock", "Coding", "HTTPClient", "MessageIndex", "Messaging", "Raft", "Replica", "Storage", "Threads",
                 collections, httpTypes, logging,
             ],
             swiftSettings: rules

@@ -1015,12 +1015,22 @@ paths:
       operationId: replicate
       tags: [internal]
       summary: Append log entries, or send a heartbeat.
-      requestBody: { $ref: '#/components/requestBodies/Peer' }
+      requestBody:
+        description: A heartbeat or an append, with its CRC-32C in `Content-Digest`. Until the receiver has sent `Accept-Post`, binary appends are labeled `application/json`.
+        required: true
+        content:
+          application/json:
+            schema: { type: object }
+          application/vnd.tandem.append:
+            schema: { type: string, format: binary, description: 'A JSON header followed by binary log entries. See docs/replication.md.' }
       responses: &peerResponses
         '200':
           description: The RPC reply.
           headers:
             Content-Digest: { $ref: '#/components/headers/Content-Digest' }
+            Accept-Post:
+              description: The media types that `/replicate` accepts. Only in its responses to JSON requests.
+              schema: { type: string }
           content:
             application/json:
               schema: { type: object }
@@ -1267,8 +1277,7 @@ components:
   requestBodies:
     Peer:
       description: |
-        Requests and replies carry the base64 CRC-32C of their body in `Content-Digest` (RFC 9530). On `/replicate`,
-        binary log entries can follow the JSON header.
+        Requests and replies carry the base64 CRC-32C of their body in `Content-Digest` (RFC 9530).
       required: true
       content:
         application/json:

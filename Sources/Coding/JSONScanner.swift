@@ -62,7 +62,16 @@ package struct JSONScanner {
 
     private var next: UInt8? { position < bytes.count ? bytes[position] : nil }
 
-    private func error(_ reason: String, at offset: Int? = nil) -> JSONSyntaxError {
+    /// The bytes that have not been read yet.
+    package var rest: ArraySlice<UInt8> { bytes[position...] }
+
+    /// Skips the next value if it is null, and returns whether it was.
+    package mutating func skipNull() throws(JSONSyntaxError) -> Bool {
+        skipWhitespace()
+        return next == UInt8(ascii: "n") ? try value() == .null : false
+    }
+
+    package func error(_ reason: String, at offset: Int? = nil) -> JSONSyntaxError {
         JSONSyntaxError(reason: reason, offset: offset ?? position, in: bytes)
     }
 
@@ -147,10 +156,9 @@ package struct JSONScanner {
         guard take(UInt8(ascii: close)) else { throw expected("',' or '\(close)'") }
     }
 
-    private mutating func word(_ word: StaticString) throws(JSONSyntaxError) {
-        let text = Array(word.description.utf8)
-        guard bytes[position...].starts(with: text) else { throw expected("a value") }
-        position += text.count
+    private mutating func word(_ word: String) throws(JSONSyntaxError) {
+        guard rest.starts(with: word.utf8) else { throw expected("a value") }
+        position += word.utf8.count
     }
 
     /// RFC 8259 §6.
@@ -281,7 +289,6 @@ extension JSONScanner {
 
     private var mistake: String? {
         guard let next else { return "the end of the text" }
-        let rest = bytes[position...]
         let isAfterComma = bytes[..<position].last { !$0.isJSONWhitespace } == UInt8(ascii: ",")
         if isAfterComma && "]}".utf8.contains(next) || next == UInt8(ascii: ",") && rest.dropFirst().isBlank {
             return "a trailing comma; remove it"

@@ -1,44 +1,23 @@
-package import Messaging
-
 /// Writes JSON directly into a byte buffer.
 extension [UInt8] {
     @inlinable package mutating func append(_ text: String) { append(contentsOf: text.utf8) }
 
     package mutating func append(decimal number: UInt64) { append(contentsOf: String(number).utf8) }
 
-    /// Members in the order of the documentation: id, sender, recipient, content, timestamp, hlc, expires.
-    package mutating func append(json message: Message) {
-        append("{\"id\":")
-        append(decimal: message.id)
-        append(",\"sender\":")
-        append(json: message.sender)
-        append(",\"recipient\":")
-        append(json: message.recipient)
-        append(",\"content\":")
-        append(json: message.content)
-        append(",\"timestamp\":\"")
-        append(contentsOf: message.timestamp.description.utf8)
-        append("\",\"hlc\":\"")
-        append(contentsOf: message.hlc.description.utf8)
-        if let moment = message.expires {
-            append("\",\"expires\":\"")
-            append(contentsOf: moment.description.utf8)
-        }
-        append("\"}")
+    /// Starts a member of the open object, after a comma unless it is the first.
+    package mutating func append(jsonKey name: String) {
+        if last != UInt8(ascii: "{") { append(UInt8(ascii: ",")) }
+        append(json: name)
+        append(UInt8(ascii: ":"))
     }
 
-    package mutating func append(json draft: Draft) {
-        append("{\"sender\":")
-        append(json: draft.sender)
-        append(",\"recipient\":")
-        append(json: draft.recipient)
-        append(",\"content\":")
-        append(json: draft.content)
-        if let expires = draft.expires {
-            append(",\"expires\":")
-            append(json: expires.description)
+    /// Like `append(json:)`, but also escapes DEL and the C1 controls, which terminals interpret.
+    package mutating func append(printableJSON text: String) {
+        var json: [UInt8] = []
+        json.append(json: text)
+        for scalar in String(decoding: json, as: UTF8.self).unicodeScalars {
+            if 0x7F...0x9F ~= scalar.value { append(control: UInt8(scalar.value)) } else { self += scalar.utf8 }
         }
-        append("}")
     }
 
     /// A string in quotes; escapes what RFC 8259 §7 wants escaped, and the line ends of Unicode: many programs end a
@@ -90,12 +69,13 @@ extension [UInt8] {
         case 0x0A: append("\\n")
         case 0x0D: append("\\r")
         case 0x09: append("\\t")
-        case 0..<0x20:
-            append("\\u00")
-            append(contentsOf: [Self.hexadecimalDigits[Int(byte >> 4)], Self.hexadecimalDigits[Int(byte & 0xF)]])
+        case 0..<0x20: append(control: byte)
         default: append(byte)
         }
     }
 
-    private static let hexadecimalDigits = [UInt8]("0123456789abcdef".utf8)
+    private mutating func append(control code: UInt8) {
+        append("\\u00")
+        for digit in [code >> 4, code & 0xF] { append(digit + (digit < 10 ? 0x30 : 0x57)) }
+    }
 }

@@ -1,3 +1,5 @@
+package import Coding
+
 /// The bytes of a state machine that a log goes on from, part of the disk and wire formats. Numbers are little-endian.
 ///
 /// ```
@@ -31,26 +33,24 @@ extension Broker {
     }
 
     /// Reads what `encodedAsBase` writes: a state machine whose log holds no message yet.
-    package init(base bytes: [UInt8]) throws(CommandCodingError) {
-        var reader = PayloadReader(bytes)
+    package init(base bytes: [UInt8]) throws(ByteCodingError) {
+        var reader = ByteReader(bytes[...])
         let version = try reader.number(bytes: 1)
         guard version == Self.version || version == Self.versionWithSections else {
-            throw CommandCodingError(
-                description: "the state has version \(version); known are up to \(Self.versionWithSections)"
-            )
+            throw ByteCodingError("unsupported snapshot version \(version)")
         }
         let applied = try reader.number(bytes: 8)
         let last = try reader.number(bytes: 8)
         let stamp = try reader.number(bytes: 8)
         var retentions: [Retention] = []
         if version == Self.versionWithSections {
-            try reader.readExtensions { tag, reader throws(CommandCodingError) in
+            try reader.readExtensions { tag, reader throws(ByteCodingError) in
                 guard tag == Self.retentionTag else { return false }
                 retentions = [Retention(since: applied, policy: try reader.policy())]
                 return true
             }
         }
-        guard reader.isAtEnd else { throw CommandCodingError(description: "the state is longer than it says") }
+        guard reader.isAtEnd else { throw ByteCodingError("the state has trailing bytes") }
         self.init(
             kept: RetainedMessages(after: applied, lastForgotten: last),
             lastID: last == 0 ? nil : last,
@@ -89,13 +89,11 @@ extension Broker {
     }
 
     /// Reads what `encodedAsCheckpoint` writes.
-    package init(checkpoint bytes: [UInt8]) throws(CommandCodingError) {
-        var reader = PayloadReader(bytes)
+    package init(checkpoint bytes: [UInt8]) throws(ByteCodingError) {
+        var reader = ByteReader(bytes[...])
         let version = try reader.number(bytes: 1)
         guard version == Self.checkpointVersion else {
-            throw CommandCodingError(
-                description: "the checkpoint has version \(version), not \(Self.checkpointVersion)"
-            )
+            throw ByteCodingError("the checkpoint has version \(version), not \(Self.checkpointVersion)")
         }
         let applied = try reader.number(bytes: 8)
         let after = try reader.number(bytes: 8)
@@ -109,7 +107,7 @@ extension Broker {
             retentions.append(Retention(since: try reader.number(bytes: 8), policy: try reader.policy()))
         }
         guard reader.isAtEnd, after <= applied, UInt64(others.count) <= applied - after else {
-            throw CommandCodingError(description: "the checkpoint is not what was written")
+            throw ByteCodingError("the checkpoint is corrupt")
         }
         self.init(
             kept: RetainedMessages(after: after, lastForgotten: lastForgotten, end: applied, others: others),

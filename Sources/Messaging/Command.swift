@@ -2,8 +2,3 @@
 package enum Command: Hashable, Sendable {
     case message(Draft, hlc: HybridTimestamp)
 }
-
-/// A payload that no version of Tandem up to this one writes.
-package struct CommandCodingError: Error, Hashable, Sendable, CustomStringConvertible {
-    package var description: String
-}

@@ -1,3 +1,5 @@
+package import Coding
+
 /// The bytes of a command, part of the disk and wire formats. Numbers are little-endian.
 ///
 /// ```
@@ -34,8 +36,7 @@ extension Command {
         payload.append(keyTag)
         payload.append(littleEndian: UInt64(5 + scope.count + text.count), bytes: 4)
         payload.append(littleEndian: UInt64(stored.count), bytes: 4)
-        payload.append(littleEndian: UInt64(scope.count), bytes: 1)
-        payload.append(contentsOf: scope)
+        payload.append(stored.key.scope, lengthBytes: 1)
         payload.append(contentsOf: text)
     }
 
@@ -43,7 +44,7 @@ extension Command {
     /// of the same write has it.
     ///
     /// - Throws: like `init(payload:)`, for the part that is read.
-    package static func key(of payload: [UInt8]) throws(CommandCodingError) -> StoredKey? {
+    package static func key(of payload: [UInt8]) throws(ByteCodingError) -> StoredKey? {
         guard var reader = try extensions(of: payload) else { return nil }
         while !reader.isAtEnd {
             guard try reader.number(bytes: 1) == UInt64(keyTag) else {
@@ -55,7 +56,7 @@ extension Command {
             let scope = try reader.text(lengthBytes: 1)
             let text = try reader.text(length: length - 5 - scope.utf8.count)
             guard count > 0, let key = IdempotencyKey(text, scope: scope) else {
-                throw CommandCodingError(description: "\"\(text)\" is no idempotency key")
+                throw ByteCodingError("\"\(text)\" is not a valid idempotency key")
             }
             return StoredKey(key: key, count: count)
         }
@@ -65,7 +66,7 @@ extension Command {
     /// Whether a message expires, read without decoding it.
     ///
     /// - Throws: like `init(payload:)`, for the part that is read.
-    package static func expires(_ payload: [UInt8]) throws(CommandCodingError) -> Bool {
+    package static func expires(_ payload: [UInt8]) throws(ByteCodingError) -> Bool {
         guard var reader = try extensions(of: payload) else { return false }
         while !reader.isAtEnd {
             if try reader.number(bytes: 1) == UInt64(expiryTag) { return true }
@@ -75,8 +76,8 @@ extension Command {
     }
 
     /// What follows the content of a message; nil for other commands.
-    private static func extensions(of payload: [UInt8]) throws(CommandCodingError) -> PayloadReader? {
-        var reader = PayloadReader(payload)
+    private static func extensions(of payload: [UInt8]) throws(ByteCodingError) -> ByteReader? {
+        var reader = ByteReader(payload[...])
         guard try reader.number(bytes: 1) == UInt64(messageKind) else { return nil }
         _ = try reader.number(bytes: 8)
         for lengthBytes in [2, 2, 4] { try reader.skip(lengthBytes: lengthBytes) }
@@ -90,12 +91,9 @@ extension Command {
         payload.reserveCapacity(17 + sender.count + recipient.count + content.count)
         payload.append(messageKind)
         payload.append(littleEndian: 0, bytes: 8)
-        payload.append(littleEndian: UInt64(sender.count), bytes: 2)
-        payload.append(contentsOf: sender)
-        payload.append(littleEndian: UInt64(recipient.count), bytes: 2)
-        payload.append(contentsOf: recipient)
-        payload.append(littleEndian: UInt64(content.count), bytes: 4)
-        payload.append(contentsOf: content)
+        payload.append(draft.sender, lengthBytes: 2)
+        payload.append(draft.recipient, lengthBytes: 2)
+        payload.append(draft.content, lengthBytes: 4)
         if let expiry = draft.expires {
             payload.append(expiryTag)
             payload.append(littleEndian: UInt64(Expiry.byteCount), bytes: 4)
@@ -115,24 +113,22 @@ extension Command {
     /// The clock reading, read without decoding the rest; nil if the payload is too short.
     package static func stamp(of payload: [UInt8]) -> HybridTimestamp? {
         guard payload.count >= stampRange.upperBound else { return nil }
-        var value: UInt64 = 0
-        for offset in 0..<8 { value |= UInt64(payload[stampRange.lowerBound + offset]) << (8 * UInt64(offset)) }
-        return HybridTimestamp(rawValue: value)
+        return HybridTimestamp(rawValue: payload.littleEndian(at: stampRange.lowerBound))
     }
 
     /// The clock reading of a message, read without decoding its content.
     ///
-    /// - Throws: `CommandCodingError` if the payload is no message.
-    package static func messageStamp(of payload: [UInt8]) throws(CommandCodingError) -> HybridTimestamp {
-        var reader = PayloadReader(payload)
+    /// - Throws: `ByteCodingError` if the payload is no message.
+    package static func messageStamp(of payload: [UInt8]) throws(ByteCodingError) -> HybridTimestamp {
+        var reader = ByteReader(payload[...])
         try requireMessage(&reader)
         return HybridTimestamp(rawValue: try reader.number(bytes: 8))
     }
 
-    private static func requireMessage(_ reader: inout PayloadReader) throws(CommandCodingError) {
+    private static func requireMessage(_ reader: inout ByteReader) throws(ByteCodingError) {
         let kind = try reader.number(bytes: 1)
         guard kind == UInt64(messageKind) else {
-            throw CommandCodingError(description: "command kind \(kind) is not known to this version")
+            throw ByteCodingError("command kind \(kind) requires a newer release")
         }
     }
 
@@ -141,8 +137,8 @@ extension Command {
     /// - Throws: like `init(payload:)`, for the part that is read.
     package static func parties(
         of payload: [UInt8]
-    ) throws(CommandCodingError) -> (sender: String, recipient: String)? {
-        var reader = PayloadReader(payload)
+    ) throws(ByteCodingError) -> (sender: String, recipient: String)? {
+        var reader = ByteReader(payload[...])
         guard try reader.number(bytes: 1) == UInt64(messageKind) else { return nil }
         _ = try reader.number(bytes: 8)
         let sender = try reader.text(lengthBytes: 2)
@@ -161,27 +157,20 @@ extension Command {
 
     /// Reads a payload.
     ///
-    /// - Throws: `CommandCodingError` for anything `payload` can't have written.
-    package init(payload: [UInt8]) throws(CommandCodingError) {
-        var reader = PayloadReader(payload)
+    /// - Throws: `ByteCodingError` for anything `payload` can't have written.
+    package init(payload: [UInt8]) throws(ByteCodingError) {
+        var reader = ByteReader(payload[...])
         try Self.requireMessage(&reader)
         let hlc = HybridTimestamp(rawValue: try reader.number(bytes: 8))
         let sender = try reader.text(lengthBytes: 2)
         let recipient = try reader.text(lengthBytes: 2)
         let content = try reader.text(lengthBytes: 4)
         var draft = Draft(sender: sender, recipient: recipient, content: content)
-        try reader.readExtensions { tag, reader throws(CommandCodingError) in
+        try reader.readExtensions { tag, reader throws(ByteCodingError) in
             guard tag == UInt64(Self.expiryTag) else { return false }
             draft.expires = try reader.expiry()
             return true
         }
         self = .message(draft, hlc: hlc)
-    }
-}
-
-extension [UInt8] {
-    /// The lowest `count` bytes of a number.
-    mutating func append(littleEndian value: UInt64, bytes count: Int) {
-        for offset in 0..<count { append(UInt8(truncatingIfNeeded: value >> (8 * UInt64(offset)))) }
     }
 }

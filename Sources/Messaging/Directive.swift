@@ -1,3 +1,5 @@
+package import Coding
+
 /// What an entry tells every node, whether or not it holds messages.
 package enum Directive: Hashable, Sendable {
     /// Sets how long messages are kept from here on.
@@ -33,13 +35,13 @@ extension Directive {
 
     /// Reads a payload.
     ///
-    /// - Throws: `CommandCodingError` for anything `payload` can't have written.
-    package init(payload: [UInt8]) throws(CommandCodingError) {
-        var reader = PayloadReader(payload)
+    /// - Throws: `ByteCodingError` for anything `payload` can't have written.
+    package init(payload: [UInt8]) throws(ByteCodingError) {
+        var reader = ByteReader(payload[...])
         switch try reader.number(bytes: 1) {
         case Self.retainKind: self = .retain(try reader.policy())
         case Self.forgetKind: self = .forget(through: try reader.number(bytes: 8))
-        case let kind: throw CommandCodingError(description: "directive \(kind) is not known to this version")
+        case let kind: throw ByteCodingError("directive \(kind) requires a newer release")
         }
         try reader.skipExtensions()
     }
@@ -53,8 +55,8 @@ extension [UInt8] {
     }
 }
 
-extension PayloadReader {
-    mutating func policy() throws(CommandCodingError) -> RetentionPolicy {
+extension ByteReader {
+    mutating func policy() throws(ByteCodingError) -> RetentionPolicy {
         func limit(_ number: UInt64) -> UInt64? { number == 0 ? nil : number }
         return RetentionPolicy(
             maxAge: limit(try number(bytes: 8)),

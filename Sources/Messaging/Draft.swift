@@ -39,11 +39,11 @@ package struct Draft: Hashable, Sendable {
     /// Why `name` can't be a sender or recipient; nil if it can.
     package static func partyViolation(_ name: String) -> String? {
         let bytes = name.utf8
-        if bytes.isEmpty { return "is empty; it needs 1 to \(partyBytesMax) bytes" }
+        if bytes.isEmpty { return "is empty; it must have 1 to \(partyBytesMax) bytes" }
         if bytes.count > partyBytesMax { return "has \(bytes.count) bytes; at most \(partyBytesMax) are allowed" }
         // Unicode's control characters, of which there will never be others.
         if name.unicodeScalars.contains(where: { $0.value < 0x20 || (0x7F...0x9F).contains($0.value) }) {
-            return "has a control character"
+            return "contains a control character"
         }
         return nil
     }

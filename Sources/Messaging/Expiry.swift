@@ -1,3 +1,5 @@
+import Coding
+
 /// How long a message is good for. Afterwards nobody is given it, and it is soon removed.
 public enum Expiry: Hashable, Sendable {
     /// For this long after the primary took the message.
@@ -85,12 +87,12 @@ extension Expiry {
     }
 }
 
-extension PayloadReader {
+extension ByteReader {
     /// Later moments than can be written count as the latest one.
-    mutating func expiry() throws(CommandCodingError) -> Expiry {
+    mutating func expiry() throws(ByteCodingError) -> Expiry {
         let form = try number(bytes: 1)
         let milliseconds = min(try number(bytes: 8), Timestamp.latest.millisecondsSinceEpoch)
-        guard form <= 1 else { throw CommandCodingError(description: "an expiry of form \(form) is not known") }
+        guard form <= 1 else { throw ByteCodingError("unsupported expiry type \(form)") }
         return form == 0
             ? .at(Timestamp(millisecondsSinceEpoch: milliseconds)) : .after(.milliseconds(Int64(milliseconds)))
     }

@@ -48,7 +48,7 @@ extension HybridTimestamp: Codable {
         guard let reading = HybridTimestamp(text) else {
             throw DecodingError.dataCorruptedError(
                 in: container,
-                debugDescription: "not a hybrid clock reading of 16 hexadecimal digits: \(text)"
+                debugDescription: "not a hybrid timestamp of 16 hexadecimal digits: \(text)"
             )
         }
         self = reading

@@ -7,7 +7,7 @@ public enum StartTime: Hashable, Sendable, CustomStringConvertible {
 
     /// The accepted forms, for error messages.
     package static let forms =
-        "a time such as 2026-12-18T09:30:00Z, a day such as 2026-12-18, or how long ago, such as 10m, 2h or 7d"
+        "a time such as 2026-12-18T09:30:00Z, a date such as 2026-12-18, or an age such as 10m, 2h or 7d"
 
     /// Parses one of `forms`.
     package init?(lenient text: String) {

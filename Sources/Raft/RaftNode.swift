@@ -95,7 +95,7 @@ package struct RaftNode: ~Copyable, Sendable {
         if log.lastEntry.term > hardState.term {
             halt(
                 .hardStateOlderThanLog,
-                "the log ends in term \(log.lastEntry.term), the vote file in \(hardState.term): it is an old copy"
+                "the log ends in term \(log.lastEntry.term), but the vote file is stale at term \(hardState.term)"
             )
         }
     }

@@ -1,3 +1,4 @@
+import Coding
 import Raft
 
 /// The common form of files that can be made again: a magic and a version first, and a checksum over everything last.

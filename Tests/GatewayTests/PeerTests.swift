@@ -37,6 +37,17 @@ class PeerTests: GatewayTestCase {
         }
     }
 
+    func testOnlyReplicateAdvertisesAndAcceptsBinaryAppends() async throws {
+        replica.update { $0.peerResponse = .answer(Array("{}".utf8), sender: "b") }
+        let type = "application/vnd.tandem.append"
+        for path in PeerPath.all {
+            let plain = try await ask(.post, path, Self.json, "{}")
+            XCTAssertEqual(plain.header("Accept-Post"), path == "/replicate" ? "application/json, \(type)" : nil)
+            let binary = try await ask(.post, path, [.contentType: type], "{}")
+            XCTAssertEqual(binary.status, path == "/replicate" ? 200 : 415)
+        }
+    }
+
     func testWantsJSON() async throws {
         try assertProblem(
             try await ask(.post, "/replicate", [.contentType: "text/plain"], "{}"),

@@ -163,7 +163,7 @@ final class AddedNodeTests: XCTestCase {
             from: WireIdentity(MemberIdentity(id: "a", incarnation: Incarnation(1))),
             to: WireIdentity(MemberIdentity(id: node, incarnation: Incarnation(incarnation))),
             hlc: .zero,
-            body: 1
+            body: ReplicateBody()
         )
         let body = try WireJSON.encode(envelope)
         let answered = expectation(description: "an answer")

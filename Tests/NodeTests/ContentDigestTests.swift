@@ -45,7 +45,7 @@ final class ContentDigestTests: XCTestCase {
         response.body = Self.damaged(content)
         XCTAssertEqual(try WireJSON.decode(VoteReplyBody.self, from: response.body).term, 6, "it can be read")
         XCTAssertThrowsError(try WireJSON.decode(VoteReplyBody.self, from: response)) { error in
-            XCTAssertTrue("\(error)".contains("damaged on the way"), "\(error)")
+            XCTAssertTrue("\(error)".contains("corrupted in transit"), "\(error)")
         }
         response.headers[ContentDigest.fieldName] = nil
         XCTAssertThrowsError(try WireJSON.decode(VoteReplyBody.self, from: response))

@@ -211,7 +211,7 @@ final class WireCodingTests: XCTestCase {
     private func assertSurvives(
         _ request: RPCRequest,
         _ path: String,
-        _ body: some WireValue,
+        _ body: some WireRecord,
         followedBy bytes: [UInt8] = [],
         line: UInt = #line
     ) throws {
@@ -223,7 +223,7 @@ final class WireCodingTests: XCTestCase {
     }
 
     private func encoded(
-        _ body: some WireValue,
+        _ body: some WireRecord,
         to receiver: MemberIdentity,
         _ epoch: EpochMetadata? = nil
     ) throws -> [UInt8] {

@@ -32,13 +32,15 @@ final class WireValueTests: XCTestCase {
 
     func testWholeNumbers() throws {
         for number in [.min, -10, -1, 0, 9, 10, .max] as [Int64] {
-            XCTAssertEqual(try Int64(json: Array("\(number)".utf8)[...]), number)
+            XCTAssertEqual(try WireJSON.decode(Int64.self, from: Array("\(number)".utf8)), number)
         }
-        XCTAssertEqual(try UInt64(json: Array("\(UInt64.max)".utf8)[...]), .max)
-        for text in ["", "-", "-0", "+7", "007", "1.0", "1e3", "7 ", "0x7", "٣", "9223372036854775808"] {
-            XCTAssertThrowsError(try Int64(json: Array(text.utf8)[...]), text)
+        XCTAssertEqual(try WireJSON.decode(UInt64.self, from: Array("\(UInt64.max)".utf8)), .max)
+        for text in ["", "-", "+7", "007", "1.0", "1e3", "7 7", "0x7", "٣", "9223372036854775808"] {
+            XCTAssertThrowsError(try WireJSON.decode(Int64.self, from: Array(text.utf8)), text)
         }
-        for text in ["-1", "256", "1000"] { XCTAssertThrowsError(try UInt8(json: Array(text.utf8)[...]), text) }
+        for text in ["-1", "256", "1000"] {
+            XCTAssertThrowsError(try WireJSON.decode(UInt8.self, from: Array(text.utf8)), text)
+        }
     }
 
     func testUnknownMembersAndNullsAreIgnored() throws {
@@ -56,35 +58,24 @@ final class WireValueTests: XCTestCase {
         let reply = try WireJSON.decode(ReplicateReplyBody.Append.self, from: Array(json.utf8))
         XCTAssertEqual(reply.term, 7)
         XCTAssertEqual(reply.match, 8)
-        var members = try WireFieldReader(Array(deep.utf8)[...])
-        for depth in 1...6 {
-            XCTAssertEqual(try members.required("term", as: Int.self), depth)
-            if depth < 6 { members = try members.required("in", as: Inner.self).members }
-        }
     }
 
-    private struct Inner: WireObject {
-        var members: WireFieldReader
-
-        init(_ members: WireFieldReader) { self.members = members }
-
-        func write(to members: inout WireFieldWriter) {}
+    func testMissingRequiredFieldsAreNamed() throws {
+        let fields = ["term": 1, "commit": 2, "round": 3]
+        for name in fields.keys {
+            let json = try WireJSON.encode(fields.filter { $0.key != name })
+            XCTAssertThrowsError(try WireJSON.decode(ReplicateBody.Heartbeat.self, from: json)) {
+                XCTAssertTrue("\($0)".hasSuffix("the field \(name) is missing"), "\($0)")
+            }
+        }
     }
 
     func testTextsOfAllKinds() throws {
         for text in ["", "a", "Zoë\n\"\\\u{0}/", "http://[::1]:12345", "\u{1F600}"] {
-            XCTAssertEqual(
-                try WireJSON.decode(
-                    String.self,
-                    from: {
-                        var json: [UInt8] = []; try text.write(to: &json); return json
-                    }()
-                ),
-                text
-            )
+            XCTAssertEqual(try WireJSON.decode(String.self, from: WireJSON.encode(text)), text)
         }
-        XCTAssertEqual(try [String](json: Array(#"[ "a" , "b\u0063" ]"#.utf8)[...]), ["a", "bc"])
-        XCTAssertEqual(try [String](json: Array("[]".utf8)[...]), [])
+        XCTAssertEqual(try WireJSON.decode([String].self, from: Array(#"[ "a" , "b\u0063" ]"#.utf8)), ["a", "bc"])
+        XCTAssertEqual(try WireJSON.decode([String].self, from: Array("[]".utf8)), [])
     }
 
     func testClocksAreWrittenAndReadAsByEarlierNodes() throws {

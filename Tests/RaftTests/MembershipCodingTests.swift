@@ -50,12 +50,12 @@ final class MembershipCodingTests: XCTestCase {
     func testTrailingBytesAndUnsortedNamesAreErrors() {
         let bytes = MembershipCoding.encode(membership, cluster: cluster)
         XCTAssertThrowsError(try MembershipCoding.decode(bytes + [0])) {
-            XCTAssertEqual(($0 as? MembershipCoding.DecodingError)?.code, .endsLate)
+            XCTAssertEqual("\($0)", "trailing bytes")
         }
         let member: [UInt8] = [0] + [UInt8](repeating: 0, count: 8) + [1, 0, 97] + [0, 0]
         let header = [1] + [UInt8](repeating: 0, count: 16)
         XCTAssertThrowsError(try MembershipCoding.decode(header + [2, 0] + member + member)) {
-            XCTAssertEqual(($0 as? MembershipCoding.DecodingError)?.code, .unsorted)
+            XCTAssertEqual("\($0)", "duplicate or unsorted members")
         }
     }
 

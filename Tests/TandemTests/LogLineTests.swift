@@ -39,6 +39,10 @@ final class LogLineTests: XCTestCase {
         XCTAssertEqual(object["metadata"] as? [String: String], ["term": "4"])
     }
 
+    func testTerminalControlsAndLineSeparatorsAreEscaped() {
+        XCTAssertTrue(line("\u{1B}\u{7F}\u{9B}\u{2028}é").json.hasSuffix(#""\u001b\u007f\u009b\u2028é"}"#))
+    }
+
     func testJSONWithoutMetadataHasNoSuchKey() throws {
         let object = try JSONSerialization.jsonObject(with: Data(line("started").json.utf8)) as? [String: Any]
         XCTAssertEqual(object?.keys.sorted(), ["label", "level", "message", "time"])

@@ -8,8 +8,8 @@ final class BoundaryTests: XCTestCase {
 
     func testThePureCoreImportsNothingThatDoesInputOrOutput() throws {
         let allowed: [String: Set<String>] = [
-            "Raft": ["CChecksum", "DequeModule", "HeapModule"], "Messaging": [], "Coding": ["Messaging"],
-            "Replica": ["DequeModule", "Messaging", "Raft", "Storage"],
+            "Raft": ["CChecksum", "Coding", "DequeModule", "HeapModule"], "Messaging": ["Coding"], "Coding": [],
+            "Replica": ["Coding", "DequeModule", "Messaging", "Raft", "Storage"],
             "Simulation": [
                 "DequeModule", "HeapModule", "Messaging", "Raft", "Replica", "SimulatedDisk", "Storage",
                 "Synchronization",

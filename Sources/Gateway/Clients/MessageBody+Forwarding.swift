@@ -1,6 +1,7 @@
 import Coding
 import HTTPServer
 import HTTPTypes
+import Messaging
 
 extension MessageBody {
     /// Rewrites a request as uncompressed JSON. During a rolling upgrade, the primary may understand nothing else.

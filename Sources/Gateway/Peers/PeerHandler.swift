@@ -11,26 +11,24 @@ struct PeerHandler: Sendable {
 
     func handle(_ call: RoutedRequest) throws(Problem) {
         let exchange = call.exchange
-        try MediaType.requireJSON(exchange.request)
-        exchange.park(until: limit) {
-            Problem(.timedOut, "The node did not finish in time.").response(instance: nil, outcome: nil)
-        }
         let request = exchange.request
+        let isReplicate = request.path == PeerPath.replicate
+        let isBinary = isReplicate && request.header(.contentType) == AppendMediaType.name
+        if !isBinary || request.contentCoding != nil { try MediaType.requireJSON(request) }
+        exchange.park(until: limit) {
+            Problem(.timedOut, "The node timed out while processing the request.").response(instance: nil, outcome: nil)
+        }
         let digest = request.header(ContentDigest.fieldName)
         replica.handleRPC(path: request.path, body: request.body, digest: digest) { response in
             switch response {
             case .answer(let body, let sender):
                 exchange.tagConnection(sender.rawValue)
-                exchange.respond(
-                    Response(
-                        status: .ok,
-                        headers: [
-                            .contentType: MediaType.json, .cacheControl: "no-store",
-                            ContentDigest.fieldName: ContentDigest.fieldValue(of: body),
-                        ],
-                        body: body
-                    )
-                )
+                var headers: HTTPFields = [
+                    .contentType: MediaType.json, .cacheControl: "no-store",
+                    ContentDigest.fieldName: ContentDigest.fieldValue(of: body),
+                ]
+                if isReplicate && !isBinary { headers.append(AppendMediaType.advertisement) }
+                exchange.respond(Response(status: .ok, headers: headers, body: body))
             case .malformed(let reason): exchange.refuse(Problem(.badRequest, reason))
             case .foreign(let reason): exchange.refuse(Problem(.foreignPeer, reason))
             case .unavailable(let reason): exchange.refuse(Problem(.peerNotReady, reason))

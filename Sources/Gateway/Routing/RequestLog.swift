@@ -2,6 +2,7 @@ import Coding
 import HTTPServer
 import HTTPTypes
 import Logging
+import Messaging
 
 /// Logs each answered request, for nodes with `--log-level debug`.
 struct RequestLog: Sendable {

@@ -3,7 +3,9 @@ import Raft
 import Storage
 
 /// The content of `POST /repair`: a node can't read these entries of its own log, and asks for copies.
-package struct RepairBody: CodableWireValue {
+package struct RepairBody: CodableWireValue, WireRecord {
+    package static var empty: Self { Self(LogIndex(0)...LogIndex(0)) }
+
     package var first: UInt64
     package var last: UInt64
 

@@ -1,3 +1,4 @@
+import Coding
 import Dispatch
 import FoundationEssentials
 import Logging
@@ -62,7 +63,7 @@ final class RepairServer: Sendable {
             if range.lowerBound <= summary.base.index { reply.state = directory.base.map(RepairSnapshot.init) }
             let answer = ReplyEnvelope(from: WireIdentity(own), hlc: envelope.hlc, diskFull: false, body: reply)
             return .answer(try WireJSON.encode(answer), sender: NodeID(envelope.from.id))
-        } catch let error where error is DecodingError || error is WireFormatError {
+        } catch let error as JSONSyntaxError {
             return .malformed("invalid repair request: \(error)")
         } catch {
             logger.error("can't read the entries for a peer's repair request", metadata: ["error": "\(error)"])

@@ -14,6 +14,7 @@ final class PeerTransport: Sendable {
     private let ownBoots: EncodedBoots
     private let client: HTTPClient
     private let addresses: PeerDNSCache
+    private let mediaType = AppendMediaType()
     /// The address of this node.
     private let ownURL: String
     private let controlTimeout: Duration
@@ -73,6 +74,7 @@ final class PeerTransport: Sendable {
         client.send(outgoing) { [self] result in
             switch result {
             case .success(let response) where response.status == .ok:
+                if case .heartbeat = message.request { mediaType.record(response, from: message.receiver.incarnation) }
                 let times = clock.map { (sent: $0.sent, returned: Clocks.wallMicroseconds()) }
                 do {
                     report(try answer(to: message, response, times))
@@ -80,6 +82,7 @@ final class PeerTransport: Sendable {
                     report(RPCCompletion(of: message, .undelivered(reason: "invalid response: \(error)")))
                 }
             case .success(let response):
+                mediaType.record(nil, from: message.receiver.incarnation)
                 // The address may belong to another node now.
                 if response.status == .conflict { address.doubt() }
                 let text = String(decoding: response.body.prefix(300), as: UTF8.self)
@@ -87,6 +90,7 @@ final class PeerTransport: Sendable {
                 let isPeer = response.status == .serviceUnavailable
                 report(RPCCompletion(of: message, isPeer ? .notReady(reason: reason) : .undelivered(reason: reason)))
             case .failure(let error):
+                mediaType.record(nil, from: message.receiver.incarnation)
                 address.doubt()
                 let outcome: RPCCompletion.Outcome =
                     error.code == .refused ? .refused(reason: error.message) : .undelivered(reason: error.message)
@@ -101,9 +105,11 @@ final class PeerTransport: Sendable {
         let ipAddress = try findHost(of: message.url)
         let path: String
         let body: [UInt8]
+        var isBinary = false
         switch message.request {
         case .appendEntries(let append):
             path = PeerPath.replicate
+            isBinary = message.takesBytes && mediaType.isAccepted(by: message.receiver.incarnation)
             let entries = message.takesBytes ? EntryCoding.encode(append.entries) : nil
             body = try encode(ReplicateBody(append, entryBytes: entries?.count), message, clock) + (entries ?? [])
         case .heartbeat(let heartbeat):
@@ -129,6 +135,7 @@ final class PeerTransport: Sendable {
             address: ipAddress,
             path,
             body,
+            isBinary: isBinary,
             // The time for connecting, if there is no connection, and then for the answer.
             timeout: isAppend ? Self.appendTimeout : controlTimeout + answerTimeout,
             connectTimeout: controlTimeout,
@@ -149,7 +156,7 @@ final class PeerTransport: Sendable {
     private struct HostNotFound: Error {}
 
     private func encode(
-        _ body: some WireValue,
+        _ body: some WireRecord,
         _ message: OutboundRPC,
         _ clock: PeerClock?
     ) throws -> [UInt8] {

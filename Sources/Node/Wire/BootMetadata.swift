@@ -9,19 +9,11 @@ package struct BootMetadata: WireObject, Hashable {
     /// The number of the receiver's latest start that the sender has recorded; absent if it has recorded none.
     package var known: String?
 
-    init(own: [String], known: String?) {
-        self.own = own
-        self.known = known
-    }
+    package static var empty: Self { Self(own: [], known: nil) }
 
-    package init(_ members: WireFieldReader) throws {
-        own = try members.required("own")
-        known = try members.optional("known")
-    }
-
-    package func write(to members: inout WireFieldWriter) throws {
-        try members.write("own", own)
-        try members.write("known", known)
+    package mutating func code(_ field: inout some WireCoder) {
+        field("own", &own)
+        field("known", &known)
     }
 
     /// The receiver's latest start that the sender has recorded; nil if it has recorded none.

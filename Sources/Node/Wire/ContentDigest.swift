@@ -20,8 +20,9 @@ package enum ContentDigest {
 
     /// Why this content is not what was sent; nil if it is.
     package static func mismatch(of content: [UInt8], with value: String?) -> String? {
-        guard let value else { return "there is no Content-Digest" }
+        guard let value else { return "the Content-Digest header is missing" }
         let found = fieldValue(of: content)
-        return value == found ? nil : "it was damaged on the way: \(found), but Content-Digest is \(value)"
+        return value == found
+            ? nil : "the body was corrupted in transit: its checksum is \(found), but Content-Digest is \(value)"
     }
 }

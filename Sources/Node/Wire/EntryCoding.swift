@@ -1,3 +1,4 @@
+import Coding
 package import Raft
 
 /// Entries on their way between nodes. Each carries its chain value, so that the receiver can check it.
@@ -27,49 +28,24 @@ package enum EntryCoding {
     /// Decodes what `encode` made; nil for anything else. Chain values are not checked here.
     package static func decode(_ bytes: ArraySlice<UInt8>) -> [Entry]? {
         var entries: [Entry] = []
-        var position = bytes.startIndex
-        while position < bytes.endIndex {
-            guard bytes.endIndex - position >= headerBytes else { return nil }
-            let length = Int(bytes.littleEndian(UInt32.self, at: position))
-            let payloadStart = position + headerBytes
-            let flags = bytes[position + 25]
-            guard length <= bytes.endIndex - payloadStart, let kind = Entry.Kind(rawValue: bytes[position + 24]),
-                flags & ~(continues | payloadElsewhere) == 0
-            else { return nil }
-            var entry = Entry(
-                id: EntryID(
-                    term: Term(bytes.littleEndian(UInt64.self, at: position + 16)),
-                    index: LogIndex(bytes.littleEndian(UInt64.self, at: position + 8))
-                ),
-                kind: kind,
-                continues: flags & continues != 0,
-                payload: Array(bytes[payloadStart..<payloadStart + length]),
-                chain: ChainValue(bytes.littleEndian(UInt32.self, at: position + 4))
-            )
-            if flags & payloadElsewhere != 0 {
-                // Only a command can be without its payload, and then has no bytes.
-                guard kind == .command, length == 0 else { return nil }
-                entry.payloadElsewhere = true
-            }
+        var reader = ByteReader(bytes)
+        while !reader.isAtEnd {
+            guard let entry = try? entry(from: &reader) else { return nil }
             entries.append(entry)
-            position = payloadStart + length
         }
         return entries
     }
-}
 
-extension [UInt8] {
-    fileprivate mutating func append<Number: FixedWidthInteger>(littleEndian value: Number) {
-        for offset in 0..<Number.bitWidth / 8 { append(UInt8(truncatingIfNeeded: value >> Number(8 * offset))) }
-    }
-}
-
-extension ArraySlice<UInt8> {
-    fileprivate func littleEndian<Number: FixedWidthInteger>(_: Number.Type, at position: Int) -> Number {
-        var value: Number = 0
-        for offset in 0..<Number.bitWidth / 8 {
-            value |= Number(truncatingIfNeeded: self[position + offset]) << Number(8 * offset)
-        }
-        return value
+    private static func entry(from reader: inout ByteReader) throws(ByteCodingError) -> Entry? {
+        let (length, chain) = try (Int(reader.number(bytes: 4)), ChainValue(UInt32(reader.number(bytes: 4))))
+        let index = LogIndex(try reader.number(bytes: 8))
+        let id = EntryID(term: Term(try reader.number(bytes: 8)), index: index)
+        let (kind, flags) = try (Entry.Kind(rawValue: UInt8(reader.number(bytes: 1))), UInt8(reader.number(bytes: 1)))
+        guard let kind, flags & ~(continues | payloadElsewhere) == 0 else { return nil }
+        let payload = Array(try reader.take(length))
+        var entry = Entry(id: id, kind: kind, continues: flags & continues != 0, payload: payload, chain: chain)
+        entry.payloadElsewhere = flags & payloadElsewhere != 0
+        // Only a command's payload can be omitted.
+        return !entry.payloadElsewhere || kind == .command && length == 0 ? entry : nil
     }
 }

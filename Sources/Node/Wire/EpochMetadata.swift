@@ -8,6 +8,8 @@ package struct EpochMetadata: WireObject, Hashable {
     package var parent: String
     package var fork: UInt64
 
+    private init() { (number, id, parent, fork) = (0, "", "", 0) }
+
     /// Nil for the first epoch.
     init?(_ epoch: Epoch) {
         guard epoch != .initial else { return nil }
@@ -17,18 +19,13 @@ package struct EpochMetadata: WireObject, Hashable {
         fork = epoch.fork.rawValue
     }
 
-    package init(_ members: WireFieldReader) throws {
-        number = try members.required("number")
-        id = try members.required("id")
-        parent = try members.required("parent")
-        fork = try members.required("fork")
-    }
+    package static var empty: Self { Self() }
 
-    package func write(to members: inout WireFieldWriter) throws {
-        try members.write("number", number)
-        try members.write("id", id)
-        try members.write("parent", parent)
-        try members.write("fork", fork)
+    package mutating func code(_ field: inout some WireCoder) {
+        field("number", &number)
+        field("id", &id)
+        field("parent", &parent)
+        field("fork", &fork)
     }
 
     /// Nil if no such epoch can have begun.

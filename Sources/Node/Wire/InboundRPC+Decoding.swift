@@ -34,7 +34,7 @@ extension InboundRPC {
             case PeerPath.replicate:
                 let (envelope, entries) = try WireJSON.decodeHead(RequestEnvelope<ReplicateBody>.self, of: body)
                 guard let request = envelope.body.request(followedBy: entries) else {
-                    return .failure(Refusal(response: .malformed("neither entries nor a heartbeat")))
+                    return .failure(Refusal(response: .malformed("the body is not a valid append or heartbeat")))
                 }
                 return passOn(envelope, request, receiver, answering)
             case PeerPath.vote:
@@ -49,14 +49,14 @@ extension InboundRPC {
             case PeerPath.snapshot:
                 let envelope = try WireJSON.decode(RequestEnvelope<SnapshotBody>.self, from: body)
                 guard let request = envelope.body.request else {
-                    return .failure(Refusal(response: .malformed("the membership can't be read")))
+                    return .failure(Refusal(response: .malformed("the snapshot's membership is invalid")))
                 }
                 return passOn(envelope, request, receiver, answering)
             default:
-                return .failure(Refusal(response: .malformed("\(path) is not an internal path")))
+                return .failure(Refusal(response: .malformed("\(path) is not an internal endpoint")))
             }
         } catch {
-            return .failure(Refusal(response: .malformed("not an internal request: \(error)")))
+            return .failure(Refusal(response: .malformed("invalid peer request: \(error)")))
         }
     }
 
@@ -68,10 +68,10 @@ extension InboundRPC {
     ) -> Result<InboundRPC, Refusal> {
         if let refusal = refusal(of: envelope, receiver) { return .failure(refusal) }
         guard let from = envelope.from.identity else {
-            return .failure(Refusal(response: .malformed("an incarnation has up to 16 hexadecimal digits")))
+            return .failure(Refusal(response: .malformed("an incarnation must be 1 to 16 hexadecimal digits")))
         }
         guard let epoch = EpochMetadata.epoch(envelope.epoch) else {
-            return .failure(Refusal(response: .malformed("no such epoch can be")))
+            return .failure(Refusal(response: .malformed("the epoch is invalid")))
         }
         let question = ReplyEncoder.RequestContext(
             sender: from,
@@ -100,7 +100,7 @@ extension InboundRPC {
             return Refusal(response: .foreign("this node belongs to cluster \(receiver.cluster)"))
         }
         guard let to = envelope.to.identity else {
-            return Refusal(response: .malformed("an incarnation has up to 16 hexadecimal digits"))
+            return Refusal(response: .malformed("an incarnation must be 1 to 16 hexadecimal digits"))
         }
         guard to == receiver.member else {
             let (here, there) = (WireIdentity(receiver.member), envelope.to)

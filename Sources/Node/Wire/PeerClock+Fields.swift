@@ -1,54 +1,39 @@
-import Replica
-
-// How times are written and read.
+package import Replica
 
 extension PeerClock: WireObject {
-    package init(_ members: WireFieldReader) throws {
-        self.init(sent: try members.required("sent"), note: try members.required("note"))
-    }
+    package static var empty: Self { Self(sent: 0, note: .empty) }
 
-    package func write(to members: inout WireFieldWriter) throws {
-        try members.write("sent", sent)
-        try members.write("note", note)
+    package mutating func code(_ field: inout some WireCoder) {
+        field("sent", &sent)
+        field("note", &note)
     }
 }
 
 extension PeerClock.RequestMetadata: WireObject {
-    package init(_ members: WireFieldReader) throws {
-        self.init(exchange: try members.optional("exchange"), offsets: try members.optional("offsets"))
-    }
+    package static var empty: Self { Self() }
 
-    package func write(to members: inout WireFieldWriter) throws {
-        try members.write("exchange", exchange)
-        try members.write("offsets", offsets)
+    package mutating func code(_ field: inout some WireCoder) {
+        field("exchange", &exchange)
+        field("offsets", &offsets)
     }
 }
 
 extension ClockExchange: WireObject {
-    package init(_ members: WireFieldReader) throws {
-        self.init(
-            sent: try members.required("sent"),
-            received: try members.required("received"),
-            answered: try members.required("answered"),
-            returned: try members.required("returned")
-        )
-    }
+    package static var empty: Self { Self(sent: 0, received: 0, answered: 0, returned: 0) }
 
-    package func write(to members: inout WireFieldWriter) throws {
-        try members.write("sent", sent)
-        try members.write("received", received)
-        try members.write("answered", answered)
-        try members.write("returned", returned)
+    package mutating func code(_ field: inout some WireCoder) {
+        field("sent", &sent)
+        field("received", &received)
+        field("answered", &answered)
+        field("returned", &returned)
     }
 }
 
 extension PeerClock.ReplyMetadata: WireObject {
-    package init(_ members: WireFieldReader) throws {
-        self.init(received: try members.required("received"), answered: try members.required("answered"))
-    }
+    package static var empty: Self { Self(received: 0, answered: 0) }
 
-    package func write(to members: inout WireFieldWriter) throws {
-        try members.write("received", received)
-        try members.write("answered", answered)
+    package mutating func code(_ field: inout some WireCoder) {
+        field("received", &received)
+        field("answered", &answered)
     }
 }

@@ -1,7 +1,9 @@
 import Raft
 
 /// The content of `POST /read-index`.
-package struct ReadIndexBody: CodableWireValue {
+package struct ReadIndexBody: CodableWireValue, WireRecord {
+    package static var empty: Self { Self(ReadIndex(term: 0, round: 0)) }
+
     package var term: UInt64
     package var round: UInt64
 

@@ -1,3 +1,4 @@
+import Coding
 import Raft
 
 /// The content of `POST /replicate`: entries, or a heartbeat.
@@ -110,7 +111,7 @@ extension ReplicateBody {
     ///
     /// - Parameter bytes: what follows the JSON.
     func request(followedBy bytes: ArraySlice<UInt8> = []) -> RPCRequest? {
-        guard append?.entryBytes.map({ $0 == bytes.count }) ?? WireFieldReader.isBlank(bytes) else { return nil }
+        guard append?.entryBytes.map({ $0 == bytes.count }) ?? bytes.isBlank else { return nil }
         switch (append, heartbeat) {
         case (let append?, nil):
             guard (append.entries == nil) != (append.entryBytes == nil),

@@ -27,7 +27,7 @@ struct ReplyEncoder: Sendable {
             do {
                 return .answer(try encode(answer, question), sender: question.sender.id)
             } catch {
-                return .unavailable("the answer can't be encoded: \(error)")
+                return .unavailable("failed to encode the reply: \(error)")
             }
         }
     }

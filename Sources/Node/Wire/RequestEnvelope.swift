@@ -3,7 +3,7 @@ import Raft
 package import Replica
 
 /// The wire format of an RPC request: its body, sender, receiver and cluster.
-package struct RequestEnvelope<Body: WireValue>: WireObject {
+package struct RequestEnvelope<Body: WireRecord>: WireObject {
     package var cluster: String
     package var from: WireIdentity
     /// The intended receiver. A node that lost its disk and answers under the same name is another one.
@@ -69,7 +69,60 @@ package struct WireIdentity: WireObject, Hashable {
     package var id: String
     /// 16 hexadecimal digits.
     package var incarnation: String
+}
 
+extension RequestEnvelope {
+    package static var empty: Self { Self(cluster: "", from: .empty, to: .empty, hlc: .zero, body: .empty) }
+
+    package mutating func code(_ field: inout some WireCoder) {
+        field("cluster", &cluster)
+        field("from", &from)
+        field("to", &to)
+        field("epoch", &epoch)
+        field("boot", &boot)
+        field("knownBoot", &knownBoot)
+        field("starts", &boots)
+        field("hlc", &hlc)
+        field("clock", &clock)
+        field("url", &url)
+        field("addresses", &addresses)
+        field("body", &body)
+    }
+}
+
+extension EnvelopeHeader {
+    static var empty: Self { Self(cluster: "", from: .empty, to: .empty) }
+
+    mutating func code(_ field: inout some WireCoder) {
+        field("cluster", &cluster)
+        field("from", &from)
+        field("to", &to)
+    }
+}
+
+extension ReplyEnvelope {
+    package static var empty: Self { Self(from: .empty, hlc: .zero, diskFull: false) }
+
+    package mutating func code(_ field: inout some WireCoder) {
+        field("from", &from)
+        field("epoch", &epoch)
+        field("boot", &boot)
+        field("knownBoot", &knownBoot)
+        field("starts", &boots)
+        field("hlc", &hlc)
+        field("diskFull", &diskFull)
+        field("roomBytes", &roomBytes)
+        field("indexLags", &indexLags)
+        field("clock", &clock)
+        field("addresses", &addresses)
+        field("reads", &reads)
+        field("removed", &removed)
+        field("besideAnother", &besideAnother)
+        field("body", &body)
+    }
+}
+
+extension WireIdentity {
     init(_ identity: MemberIdentity) {
         id = identity.id.rawValue
         incarnation = identity.incarnation.rawValue.hexadecimal
@@ -79,100 +132,11 @@ package struct WireIdentity: WireObject, Hashable {
         guard let incarnation = UInt64(incarnation, radix: 16) else { return nil }
         return MemberIdentity(id: NodeID(id), incarnation: Incarnation(incarnation))
     }
-}
 
-extension RequestEnvelope {
-    package init(_ members: WireFieldReader) throws {
-        cluster = try members.required("cluster")
-        from = try members.required("from")
-        to = try members.required("to")
-        epoch = try members.optional("epoch")
-        boot = try members.required("boot")
-        knownBoot = try members.required("knownBoot")
-        boots = try members.optional("starts")
-        hlc = try members.required("hlc")
-        clock = try members.optional("clock")
-        url = try members.optional("url")
-        addresses = try members.optional("addresses")
-        body = try members.required("body")
-    }
+    package static var empty: Self { Self(id: "", incarnation: "") }
 
-    package func write(to members: inout WireFieldWriter) throws {
-        try members.write("cluster", cluster)
-        try members.write("from", from)
-        try members.write("to", to)
-        try members.write("epoch", epoch)
-        try members.write("boot", boot)
-        try members.write("knownBoot", knownBoot)
-        try members.write("starts", boots)
-        try members.write("hlc", hlc)
-        try members.write("clock", clock)
-        try members.write("url", url)
-        try members.write("addresses", addresses)
-        try members.write("body", body)
-    }
-}
-
-extension EnvelopeHeader {
-    init(_ members: WireFieldReader) throws {
-        cluster = try members.required("cluster")
-        from = try members.required("from")
-        to = try members.required("to")
-    }
-
-    func write(to members: inout WireFieldWriter) throws {
-        try members.write("cluster", cluster)
-        try members.write("from", from)
-        try members.write("to", to)
-    }
-}
-
-extension ReplyEnvelope {
-    package init(_ members: WireFieldReader) throws {
-        from = try members.required("from")
-        epoch = try members.optional("epoch")
-        boot = try members.required("boot")
-        knownBoot = try members.optional("knownBoot")
-        boots = try members.optional("starts")
-        hlc = try members.required("hlc")
-        diskFull = try members.required("diskFull")
-        roomBytes = try members.optional("roomBytes")
-        indexLags = try members.optional("indexLags")
-        clock = try members.optional("clock")
-        addresses = try members.optional("addresses")
-        reads = try members.optional("reads")
-        removed = try members.optional("removed")
-        besideAnother = try members.optional("besideAnother")
-        body = try members.optional("body")
-    }
-
-    package func write(to members: inout WireFieldWriter) throws {
-        try members.write("from", from)
-        try members.write("epoch", epoch)
-        try members.write("boot", boot)
-        try members.write("knownBoot", knownBoot)
-        try members.write("starts", boots)
-        try members.write("hlc", hlc)
-        try members.write("diskFull", diskFull)
-        try members.write("roomBytes", roomBytes)
-        try members.write("indexLags", indexLags)
-        try members.write("clock", clock)
-        try members.write("addresses", addresses)
-        try members.write("reads", reads)
-        try members.write("removed", removed)
-        try members.write("besideAnother", besideAnother)
-        try members.write("body", body)
-    }
-}
-
-extension WireIdentity {
-    package init(_ members: WireFieldReader) throws {
-        id = try members.required("id")
-        incarnation = try members.required("incarnation")
-    }
-
-    package func write(to members: inout WireFieldWriter) throws {
-        try members.write("id", id)
-        try members.write("incarnation", incarnation)
+    package mutating func code(_ field: inout some WireCoder) {
+        field("id", &id)
+        field("incarnation", &incarnation)
     }
 }

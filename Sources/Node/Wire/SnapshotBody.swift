@@ -2,7 +2,11 @@ package import FoundationEssentials
 import Raft
 
 /// The content of `POST /snapshot`: the state that the primary's log begins with.
-package struct SnapshotBody: CodableWireValue {
+package struct SnapshotBody: CodableWireValue, WireRecord {
+    package static var empty: Self {
+        Self(term: 0, lastTerm: 0, lastIndex: 0, chain: 0, membership: Data(), state: Data())
+    }
+
     package var term: UInt64
     package var lastTerm: UInt64
     package var lastIndex: UInt64
@@ -11,7 +15,9 @@ package struct SnapshotBody: CodableWireValue {
     package var membership: Data
     /// The state machine's own coding, as base64.
     package var state: Data
+}
 
+extension SnapshotBody {
     init(_ request: InstallSnapshot, cluster: ClusterID) {
         let snapshot = request.snapshot
         term = request.term.rawValue

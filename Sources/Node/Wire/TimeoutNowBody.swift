@@ -1,7 +1,9 @@
 import Raft
 
 /// The request and response body of `POST /take-over`.
-package struct TimeoutNowBody: CodableWireValue {
+package struct TimeoutNowBody: CodableWireValue, WireRecord {
+    package static var empty: Self { Self(TimeoutNow(term: 0)) }
+
     package var term: UInt64
 
     init(_ request: TimeoutNow) { term = request.term.rawValue }

@@ -1,7 +1,9 @@
 import Raft
 
 /// The content of `POST /vote`.
-package struct VoteBody: CodableWireValue {
+package struct VoteBody: CodableWireValue, WireRecord {
+    package static var empty: Self { Self(RequestVote(term: 0, isPreVote: false, lastEntry: .zero)) }
+
     package var term: UInt64
     package var preVote: Bool
     package var lastTerm: UInt64

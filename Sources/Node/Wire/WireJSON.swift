@@ -1,3 +1,4 @@
+import Coding
 import FoundationEssentials
 import HTTPClient
 import HTTPTypes
@@ -5,10 +6,11 @@ import HTTPTypes
 /// Encodes and decodes the JSON of RPCs.
 enum WireJSON {
     static let headers: HTTPFields = [.contentType: "application/json"]
+    private static let binaryHeaders: HTTPFields = [.contentType: AppendMediaType.name]
 
     /// The header fields of an internal request with this content.
-    static func headers(for content: [UInt8]) -> HTTPFields {
-        var headers = headers
+    static func headers(for content: [UInt8], isBinary: Bool = false) -> HTTPFields {
+        var headers = isBinary ? binaryHeaders : headers
         headers[ContentDigest.fieldName] = ContentDigest.fieldValue(of: content)
         return headers
     }
@@ -36,7 +38,10 @@ enum WireJSON {
     }
 
     static func decode<Value: WireValue>(_ type: Value.Type = Value.self, from bytes: [UInt8]) throws -> Value {
-        try Value(json: bytes[...])
+        var json = JSONScanner(bytes)
+        let value = try Value(json: &json)
+        try json.end()
+        return value
     }
 
     /// Reads the object that a content begins with, and gives what follows it.
@@ -44,8 +49,8 @@ enum WireJSON {
         _ type: Value.Type,
         of bytes: [UInt8]
     ) throws -> (Value, following: ArraySlice<UInt8>) {
-        let (members, end) = try WireFieldReader.first(in: bytes[...])
-        return (try Value(members), bytes[end...])
+        var json = JSONScanner(bytes)
+        return (try Value(json: &json), json.rest)
     }
 
     /// Reads the answer to an internal request.

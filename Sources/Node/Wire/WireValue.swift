@@ -1,37 +1,25 @@
+package import Coding
 import FoundationEssentials
 import Messaging
-import Replica
 
-/// A JSON value in an RPC. Frequent values are coded by hand, because `Codable` is ten times slower; the others conform
-/// to `CodableWireValue`.
+/// A JSON value in an RPC. Frequent values avoid `Codable`, which is ten times slower.
 package protocol WireValue: Sendable {
-    /// Reads a value; `json` is its text, without spaces around it.
-    init(json: ArraySlice<UInt8>) throws
-    /// The same; `members` are those of the value if it is an object and they are known already.
-    init(json: ArraySlice<UInt8>, members: WireFieldReader?) throws
+    init(json: inout JSONScanner) throws(JSONSyntaxError)
     func write(to json: inout [UInt8]) throws
-}
-
-extension WireValue {
-    package init(json: ArraySlice<UInt8>, members: WireFieldReader?) throws { try self.init(json: json) }
 }
 
 /// A value of infrequent RPCs, coded with `Codable`.
 package protocol CodableWireValue: WireValue, Codable {}
 
 extension CodableWireValue {
-    package init(json: ArraySlice<UInt8>) throws { self = try WireJSON.decoded(Self.self, from: Array(json)) }
+    package init(json: inout JSONScanner) throws(JSONSyntaxError) {
+        let text = json.rest
+        _ = try json.value()
+        let bytes = Array(text[..<json.rest.startIndex])
+        do { self = try WireJSON.decoded(from: bytes) } catch { throw json.error("\(error)") }
+    }
 
     package func write(to json: inout [UInt8]) throws { json += try WireJSON.coded(self) }
-}
-
-/// An RPC or reply is malformed.
-struct WireFormatError: Error, CustomStringConvertible {
-    var description: String
-
-    init(_ json: ArraySlice<UInt8>, _ expected: String) {
-        description = "\(expected) was expected, not \(String(decoding: json.prefix(60), as: UTF8.self))"
-    }
 }
 
 /// Bytes that are encoded as a base64 string.
@@ -40,73 +28,32 @@ package struct Base64Bytes: WireValue, Hashable {
 
     init(_ bytes: [UInt8]) { self.bytes = bytes }
 
-    package init(json: ArraySlice<UInt8>) throws {
-        let text = json.dropFirst().dropLast()
-        // Other encoders may escape slashes.
-        let data = try Data(base64Encoded: Data(text)) ?? Data(base64Encoded: try String(json: json))
-        guard let data, json.first == .quote else { throw WireFormatError(json, "base64") }
+    package init(json: inout JSONScanner) throws(JSONSyntaxError) {
+        guard let data = Data(base64Encoded: try String(json: &json)) else { throw json.error("invalid base64") }
         bytes = Array(data)
     }
 
-    package func write(to json: inout [UInt8]) {
-        json.append(.quote)
-        json += Data(bytes).base64EncodedData()
-        json.append(.quote)
-    }
+    package func write(to json: inout [UInt8]) { json.append(json: Data(bytes).base64EncodedString()) }
 }
 
 extension String: WireValue {
-    package init(json: ArraySlice<UInt8>) throws {
-        var (allBits, hasEscape) = (UInt8(0), false)
-        for byte in json {
-            allBits |= byte
-            hasEscape = hasEscape || byte == .backslash
-        }
-        if hasEscape {
-            self = try WireJSON.decoded([String].self, from: [UInt8(ascii: "[")] + json + [UInt8(ascii: "]")])[0]
-            return
-        }
-        let inside = json.dropFirst().dropLast()
-        // ASCII is valid as it is.
-        let text = allBits < 0x80 ? String(decoding: inside, as: UTF8.self) : String(validating: inside, as: UTF8.self)
-        guard json.first == .quote, let text else { throw WireFormatError(json, "a string") }
+    package init(json: inout JSONScanner) throws(JSONSyntaxError) {
+        guard case .string(let text) = try json.value() else { throw json.error("a string was expected") }
         self = text
     }
 
-    package func write(to json: inout [UInt8]) throws {
-        guard utf8.allSatisfy({ $0 >= 0x20 && $0 != .quote && $0 != .backslash }) else {
-            json += try WireJSON.coded([self]).dropFirst().dropLast()
-            return
-        }
-        json.append(.quote)
-        json += utf8
-        json.append(.quote)
-    }
+    package func write(to json: inout [UInt8]) { json.append(json: self) }
 }
 
 extension WireValue where Self: FixedWidthInteger {
-    package init(json: ArraySlice<UInt8>) throws {
-        guard let number = Self(decimal: json) else { throw WireFormatError(json, "a whole number") }
+    package init(json: inout JSONScanner) throws(JSONSyntaxError) {
+        guard case .number(let text) = try json.value(), let number = Self(text, radix: 10) else {
+            throw json.error("an integer from \(Self.min) to \(Self.max) was expected")
+        }
         self = number
     }
 
-    /// Reads digits, and a minus before them; nil for anything else that Swift would read, such as +7 and 007.
-    private init?(decimal text: ArraySlice<UInt8>) {
-        let isNegative = text.first == UInt8(ascii: "-")
-        let digits = isNegative ? text.dropFirst() : text
-        guard let first = digits.first, first != UInt8(ascii: "0") || text.count == 1 else { return nil }
-        self = 0
-        for digit in digits {
-            let value = digit &- UInt8(ascii: "0")
-            let (tens, isTooLong) = multipliedReportingOverflow(by: 10)
-            let (sum, isTooFar) =
-                isNegative ? tens.subtractingReportingOverflow(Self(value)) : tens.addingReportingOverflow(Self(value))
-            guard value < 10, !isTooLong, !isTooFar else { return nil }
-            self = sum
-        }
-    }
-
-    package func write(to json: inout [UInt8]) { json += String(self).utf8 }
+    package func write(to json: inout [UInt8]) { json.append(String(self)) }
 }
 
 extension Int64: WireValue {}
@@ -116,28 +63,51 @@ extension UInt8: WireValue {}
 extension Int: WireValue {}
 
 extension Bool: WireValue {
-    package init(json: ArraySlice<UInt8>) throws {
-        guard let value = Bool(String(decoding: json, as: UTF8.self)) else {
-            throw WireFormatError(json, "true or false")
-        }
+    package init(json: inout JSONScanner) throws(JSONSyntaxError) {
+        guard case .boolean(let value) = try json.value() else { throw json.error("a boolean was expected") }
         self = value
     }
 
-    package func write(to json: inout [UInt8]) { json += (self ? "true" : "false").utf8 }
+    package func write(to json: inout [UInt8]) { json.append(description) }
 }
 
 extension HybridTimestamp: WireValue {
-    package init(json: ArraySlice<UInt8>) throws {
-        guard let reading = HybridTimestamp(try String(json: json)) else {
-            throw WireFormatError(json, "a clock reading")
-        }
-        self = reading
+    package init(json: inout JSONScanner) throws(JSONSyntaxError) {
+        guard let time = Self(try String(json: &json)) else { throw json.error("invalid hybrid timestamp") }
+        self = time
     }
 
-    package func write(to json: inout [UInt8]) throws { try description.write(to: &json) }
+    package func write(to json: inout [UInt8]) { json.append(json: description) }
 }
 
-extension UInt8 {
-    static let quote = UInt8(ascii: "\"")
-    static let backslash = UInt8(ascii: "\\")
+extension Dictionary: WireValue where Key == String, Value: WireValue {
+    package init(json: inout JSONScanner) throws(JSONSyntaxError) {
+        self = [:]
+        try json.object { json, name throws(JSONSyntaxError) in self[name] = try Value(json: &json) }
+    }
+
+    package func write(to json: inout [UInt8]) throws {
+        json.append(UInt8(ascii: "{"))
+        for (name, value) in sorted(by: { $0.key < $1.key }) {
+            json.append(jsonKey: name)
+            try value.write(to: &json)
+        }
+        json.append(UInt8(ascii: "}"))
+    }
+}
+
+extension [String]: WireValue {
+    package init(json: inout JSONScanner) throws(JSONSyntaxError) {
+        self = []
+        try json.array { json throws(JSONSyntaxError) in append(try String(json: &json)) }
+    }
+
+    package func write(to json: inout [UInt8]) {
+        json.append(UInt8(ascii: "["))
+        for (index, text) in enumerated() {
+            if index > 0 { json.append(UInt8(ascii: ",")) }
+            json.append(json: text)
+        }
+        json.append(UInt8(ascii: "]"))
+    }
 }

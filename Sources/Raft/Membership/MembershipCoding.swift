@@ -1,3 +1,5 @@
+package import Coding
+
 /// The bytes of a membership entry: which cluster, and who belongs to it. Part of the disk and wire formats.
 ///
 /// ```
@@ -18,41 +20,23 @@ package enum MembershipCoding {
     private static let versionWithEpoch: UInt8 = 2
     private static let versionWithFormat: UInt8 = 3
 
-    /// Why bytes are not a membership.
-    package struct DecodingError: Error, Hashable, Sendable {
-        package enum Code: String, Sendable {
-            /// Written by a newer release.
-            case unknownVersion
-            case endsEarly
-            case endsLate
-            case unknownKind
-            case notUTF8
-            case emptyName
-            /// Names that repeat or are not in order.
-            case unsorted
-            /// The epoch can't exist, the format needs no version of its own, or the returning members are not learners
-            /// in order.
-            case inconsistent
-        }
-
-        package var code: Code
-        /// The offset in the bytes.
-        package var offset: Int
-    }
-
     package static func encode(_ membership: Membership, cluster: ClusterID) -> [UInt8] {
-        let version = version(of: membership)
+        let (version, epoch) = (version(of: membership), membership.epoch)
         var bytes: [UInt8] = [version]
-        append(cluster.high, to: &bytes)
-        append(cluster.low, to: &bytes)
-        append(length: membership.members.count, to: &bytes)
+        bytes.append(littleEndian: cluster.high)
+        bytes.append(littleEndian: cluster.low)
+        bytes.append(littleEndian: UInt16(membership.members.count))
         for member in membership.members {
             bytes.append(member.kind.rawValue)
-            append(member.incarnation.rawValue, to: &bytes)
-            append(member.id.rawValue, to: &bytes)
-            append(member.url, to: &bytes)
+            bytes.append(littleEndian: member.incarnation.rawValue)
+            bytes.append(member.id.rawValue, lengthBytes: 2)
+            bytes.append(member.url, lengthBytes: 2)
         }
-        if version >= versionWithEpoch { append(membership.epoch, returning: membership.returning, to: &bytes) }
+        if version >= versionWithEpoch {
+            for word in [epoch.number, epoch.id, epoch.parent, epoch.fork.rawValue] { bytes.append(littleEndian: word) }
+            bytes.append(littleEndian: UInt16(membership.returning.count))
+            for id in membership.returning { bytes.append(id.rawValue, lengthBytes: 2) }
+        }
         if version >= versionWithFormat { bytes.append(membership.format.rawValue) }
         return bytes
     }
@@ -71,104 +55,34 @@ package enum MembershipCoding {
 
     package static func decode(
         _ bytes: [UInt8]
-    ) throws(DecodingError) -> (membership: Membership, cluster: ClusterID) {
-        var reader = Reader(bytes: bytes)
-        let found = try reader.byte()
-        guard (version...versionWithFormat).contains(found) else {
-            throw DecodingError(code: .unknownVersion, offset: 0)
-        }
-        let cluster = ClusterID(high: try reader.word(), low: try reader.word())
+    ) throws(ByteCodingError) -> (membership: Membership, cluster: ClusterID) {
+        var reader = ByteReader(bytes[...])
+        func byte() throws(ByteCodingError) -> UInt8 { UInt8(try reader.number(bytes: 1)) }
+        func word() throws(ByteCodingError) -> UInt64 { try reader.number(bytes: 8) }
+        func text() throws(ByteCodingError) -> String { try reader.text(lengthBytes: 2) }
+        let found = try byte()
+        guard version...versionWithFormat ~= found else { throw ByteCodingError("unsupported version \(found)") }
+        let cluster = ClusterID(high: try word(), low: try word())
         var members: [Membership.Member] = []
-        for _ in 0..<(try reader.length()) {
-            let start = reader.offset
-            let member = try reader.member()
-            if let last = members.last, last.id >= member.id { throw DecodingError(code: .unsorted, offset: start) }
-            members.append(member)
+        for _ in 0..<(try reader.number(bytes: 2)) {
+            let (kind, incarnation, id) = try (Membership.Member.Kind(rawValue: byte()), word(), NodeID(text()))
+            guard let kind, !id.rawValue.isEmpty else { throw ByteCodingError("invalid member kind or name") }
+            if let last = members.last, last.id >= id { throw ByteCodingError("duplicate or unsorted members") }
+            members.append(.init(id: id, kind: kind, incarnation: Incarnation(incarnation), url: try text()))
         }
-        let (epoch, returning) = found >= versionWithEpoch ? try reader.epoch() : (.initial, [])
-        let formatOffset = reader.offset
-        guard let format = found >= versionWithFormat ? Format(rawValue: try reader.byte()) : .first else {
-            throw DecodingError(code: .unknownVersion, offset: formatOffset)
+        var (epoch, returning) = (Epoch.initial, [NodeID]())
+        if found >= versionWithEpoch {
+            epoch = try Epoch(number: word(), id: word(), parent: word(), fork: LogIndex(word()))
+            for _ in 0..<(try reader.number(bytes: 2)) { returning.append(NodeID(try text())) }
         }
-        guard reader.offset == bytes.count else { throw DecodingError(code: .endsLate, offset: reader.offset) }
+        guard let format = found >= versionWithFormat ? Format(rawValue: try byte()) : .first else {
+            throw ByteCodingError("the data format requires a newer release")
+        }
+        guard reader.isAtEnd else { throw ByteCodingError("trailing bytes") }
         let membership = Membership(members, epoch: epoch, returning: returning, format: format)
         guard membership.returning == returning, version(of: membership) == found else {
-            throw DecodingError(code: .inconsistent, offset: bytes.count)
+            throw ByteCodingError("inconsistent epoch, format or returning members")
         }
         return (membership, cluster)
-    }
-
-    private static func append(_ epoch: Epoch, returning: [NodeID], to bytes: inout [UInt8]) {
-        append(epoch.number, to: &bytes)
-        append(epoch.id, to: &bytes)
-        append(epoch.parent, to: &bytes)
-        append(epoch.fork.rawValue, to: &bytes)
-        append(length: returning.count, to: &bytes)
-        for id in returning { append(id.rawValue, to: &bytes) }
-    }
-
-    private static func append(_ word: UInt64, to bytes: inout [UInt8]) {
-        for place in 0..<8 { bytes.append(UInt8(truncatingIfNeeded: word >> (8 * UInt64(place)))) }
-    }
-
-    private static func append(length: Int, to bytes: inout [UInt8]) {
-        precondition(length <= UInt16.max, "\(length) does not fit into two bytes")
-        bytes.append(UInt8(truncatingIfNeeded: length))
-        bytes.append(UInt8(truncatingIfNeeded: length >> 8))
-    }
-
-    private static func append(_ text: String, to bytes: inout [UInt8]) {
-        append(length: text.utf8.count, to: &bytes)
-        bytes.append(contentsOf: text.utf8)
-    }
-
-    /// Reads from front to back; never past the end, whatever the bytes say.
-    private struct Reader {
-        let bytes: [UInt8]
-        private(set) var offset = 0
-
-        init(bytes: [UInt8]) { self.bytes = bytes }
-
-        mutating func take(_ count: Int) throws(DecodingError) -> ArraySlice<UInt8> {
-            guard count <= bytes.count - offset else { throw DecodingError(code: .endsEarly, offset: offset) }
-            defer { offset += count }
-            return bytes[offset..<(offset + count)]
-        }
-
-        mutating func byte() throws(DecodingError) -> UInt8 { try take(1)[offset - 1] }
-
-        mutating func word() throws(DecodingError) -> UInt64 {
-            try take(8).reversed().reduce(0) { $0 << 8 | UInt64($1) }
-        }
-
-        mutating func length() throws(DecodingError) -> Int {
-            try take(2).reversed().reduce(0) { $0 << 8 | Int($1) }
-        }
-
-        mutating func text() throws(DecodingError) -> String {
-            let start = offset
-            guard let text = String(validating: try take(try length()), as: UTF8.self) else {
-                throw DecodingError(code: .notUTF8, offset: start)
-            }
-            return text
-        }
-
-        mutating func epoch() throws(DecodingError) -> (Epoch, [NodeID]) {
-            let epoch = Epoch(number: try word(), id: try word(), parent: try word(), fork: LogIndex(try word()))
-            var returning: [NodeID] = []
-            for _ in 0..<(try length()) { returning.append(NodeID(try text())) }
-            return (epoch, returning)
-        }
-
-        mutating func member() throws(DecodingError) -> Membership.Member {
-            let start = offset
-            guard let kind = Membership.Member.Kind(rawValue: try byte()) else {
-                throw DecodingError(code: .unknownKind, offset: start)
-            }
-            let incarnation = Incarnation(try word())
-            let id = NodeID(try text())
-            guard !id.rawValue.isEmpty else { throw DecodingError(code: .emptyName, offset: start) }
-            return Membership.Member(id: id, kind: kind, incarnation: incarnation, url: try text())
-        }
     }
 }

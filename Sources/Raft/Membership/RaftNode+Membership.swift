@@ -152,7 +152,7 @@ extension RaftNode {
         guard memberships.lacksPayloads(of: identity) else { return }
         halt(
             .payloadsMissing,
-            "as a witness it stored no messages, and cannot hold them now: bring it back with an empty data directory"
+            "this node was a witness and stored no messages; restart it with an empty data directory"
         )
     }
 

@@ -133,7 +133,7 @@ package struct RaftLog: Sendable {
         let last = lastEntry
         precondition(
             entry.index == last.index.next && entry.term >= last.term,
-            "entry \(entry.id) cannot stand after \(last)"
+            "entry \(entry.id) cannot follow \(last)"
         )
         if entry.term > last.term { runs.append(TermRun(firstIndex: entry.index, term: entry.term)) }
         memory.append(entry)

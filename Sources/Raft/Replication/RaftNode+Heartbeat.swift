@@ -104,7 +104,7 @@ extension RaftNode {
         guard request.commit <= log.lastIndex else {
             return halt(
                 .acknowledgedEntriesMissing,
-                "leader \(leader) counts this node for entry \(request.commit), but its log ends at \(log.lastEntry)"
+                "leader \(leader) expects this node at entry \(request.commit), but its log ends at \(log.lastEntry)"
             )
         }
         let history = compareHistory(with: leader, request)

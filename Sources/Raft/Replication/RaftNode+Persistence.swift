@@ -15,7 +15,7 @@ extension RaftNode {
     mutating func setHardState(_ new: HardState) {
         precondition(
             new.term > hardState.term || (new.term == hardState.term && hardState.vote == nil),
-            "\(hardState) cannot become \(new): a vote is given once a term"
+            "\(hardState) cannot become \(new): a node votes only once per term"
         )
         hardState = new
         hardStateDurability = .unsubmitted
@@ -46,7 +46,7 @@ extension RaftNode {
     mutating func persisted(_ token: PersistToken) {
         precondition(
             token <= lastToken,
-            "write \(token.rawValue) was never asked for; the last is \(lastToken.rawValue)"
+            "write \(token.rawValue) was never requested; the last is \(lastToken.rawValue)"
         )
         log.persisted(token)
         if case .writing(let writing) = hardStateDurability, writing <= token {

@@ -90,7 +90,7 @@ extension KeyTable {
 
     /// Reads the keys in a log from the newest entry back, until there are enough or so many bytes are read.
     ///
-    /// - Throws: `StorageError` if an entry can't be read, `CommandCodingError` if its bytes are not a command.
+    /// - Throws: `StorageError` if an entry can't be read, `ByteCodingError` if its bytes are not a command.
     package static func read(
         from log: SegmentedLog,
         through last: LogIndex,

@@ -1,3 +1,4 @@
+package import Coding
 package import Messaging
 package import Raft
 
@@ -78,7 +79,7 @@ package struct WriteDeduplicator<Waiting> {
     /// Notes the key of a message that was applied.
     ///
     /// - Returns: the writes that repeated it meanwhile.
-    package mutating func apply(_ payload: [UInt8], at id: UInt64) throws(CommandCodingError) -> [Waiting] {
+    package mutating func apply(_ payload: [UInt8], at id: UInt64) throws(ByteCodingError) -> [Waiting] {
         guard let key = try Command.key(of: payload) else { return [] }
         stored.record(key, at: id)
         return inFlight.removeValue(forKey: key.key) ?? []

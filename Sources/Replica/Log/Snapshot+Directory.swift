@@ -1,3 +1,4 @@
+import Coding
 package import Raft
 package import Storage
 
@@ -5,7 +6,7 @@ extension Snapshot {
     /// The state that a data directory's log goes on from; nil if the log begins with entry 1.
     package init?(directory: DataDirectory) throws(StorageError) {
         guard let base = directory.base else { return nil }
-        do throws(MembershipCoding.DecodingError) {
+        do throws(ByteCodingError) {
             self.init(
                 last: base.entry,
                 chain: base.chain,

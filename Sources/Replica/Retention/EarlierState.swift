@@ -1,3 +1,4 @@
+import Coding
 package import Messaging
 package import Raft
 package import Storage
@@ -41,8 +42,8 @@ extension StoredSnapshot {
     }
 
     private static func broker(at base: StoredSnapshot?) throws(StorageError) -> Broker {
-        do throws(CommandCodingError) {
-            return try base.map { base throws(CommandCodingError) in try Broker(base: base.state) } ?? Broker()
+        do throws(ByteCodingError) {
+            return try base.map { base throws(ByteCodingError) in try Broker(base: base.state) } ?? Broker()
         } catch {
             throw StorageError(.unsupported, "Can't read the snapshot's state: \(error).")
         }

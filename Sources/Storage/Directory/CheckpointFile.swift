@@ -1,3 +1,4 @@
+import Coding
 import Raft
 
 /// The file `checkpoint`: derived, good only for a log that holds its entry and begins where it says.

@@ -1,3 +1,4 @@
+import Coding
 package import Raft
 import Synchronization
 
@@ -80,7 +81,7 @@ extension DataDirectory {
     }
 
     static func members(of coding: [UInt8]) throws(StorageError) -> [Membership.Member] {
-        do throws(MembershipCoding.DecodingError) {
+        do throws(ByteCodingError) {
             return try MembershipCoding.decode(coding).membership.members
         } catch {
             throw StorageError(.unsupported, "Can't read a membership entry: \(error).")

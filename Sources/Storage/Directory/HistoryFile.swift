@@ -1,3 +1,4 @@
+import Coding
 package import Raft
 
 /// The file `odd-history`: there while this node's history is known not to be that of a majority of the voters. Without

@@ -1,3 +1,4 @@
+import Coding
 import Raft
 
 /// The file `identity`, replaced as a whole.

@@ -1,3 +1,4 @@
+import Coding
 import Raft
 
 /// The file `peers`, one of two copies (`MirroredFile`).

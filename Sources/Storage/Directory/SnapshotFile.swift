@@ -1,3 +1,4 @@
+import Coding
 import Raft
 
 /// The format of the snapshot file `base`, which is stored twice (`MirroredFile`).

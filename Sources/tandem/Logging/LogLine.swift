@@ -1,3 +1,4 @@
+import Coding
 import Logging
 import Messaging
 
@@ -36,20 +37,8 @@ struct LogLine: Sendable {
     }
 
     private static func jsonString(_ value: String) -> String {
-        var text = "\""
-        for scalar in value.unicodeScalars {
-            switch scalar {
-            case "\"": text += "\\\""
-            case "\\": text += "\\\\"
-            case "\n": text += "\\n"
-            case "\r": text += "\\r"
-            case "\t": text += "\\t"
-            case _ where scalar.properties.generalCategory == .control:
-                let digits = String(scalar.value, radix: 16)
-                text += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
-            default: text.unicodeScalars.append(scalar)
-            }
-        }
-        return text + "\""
+        var json: [UInt8] = []
+        json.append(printableJSON: value)
+        return String(decoding: json, as: UTF8.self)
     }
 }

@@ -1,3 +1,4 @@
+import Coding
 import Raft
 
 /// Encodes one batch, and collects what it does to the log.

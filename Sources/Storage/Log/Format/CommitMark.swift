@@ -1,3 +1,4 @@
+import Coding
 import Raft
 
 /// The 56 bytes that end a batch: they say that everything before them was handed to the disk as one, and what the log

@@ -1,3 +1,4 @@
+import Coding
 import Raft
 
 /// The 32 bytes before each payload in a segment.

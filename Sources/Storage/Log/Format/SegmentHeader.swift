@@ -1,3 +1,4 @@
+import Coding
 import Raft
 
 /// The first 64 bytes of a segment, written when the file is prepared and never again.

@@ -1,3 +1,4 @@
+import Coding
 import Raft
 
 /// What a sealed segment does to the log, so that a start need not read it: the file `log/0000000001.summary`. Derived

@@ -1,3 +1,5 @@
+package import Coding
+
 /// Parses a file of JSON messages incrementally: NDJSON, indented objects, or arrays of objects.
 ///
 /// Each value starts on a new line, and is returned as soon as its last line arrives.

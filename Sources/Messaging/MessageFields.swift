@@ -1,4 +1,4 @@
-package import Messaging
+package import Coding
 
 /// The fields of one message as a sender wrote them: in JSON, a form or a URL.
 package struct MessageFields: Equatable {

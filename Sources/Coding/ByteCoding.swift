@@ -1,0 +1,81 @@
+/// Little-endian integers, the byte order of all disk and wire formats.
+extension [UInt8] {
+    /// Appends the lowest `count` bytes of a number.
+    @inlinable package mutating func append(littleEndian value: UInt64, bytes count: Int) {
+        Swift.withUnsafeBytes(of: value.littleEndian) {
+            append(contentsOf: UnsafeRawBufferPointer(rebasing: $0[..<count]))
+        }
+    }
+
+    @inlinable package mutating func append<Value: FixedWidthInteger & UnsignedInteger>(littleEndian value: Value) {
+        append(littleEndian: UInt64(value), bytes: Value.bitWidth / 8)
+    }
+
+    /// Appends length-prefixed UTF-8.
+    @inlinable package mutating func append(_ text: String, lengthBytes: Int) {
+        precondition(text.utf8.count >> (8 * lengthBytes) == 0, "the text is too long for its length prefix")
+        append(littleEndian: UInt64(text.utf8.count), bytes: lengthBytes)
+        append(contentsOf: text.utf8)
+    }
+
+    /// The integer at `offset`, which must end within the array.
+    @inlinable package func littleEndian<Value>(at offset: Int, as: Value.Type = Value.self) -> Value
+    where Value: FixedWidthInteger & UnsignedInteger & BitwiseCopyable {
+        Value(littleEndian: span.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: Value.self))
+    }
+}
+
+/// Binary data is corrupt, or was written by a newer release.
+@usableFromInline package struct ByteCodingError: Error, Sendable, CustomStringConvertible {
+    @usableFromInline package let description: String
+
+    @usableFromInline package init(_ description: String) { self.description = description }
+}
+
+/// Decodes binary data sequentially, without trusting any length in it.
+@usableFromInline package struct ByteReader {
+    @usableFromInline let bytes: ArraySlice<UInt8>
+    @usableFromInline package var position: Int
+
+    @inlinable package init(_ bytes: ArraySlice<UInt8>) { (self.bytes, position) = (bytes, bytes.startIndex) }
+
+    @inlinable package var isAtEnd: Bool { position == bytes.endIndex }
+
+    /// Reads a little-endian number of 1 to 8 bytes.
+    @inlinable @inline(__always) package mutating func number(bytes count: Int) throws(ByteCodingError) -> UInt64 {
+        let start = try skip(count)
+        var value: UInt64 = 0
+        for offset in 0..<count { value |= UInt64(bytes[start + offset]) &<< UInt64(8 * offset) }
+        return value
+    }
+
+    /// Reads length-prefixed UTF-8.
+    @inlinable package mutating func text(lengthBytes: Int) throws(ByteCodingError) -> String {
+        try text(length: Int(try number(bytes: lengthBytes)))
+    }
+
+    @inlinable package mutating func text(length: Int) throws(ByteCodingError) -> String {
+        let bytes = try take(length)
+        if let text = String(validating: bytes, as: UTF8.self) { return text }
+        throw ByteCodingError("the text at byte \(bytes.startIndex) is not UTF-8")
+    }
+
+    /// Skips a length-prefixed field.
+    @inlinable package mutating func skip(lengthBytes: Int) throws(ByteCodingError) {
+        _ = try skip(Int(try number(bytes: lengthBytes)))
+    }
+
+    @inlinable package mutating func take(_ count: Int) throws(ByteCodingError) -> ArraySlice<UInt8> {
+        let start = try skip(count)
+        return bytes[start..<position]
+    }
+
+    /// Returns the previous position.
+    @inlinable mutating func skip(_ count: Int) throws(ByteCodingError) -> Int {
+        guard 0...(bytes.endIndex - position) ~= count else { throw truncated }
+        defer { position += count }
+        return position
+    }
+
+    @usableFromInline var truncated: ByteCodingError { ByteCodingError("the field at byte \(position) is truncated") }
+}

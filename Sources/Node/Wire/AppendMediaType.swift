@@ -1,0 +1,27 @@
+import HTTPClient
+package import HTTPTypes
+import Raft
+import Synchronization
+
+/// Negotiates the media type of a binary append. Releases before 0.2.0 reject every type but `application/json`.
+package final class AppendMediaType: Sendable {
+    package static let name = "application/vnd.tandem.append"
+    /// The response header with which a node advertises the type.
+    package static let advertisement: HTTPField = {
+        guard let field = HTTPField.Name("Accept-Post") else { preconditionFailure("invalid field name") }
+        return HTTPField(name: field, value: "application/json, \(name)")
+    }()
+
+    private let accepting = Mutex<[Incarnation]>([])
+
+    func isAccepted(by peer: Incarnation) -> Bool { accepting.withLock { $0.contains(peer) } }
+
+    /// Records the response to a heartbeat, or nil after any failed request: the peer may have been downgraded.
+    func record(_ response: HTTPClientResponse?, from peer: Incarnation) {
+        let types = response?.headers[Self.advertisement.name]?.utf8.split { $0 == 0x2C || $0 == 0x20 } ?? []
+        accepting.withLock { peers in
+            peers.removeAll { $0 == peer }
+            if types.contains(where: { $0.elementsEqual(Self.name.utf8) }) { peers.append(peer) }
+        }
+    }
+}

@@ -1,0 +1,29 @@
+import Coding
+import Raft
+
+extension [UInt8] {
+    func word(at offset: Int) -> UInt64 { littleEndian(at: offset) }
+
+    mutating func appendZeros(_ count: Int) {
+        append(contentsOf: [UInt8](repeating: 0, count: count))
+    }
+
+    /// The offset of the last byte other than zero at or after `start`; nil if there is none.
+    func lastNonZero(from start: Int) -> Int? {
+        var position = count
+        while position > start {
+            if self[position - 1] != 0 { return position - 1 }
+            position -= 1
+        }
+        return nil
+    }
+}
+
+extension ArraySlice<UInt8> {
+    /// CRC-32C of all bytes.
+    var checksum: UInt32 {
+        var checksum = CRC32C()
+        checksum.update(self)
+        return checksum.value
+    }
+}
