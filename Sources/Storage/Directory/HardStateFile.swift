@@ -72,7 +72,7 @@ struct HardStateFile: Sendable {
     static func isUsed(on disk: any Disk) throws(StorageError) -> Bool {
         guard let bytes = try disk.contents(of: path) else { return false }
         guard bytes.count == copyOffsets[1] + copyBytes else {
-            throw .damaged(path, at: bytes.count, "it has \(bytes.count) bytes")
+            throw .damaged(path, at: bytes.count, "unexpected size of \(bytes.count) bytes")
         }
         let copies = copyOffsets.map { Array(bytes[$0..<$0 + copyBytes]) }.filter(isIntact)
         guard !copies.isEmpty else { throw .damaged(path, at: 0, "neither copy of the vote can be read") }
@@ -86,7 +86,7 @@ struct HardStateFile: Sendable {
         latencies: SyncLatencies
     ) throws(StorageError) -> HardStateFile {
         guard try disk.size(path) != nil else {
-            throw .damaged(path, at: 0, "the file is missing, and with it what this node has voted")
+            throw .damaged(path, at: 0, "the file with this node's vote is missing")
         }
         let file = try disk.open(path, creating: false)
         var newest: (Record, offset: Int)?
@@ -192,7 +192,7 @@ struct HardStateFile: Sendable {
 
     private static func encode(_ record: Record, _ incarnation: Incarnation) -> [UInt8] {
         let name = record.hardState.vote.map { [UInt8]($0.rawValue.utf8) }
-        precondition(name?.count ?? 0 <= nameBytesMax, "a node's name of \(name?.count ?? 0) bytes")
+        precondition(name?.count ?? 0 <= nameBytesMax, "node name too long: \(name?.count ?? 0) bytes")
         var bytes = magic
         bytes.append(littleEndian: version)
         bytes.append(littleEndian: name.map { UInt32($0.count) } ?? .max)
@@ -230,7 +230,7 @@ struct HardStateFile: Sendable {
             throw .newer(path)
         }
         guard bytes.littleEndian(at: 16) == incarnation.rawValue else {
-            throw StorageError(.foreign, "\(path) belongs to another node. Put this node's own file back.")
+            throw StorageError(.foreign, "\(path) belongs to another node. Restore this node's own file.")
         }
         let length: UInt32 = bytes.littleEndian(at: 12)
         let nameBytes = length == .max ? 0 : Int(length)

@@ -44,7 +44,7 @@ enum IdentityFile {
     static func decode(_ bytes: [UInt8], reads: Format = .latest) throws(StorageError) -> DirectoryIdentity {
         guard bytes.count >= fixedBytes + 4, Array(bytes[0..<8]) == magic,
             bytes.littleEndian(at: bytes.count - 4) == bytes.dropLast(4).checksum
-        else { throw .damaged(path, at: 0, "its checksum is wrong") }
+        else { throw .damaged(path, at: 0, "checksum mismatch") }
         let version: UInt32 = bytes.littleEndian(at: 8)
         guard let format = UInt8(exactly: version).flatMap(Format.init), format <= reads else {
             throw .newer(path)

@@ -54,7 +54,7 @@ struct PeersFile: MirroredFileContent {
     static func decode(_ bytes: [UInt8]) throws(StorageError) -> PeersFile {
         guard bytes.count >= fixedBytes + 4, Array(bytes[0..<8]) == magic,
             bytes.littleEndian(at: bytes.count - 4) == bytes.dropLast(4).checksum
-        else { throw .damaged(path, at: 0, "its checksum is wrong") }
+        else { throw .damaged(path, at: 0, "checksum mismatch") }
         guard bytes.littleEndian(at: 8) == version else {
             throw .newer(path)
         }
@@ -62,9 +62,9 @@ struct PeersFile: MirroredFileContent {
         var position = fixedBytes
         for _ in 0..<bytes.littleEndian(at: 12, as: UInt32.self) {
             let nameStart = position + peerBytes
-            guard nameStart <= bytes.count - 4 else { throw .damaged(path, at: position, "it ends within a peer") }
+            guard nameStart <= bytes.count - 4 else { throw .damaged(path, at: position, "truncated peer record") }
             let nameEnd = nameStart + Int(bytes.littleEndian(at: position + 16, as: UInt32.self))
-            guard nameEnd <= bytes.count - 4 else { throw .damaged(path, at: position, "it ends within a peer") }
+            guard nameEnd <= bytes.count - 4 else { throw .damaged(path, at: position, "truncated peer record") }
             let peer = MemberIdentity(
                 id: NodeID(String(decoding: bytes[nameStart..<nameEnd], as: UTF8.self)),
                 incarnation: Incarnation(bytes.word(at: position))
@@ -80,9 +80,9 @@ struct PeersFile: MirroredFileContent {
         var position = start
         for place in boots.indices {
             let urlStart = position + Self.contactBytes
-            guard urlStart <= bytes.count - 4 else { throw .damaged(Self.path, at: position, "it ends within a URL") }
+            guard urlStart <= bytes.count - 4 else { throw .damaged(Self.path, at: position, "truncated URL") }
             let urlEnd = urlStart + Int(bytes.littleEndian(at: position + 4, as: UInt32.self))
-            guard urlEnd <= bytes.count - 4 else { throw .damaged(Self.path, at: position, "it ends within a URL") }
+            guard urlEnd <= bytes.count - 4 else { throw .damaged(Self.path, at: position, "truncated URL") }
             let kind = UInt8(exactly: bytes.littleEndian(at: position, as: UInt32.self))
             boots[place].member = kind.flatMap(Membership.Member.Kind.init).map { kind in
                 Membership.Member(

@@ -57,7 +57,7 @@ struct SnapshotFile: MirroredFileContent {
     static func decode(_ bytes: [UInt8]) throws(StorageError) -> SnapshotFile {
         guard bytes.count >= fixedBytes + 4, Array(bytes[0..<8]) == magic,
             bytes.littleEndian(at: bytes.count - 4) == bytes.dropLast(4).checksum
-        else { throw .damaged(path, at: 0, "its checksum is wrong") }
+        else { throw .damaged(path, at: 0, "checksum mismatch") }
         guard bytes.littleEndian(at: 8) == version else {
             throw .newer(path)
         }
@@ -66,8 +66,8 @@ struct SnapshotFile: MirroredFileContent {
         guard membershipCount <= headroom, stateCount == headroom - membershipCount else {
             throw StorageError(
                 .unsupported,
-                "\(path) is whole, but not laid out as any released version of tandem does. Keep a copy, then let this "
-                    + "node rejoin with an empty data directory."
+                "\(path) is intact, but no released version of tandem uses its format. Keep a copy, then rejoin this "
+                    + "node with an empty data directory."
             )
         }
         let membershipEnd = fixedBytes + Int(membershipCount)

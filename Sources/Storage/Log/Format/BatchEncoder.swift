@@ -64,7 +64,7 @@ struct BatchEncoder {
     }
 
     mutating func encodeTruncation(to id: EntryID, _ chain: ChainValue) {
-        precondition(id <= tip.id, "the log ends at \(tip.id): nothing to cut after \(id)")
+        precondition(id <= tip.id, "the log ends at \(tip.id): can't truncate after \(id)")
         encodeState(.truncate, id, chain)
         changes.append(.truncated(id, chain))
     }

@@ -56,10 +56,10 @@ struct SegmentHeader: Hashable, Sendable {
     /// Reads the header from the first bytes of the file at `path`. Throws `.damaged` or `.unsupported`.
     static func decode(_ bytes: [UInt8], path: String) throws(StorageError) -> SegmentHeader {
         guard bytes.count >= byteCount else {
-            throw .damaged(path, at: bytes.count, "the file ends within its header")
+            throw .damaged(path, at: bytes.count, "truncated header")
         }
         guard Array(bytes[0..<8]) == magic, bytes.littleEndian(at: 60) == bytes[0..<60].checksum else {
-            throw .damaged(path, at: 0, "the header's checksum is wrong")
+            throw .damaged(path, at: 0, "header checksum mismatch")
         }
         guard bytes.littleEndian(at: 8) == version else {
             throw .newer(path)
