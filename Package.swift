@@ -86,16 +86,16 @@ let package = Package(
         .target(
             name: "Gateway",
             dependencies: [
-                "API", "COpenAPI", "CZlib", "Coding", "HTTPClient", "HTTPServer", "Messaging", "Node", "Raft",
+                "TandemAPI", "COpenAPI", "CZlib", "Coding", "HTTPClient", "HTTPServer", "Messaging", "Node", "Raft",
                 "Replica",
                 "Storage", httpTypes, logging,
             ],
             swiftSettings: rules
         ),
-        .target(name: "API", dependencies: ["Messaging"], swiftSettings: rules),
+        .target(name: "TandemAPI", dependencies: ["Messaging"], swiftSettings: rules),
         .target(
             name: "TandemClient",
-            dependencies: ["API", "HTTPClient", "Messaging", httpTypes],
+            dependencies: ["TandemAPI", "HTTPClient", "Messaging", httpTypes],
             swiftSettings: rules
         ),
         .target(
@@ -107,7 +107,7 @@ let package = Package(
         .executableTarget(
             name: "tandem",
             dependencies: [
-                "API", "CAllocator", "Coding", "Gateway", "HTTPClient", "HTTPServer", "MessageIndex", "Messaging",
+                "TandemAPI", "CAllocator", "Coding", "Gateway", "HTTPClient", "HTTPServer", "MessageIndex", "Messaging",
                 "Node",
                 "Raft", "Storage", "TandemClient", "Threads", argumentParser, httpTypes, logging,
             ],

@@ -1,8 +1,8 @@
-@_exported public import API
 import HTTPClient
 import HTTPTypes
 @_exported public import Messaging
 import Synchronization
+@_exported public import TandemAPI
 
 /// Sends and receives messages through a Tandem cluster.
 ///

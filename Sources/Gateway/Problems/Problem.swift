@@ -1,7 +1,7 @@
-@_exported public import API
 import HTTPClient
 package import HTTPServer
 package import HTTPTypes
+@_exported public import TandemAPI
 
 /// An error as clients see it: RFC 9457 "problem details", `application/problem+json`.
 package struct Problem: Error, Sendable {
