@@ -65,10 +65,12 @@ let package = Package(
             swiftSettings: rules
         ),
         .target(name: "MessageIndex", dependencies: ["Messaging", "Raft", "Storage", grdb], swiftSettings: rules),
+        .target(name: "CGnuTLS", linkerSettings: [.linkedLibrary("gnutls")]),
+        .target(name: "Security", dependencies: ["CGnuTLS"], swiftSettings: rules),
         .target(name: "CMicroHTTPD", linkerSettings: [.linkedLibrary("microhttpd")]),
         .target(
             name: "HTTPServer",
-            dependencies: ["CMicroHTTPD", "Threads", collections, httpTypes, logging],
+            dependencies: ["CMicroHTTPD", "Security", "Threads", collections, httpTypes, logging],
             swiftSettings: rules
         ),
         .target(name: "CCurl", linkerSettings: [.linkedLibrary("curl")]),

@@ -1,3 +1,5 @@
+package import Security
+
 /// The address and limits of an ``HTTPServer``. Every limit has a default.
 package struct HTTPServerConfiguration: Sendable {
     /// An IPv4 or IPv6 literal, or `localhost`: 127.0.0.1 and, if the machine has IPv6, ::1. `::` serves IPv4 as well.
@@ -60,6 +62,11 @@ package struct HTTPServerConfiguration: Sendable {
     /// Whether a connection belongs on the streams loop, judged by the raw target and `Accept` header of its first
     /// request.
     package var isStream: @Sendable (_ target: String, _ accept: String) -> Bool
+    /// Enables TLS, unless its mode is `off`.
+    package var credentials = Credentials.off
+    /// Called once for each request, with an empty body, before the body is read or memory is reserved for it. It runs
+    /// on a loop thread and must not block.
+    package var admit: (@Sendable (Request) -> Admission)?
 
     var allConnectionsMax: Int { connectionsMax + connectionsReservedForPeers }
 

@@ -87,6 +87,7 @@ final class BoundaryTests: XCTestCase {
         switch file.target {
         case "HTTPServer": file.name.hasPrefix("MHD")
         case "HTTPClient": file.name.hasPrefix("Curl")
+        case "Security": file.name.hasPrefix("TLS")
         case "Threads": ["Semaphore.swift", "ThreadStart.swift"].contains(file.name)
         default: false
         }

@@ -56,12 +56,14 @@ final class Connection {
     let tag = ConnectionTag()
     unowned let loop: ConnectionLoop
 
+    var transport = Transport.plain
     var phase = Phase.idle
     /// Whether a refusal was sent without the library. Nothing more is sent then, and no handler sees the request.
     var hasLastWords = false
     /// The request's target as sent; nil if it is too long.
     var target: [UInt8]?
     var head: Head?
+    var admission: Admission?
     var intake: RequestIntake?
     /// Set while `handling`, `parked` or `resuming`.
     var exchange: Exchange?

@@ -33,6 +33,7 @@ extension ConnectionLoop {
         connection.stream?.end()
         connection.stream = nil
         connection.head = nil
+        connection.admission = nil
         connection.intake = nil
         connection.target = nil
         (connection.reservation, connection.unsent, connection.hasAwaitedMemory) = (nil, nil, false)

@@ -50,7 +50,10 @@ extension ConnectionLoop {
     /// Refuses a request that the library is still reading. The library has written nothing since the last reply, and
     /// can add nothing, so these bytes are in order.
     func sendLastWords(_ refusal: Refusal, to connection: Connection) {
-        let reply = response(to: refusal, on: connection)
+        sendLastWords(response(to: refusal, on: connection), to: connection)
+    }
+
+    func sendLastWords(_ reply: Response, to connection: Connection) {
         connection.socket.sendLastWords(reply.lastWords(serverName: environment.configuration.serverName))
         connection.socket.shutdownSending()
         connection.hasLastWords = true

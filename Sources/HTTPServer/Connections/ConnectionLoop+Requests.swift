@@ -54,6 +54,7 @@ extension ConnectionLoop {
             if inspected.announcedBytes == nil, !inspected.isChunked, [.post, .put, .patch].contains(head.method) {
                 throw .lengthRequired
             }
+            guard admitsBody(of: head, inspected, on: connection) else { return true }
             var intake = RequestIntake(
                 announcedBytes: inspected.announcedBytes,
                 bodyBytesMax: environment.bodyBytesMax
@@ -133,6 +134,7 @@ extension ConnectionLoop {
             guard !connection.hasLastWords else { return false }
             guard let intake = connection.intake, let head = connection.head else { return false }
             connection.intake = nil
+            if case .refuse(let response) = connection.admission { return send(response, on: connection) }
             switch intake.ended() {
             case .handle(let body): return handle(connection, head, body)
             case .refuse(let refusal): return refuse(connection, refusal)
@@ -156,7 +158,9 @@ extension ConnectionLoop {
             target: head.target,
             headers: head.headers,
             body: dropsBody ? [] : body,
-            reservation: dropsBody ? nil : reservation
+            reservation: dropsBody ? nil : reservation,
+            transport: connection.transport,
+            attachment: connection.admission?.attachment
         )
         let exchange = Exchange(
             request: request,

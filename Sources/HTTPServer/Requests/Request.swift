@@ -16,14 +16,21 @@ package final class Request: Sendable {
     private let headerBlock: HeaderBlock
     /// The memory for the body. It stays reserved while a handler holds the request, even if the client is gone.
     package let reservation: MemoryReservation?
+    package let transport: Transport
+    /// The value that ``HTTPServerConfiguration/admit`` attached.
+    package let attachment: (any Sendable)?
 
     init(
         method: HTTPRequest.Method,
         target: RequestTarget,
         headers: HeaderBlock,
         body: [UInt8],
-        reservation: MemoryReservation? = nil
+        reservation: MemoryReservation? = nil,
+        transport: Transport = .plain,
+        attachment: (any Sendable)? = nil
     ) {
+        self.transport = transport
+        self.attachment = attachment
         self.reservation = reservation
         self.method = method
         self.target = target.raw
@@ -41,8 +48,12 @@ package final class Request: Sendable {
         path: String,
         query: [(name: String, value: String)] = [],
         headers: HTTPFields = [:],
-        body: [UInt8] = []
+        body: [UInt8] = [],
+        transport: Transport = .plain,
+        attachment: (any Sendable)? = nil
     ) {
+        self.transport = transport
+        self.attachment = attachment
         self.method = method
         self.target = target
         self.path = path

@@ -28,6 +28,7 @@ struct RequestIntake {
     private(set) var body: [UInt8] = []
     private(set) var receivedBytes = 0
     private let bodyBytesMax: Int
+    private let keepsBody: Bool
 
     /// How many bytes are read beyond the limit so that the client can read the answer, and once more after that
     /// answer, for a client that reads late.
@@ -35,7 +36,8 @@ struct RequestIntake {
     /// How much memory is reserved at once for an announced length. Longer bodies grow.
     static let reservedBytesMax = 256 * 1024
 
-    init(announcedBytes: Int?, bodyBytesMax: Int) {
+    init(announcedBytes: Int?, bodyBytesMax: Int, keepsBody: Bool = true) {
+        self.keepsBody = keepsBody
         self.bodyBytesMax = bodyBytesMax
         if let announcedBytes { body.reserveCapacity(min(announcedBytes, Self.reservedBytesMax, bodyBytesMax)) }
     }
@@ -49,7 +51,7 @@ struct RequestIntake {
     mutating func received(_ piece: some Collection<UInt8>) -> ChunkAction {
         receivedBytes += piece.count
         guard receivedBytes > bodyBytesMax else {
-            if phase == .receiving { body.append(contentsOf: piece) }
+            if keepsBody, phase == .receiving { body.append(contentsOf: piece) }
             return .proceed
         }
         discard(because: .bodyTooLarge(limit: bodyBytesMax))
