@@ -66,7 +66,7 @@ let package = Package(
         ),
         .target(name: "MessageIndex", dependencies: ["Messaging", "Raft", "Storage", grdb], swiftSettings: rules),
         .target(name: "CGnuTLS", linkerSettings: [.linkedLibrary("gnutls")]),
-        .target(name: "Security", dependencies: ["CGnuTLS"], swiftSettings: rules),
+        .target(name: "Security", dependencies: ["CGnuTLS", "Coding", "Messaging"], swiftSettings: rules),
         .target(name: "CMicroHTTPD", linkerSettings: [.linkedLibrary("microhttpd")]),
         .target(
             name: "HTTPServer",

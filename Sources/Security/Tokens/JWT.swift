@@ -1,0 +1,64 @@
+import Coding
+import FoundationEssentials
+
+/// Signs and verifies JSON Web Tokens (RFC 7519). The only algorithm is HS256.
+package enum JWT {
+    package static let bytesMax = 4096
+    private static let tooLong = TokenError.invalid("it is longer than \(bytesMax) bytes; use fewer or shorter claims")
+
+    package static func sign(_ claims: TokenClaims, with secret: Secret) throws(TokenError) -> String {
+        try claims.validate()
+        let content = base64URL(Array(#"{"alg":"HS256","typ":"JWT"}"#.utf8)) + "." + base64URL(claims.json)
+        let token =
+            content + "." + base64URL(signature(of: Array(content.utf8), issuer: claims.issuer, by: secret.signer))
+        guard token.utf8.count <= bytesMax else { throw tooLong }
+        return token
+    }
+
+    /// Checks the syntax and the signature. `TokenVerifier` also checks the time.
+    package static func verify(_ text: String, secret: Secret?) throws(TokenError) -> VerifiedToken {
+        guard text.utf8.count <= bytesMax else { throw tooLong }
+        let bytes = Array(text.utf8)
+        let parts = bytes.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+        guard parts.count == 3, let head = decoded(parts[0]), let payload = decoded(parts[1]),
+            let given = decoded(parts[2])
+        else { throw .invalid("it is not a JWT, which has three base64url parts separated by dots") }
+        let header = try TokenObject(head, part: "header")
+        guard header.values["alg"] == .string("HS256") else { throw .invalid("the algorithm (alg) must be HS256") }
+        guard header.values["crit"] == nil else { throw .invalid("the header parameter crit is not supported") }
+        let claims = try TokenClaims(json: payload)
+        let content = Array(bytes[..<parts[1].endIndex])
+        for generation in secret?.generations ?? [] {
+            let expected = signature(of: content, issuer: claims.issuer, by: generation)
+            if Crypto.constantTimeEqual(given, expected) {
+                return VerifiedToken(claims, signer: generation.fingerprint)
+            }
+        }
+        let remedy =
+            claims.isFromApplication
+            ? "sign it with the text that tandem token key \(claims.issuer) prints" : "create one with tandem token new"
+        throw .invalid("the signature does not match this cluster's secret; \(remedy)")
+    }
+
+    private static func signature(of content: [UInt8], issuer: String, by generation: Secret.Generation) -> [UInt8] {
+        Crypto.hmac(content, key: Array(generation.tokenKey(issuer: issuer).utf8))
+    }
+
+    static func base64URL(_ bytes: [UInt8]) -> String {
+        let text = Data(bytes).base64EncodedData().prefix { $0 != UInt8(ascii: "=") }.map {
+            $0 == UInt8(ascii: "+") ? UInt8(ascii: "-") : $0 == UInt8(ascii: "/") ? UInt8(ascii: "_") : $0
+        }
+        return String(decoding: text, as: UTF8.self)
+    }
+
+    /// Accepts only the canonical encoding, so that each token has a single spelling.
+    private static func decoded(_ text: ArraySlice<UInt8>) -> [UInt8]? {
+        var standard = text.map {
+            $0 == UInt8(ascii: "-") ? UInt8(ascii: "+") : $0 == UInt8(ascii: "_") ? UInt8(ascii: "/") : $0
+        }
+        standard += repeatElement(UInt8(ascii: "="), count: -text.count & 3)
+        guard !text.contains(UInt8(ascii: "=")), let data = Data(base64Encoded: Data(standard)) else { return nil }
+        let bytes = Array(data)
+        return base64URL(bytes).utf8.elementsEqual(text) ? bytes : nil
+    }
+}

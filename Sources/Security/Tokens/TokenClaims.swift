@@ -1,0 +1,105 @@
+import Coding
+import Glibc
+package import Messaging
+
+/// Why a token is rejected, or can't be created.
+package enum TokenError: Error, Equatable {
+    /// The reason never quotes the token.
+    case invalid(String)
+    case expired
+}
+
+/// The payload of a token. Times are seconds since 1970.
+package struct TokenClaims: Equatable, Sendable {
+    package var issuer: String
+    package var subject: String
+    package var scopes: [Scope]
+    package var issuedAt: UInt64
+    package var expiresAt: UInt64?
+    package var notBefore: UInt64?
+    /// The only recipients that the token may send to; nil for all.
+    package var recipients: [ExactText]?
+    /// Requests per second. Replaces the node's default.
+    package var rate: UInt64?
+
+    /// How far an issuer's clock may be ahead of the cluster's.
+    static let clockSkew: UInt64 = 30
+
+    package init(
+        issuer: String = Issuer.builtIn,
+        subject: String,
+        scopes: [Scope],
+        issuedAt: UInt64,
+        expiresAt: UInt64? = nil
+    ) {
+        (self.issuer, self.subject, self.scopes) = (issuer, subject, scopes)
+        (self.issuedAt, self.expiresAt) = (issuedAt, expiresAt)
+    }
+
+    /// The current time on this machine, for `issuedAt`. The coarser `time()` can lag into a second that is revoked.
+    package static var now: UInt64 {
+        var time = timespec()
+        clock_gettime(CLOCK_REALTIME, &time)
+        return UInt64(clamping: time.tv_sec)
+    }
+
+    package var isFromApplication: Bool { issuer != Issuer.builtIn }
+
+    /// Checks the rules that don't depend on the current time.
+    func validate() throws(TokenError) {
+        guard Issuer.isValid(issuer) else { throw .invalid("the issuer (iss) \(Issuer.rule)") }
+        if let rule = Draft.partyViolation(subject) { throw .invalid("the subject (sub) \(rule)") }
+        for name in recipients ?? [] {
+            if let rule = Draft.partyViolation(name.text) { throw .invalid("a recipient (to) \(rule)") }
+        }
+        if let rate, !(1...1_000_000_000).contains(rate) { throw .invalid("the rate must be from 1 to 1000000000") }
+        guard isFromApplication else { return }
+        guard let expiresAt else { throw .invalid("the claim exp is missing") }
+        guard expiresAt <= issuedAt + Issuer.lifetimeMax else {
+            throw .invalid("exp must be at most 24 hours after iat")
+        }
+        guard !scopes.contains(.admin), !scopes.contains(.status) else {
+            throw .invalid("an application can't grant the scopes status and admin; use tandem token new")
+        }
+    }
+
+    var json: [UInt8] {
+        var json: [UInt8] = []
+        json.append("{\"iss\":")
+        json.append(json: issuer)
+        json.append(",\"sub\":")
+        json.append(json: subject)
+        for case (let name, let number?) in [("iat", issuedAt), ("exp", expiresAt), ("nbf", notBefore), ("rate", rate)]
+        {
+            json.append(",\"\(name)\":\(number)")
+        }
+        for case (let name, let texts?) in [("scope", scopes.map(\.description)), ("to", recipients?.map(\.text))] {
+            json.append(",\"\(name)\":[")
+            for (position, text) in texts.enumerated() {
+                if position > 0 { json.append(",") }
+                json.append(json: text)
+            }
+            json.append("]")
+        }
+        json.append("}")
+        return json
+    }
+
+    /// Parses and validates a payload. Unknown claims are ignored.
+    package init(json: [UInt8]) throws(TokenError) {
+        let object = try TokenObject(json, part: "payload", lists: ["scope", "to"])
+        (issuer, subject) = (try object.string("iss"), try object.string("sub"))
+        guard let issuedAt = try object.seconds("iat") else { throw .invalid("the claim iat is missing") }
+        self.issuedAt = issuedAt
+        (expiresAt, notBefore) = (try object.seconds("exp"), try object.seconds("nbf"))
+        guard let names = object.lists["scope"] else { throw .invalid("the claim scope is missing") }
+        scopes = names.compactMap { Scope($0) }
+        guard scopes.count == names.count else { throw .invalid("each scope must be \(Scope.forms)") }
+        recipients = object.lists["to"]?.map { ExactText($0) }
+        if let value = object.values["rate"] {
+            guard let number = value.wholeNumber else { throw .invalid("the claim rate must be an integer") }
+            rate = number
+        }
+        try validate()
+    }
+}

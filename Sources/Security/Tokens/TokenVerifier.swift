@@ -1,0 +1,62 @@
+import Synchronization
+
+/// A token with a valid signature.
+package final class VerifiedToken: Sendable {
+    package let claims: TokenClaims
+    /// An ASCII hash of issuer and subject. It is stored with idempotency keys, so it must never change.
+    package let owner: String
+    /// The fingerprint of the generation that signed the token.
+    fileprivate let signer: String
+
+    init(_ claims: TokenClaims, signer: String) {
+        (self.claims, self.signer) = (claims, signer)
+        let hash = Crypto.sha256(Array("\(claims.issuer):\(claims.subject)".utf8))
+        owner = JWT.base64URL(Array(hash.prefix(16)))
+    }
+}
+
+/// Verifies tokens, and caches the results so that most requests cost one lookup.
+package final class TokenVerifier: Sendable {
+    private struct Cache {
+        var tokens: [String: VerifiedToken] = [:]
+        var bytes = 0
+    }
+
+    private let secret: @Sendable () -> Secret?
+    private let cacheBytesMax: Int
+    private let cache = Mutex(Cache())
+
+    /// - Parameter secret: returns the current secret.
+    package init(cacheBytesMax: Int = 4 << 20, secret: @escaping @Sendable () -> Secret?) {
+        (self.cacheBytesMax, self.secret) = (cacheBytesMax, secret)
+    }
+
+    var cachedCount: Int { cache.withLock { $0.tokens.count } }
+
+    /// - Parameter now: seconds since 1970.
+    package func verify(_ text: String, now: UInt64) throws(TokenError) -> VerifiedToken {
+        let cached = cache.withLock { $0.tokens[text] }
+        let token = if let cached { cached } else { try JWT.verify(text, secret: secret()) }
+        try recheck(token, now: now)
+        guard cached == nil else { return token }
+        cache.withLock { cache in
+            // Tokens that are still in use return with their next request.
+            if cache.bytes + text.utf8.count > cacheBytesMax { cache = Cache() }
+            cache.tokens[text] = token
+            cache.bytes += text.utf8.count
+        }
+        return token
+    }
+
+    /// Checks what can change after a token is verified: the time and the trusted generations.
+    package func recheck(_ token: VerifiedToken, now: UInt64) throws(TokenError) {
+        guard secret()?.generations.contains(where: { $0.fingerprint == token.signer }) == true else {
+            throw .invalid("it was signed with a generation of the secret that has been dropped; get a new token")
+        }
+        if let end = token.claims.expiresAt, now >= end { throw .expired }
+        let start = max(token.claims.issuedAt, token.claims.notBefore ?? 0)
+        guard start <= now + TokenClaims.clockSkew else {
+            throw .invalid("iat or nbf is \(start - now) s in the future; check the issuer's clock")
+        }
+    }
+}
