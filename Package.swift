@@ -88,9 +88,8 @@ let package = Package(
         .target(
             name: "Gateway",
             dependencies: [
-                "TandemAPI", "COpenAPI", "CZlib", "Coding", "HTTPClient", "HTTPServer", "Messaging", "Node", "Raft",
-                "Replica",
-                "Storage", httpTypes, logging,
+                "COpenAPI", "CZlib", "Coding", "HTTPClient", "HTTPServer", "Messaging", "Node", "Raft", "Replica",
+                "Security", "Storage", "TandemAPI", httpTypes, logging,
             ],
             swiftSettings: rules
         ),
@@ -109,9 +108,9 @@ let package = Package(
         .executableTarget(
             name: "tandem",
             dependencies: [
-                "TandemAPI", "CAllocator", "Coding", "Gateway", "HTTPClient", "HTTPServer", "MessageIndex", "Messaging",
-                "Node",
-                "Raft", "Storage", "TandemClient", "Threads", argumentParser, httpTypes, logging,
+                "CAllocator", "Coding", "Gateway", "HTTPClient", "HTTPServer", "MessageIndex", "Messaging", "Node",
+                "Raft", "Security", "Storage", "TandemAPI", "TandemClient", "Threads", argumentParser, httpTypes,
+                logging,
             ],
             swiftSettings: rules
         ),
@@ -119,6 +118,7 @@ let package = Package(
         // One test target for each of them.
         .testTarget(name: "RaftTests", dependencies: ["Raft"], swiftSettings: rules),
         .testTarget(name: "MessagingTests", dependencies: ["Messaging"], swiftSettings: rules),
+        .testTarget(name: "SecurityTests", dependencies: ["Messaging", "Security"], swiftSettings: rules),
         .testTarget(
             name: "ReplicaTests",
             dependencies: ["Messaging", "Raft", "Replica", "SimulatedDisk", "Storage"],
@@ -179,14 +179,14 @@ let package = Package(
             name: "GatewayTests",
             dependencies: [
                 "Coding", "Gateway", "GatewayTestSupport", "HTTPClient", "HTTPServer", "Messaging", "Node",
-                "OpenAPITestSupport", "Raft", "Replica", "SocketTestSupport", "Storage", httpTypes, logging,
+                "OpenAPITestSupport", "Raft", "Replica", "Security", "SocketTestSupport", "Storage", httpTypes, logging,
             ],
             swiftSettings: rules
         ),
         .testTarget(
             name: "TandemTests",
             dependencies: [
-                "Gateway", "HTTPServer", "Messaging", "Node", "Raft", "Storage", "TandemClient", "tandem",
+                "Gateway", "HTTPServer", "Messaging", "Node", "Raft", "Security", "Storage", "TandemClient", "tandem",
                 argumentParser, logging,
             ],
             swiftSettings: rules
@@ -204,8 +204,8 @@ let package = Package(
         .testTarget(
             name: "ContractTests",
             dependencies: [
-                "Gateway", "GatewayTestSupport", "HTTPClient", "HTTPServer", "Node", "OpenAPITestSupport", "Raft",
-                "Replica", httpTypes, logging,
+                "Gateway", "GatewayTestSupport", "HTTPClient", "HTTPServer", "Messaging", "Node", "OpenAPITestSupport",
+                "Raft", "Replica", "Security", httpTypes, logging,
             ],
             swiftSettings: rules
         ),

@@ -34,6 +34,11 @@ info:
     **Subscribing.** `GET /messages` lists stored messages. Add `wait=20s` for a long poll, `follow=true` for an NDJSON
     stream, or `Accept: text/event-stream` for server-sent events (SSE).
 
+    **Authentication.** A node with `--secret` requires TLS and a token: a JWT in `Authorization: Bearer`, as the
+    password of `Basic`, or in the `access_token` parameter of `/messages`. Each operation names its scope; `admin`
+    includes all others. When a token expires or is revoked, its long polls get 401, and its streams end with the event
+    `unauthorized` or the line `{"unauthorized":{...}}`, which contain the problem.
+
     **CORS.** A node accepts requests from web pages of its own origin and of the origins in `--cors-origin`.
 
     **Hosts.** The `Host` header must be an IP address, `localhost`, the advertised host or a name given with `--host`.
@@ -114,8 +119,11 @@ paths:
     post:
       operationId: sendMessage
       tags: [messages]
+      security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Send a message or a batch.
       description: |
+        Scope: `send:SENDER` for each message.
+
         Returns 201 once the message is on disk on a majority of the voters, and on at least `copies` and `--min-copies`
         of them. A pair with a witness writes to both voters. If one is unavailable for longer than `--degrade-after`,
         the other continues alone, and `Durability` reports `copies=1`. Add `copies=2` to get 503 instead.
@@ -140,12 +148,13 @@ paths:
         **With an `Idempotency-Key`**, a retry returns the original result with `Idempotency-Replayed: true`, even after
         a failover or a restart. A different request with the same key fails with 422. The cluster remembers the last
         1,000,000 keys; a restarted node remembers those in the last GiB of its log. One key covers all messages of a
-        request. All senders share one set of keys: use UUIDs, or prefix each key with the sender's name.
+        request. Keys are scoped to the token's subject. Without tokens, all senders share one set: use UUIDs.
       parameters:
         - $ref: '#/components/parameters/copies'
         - $ref: '#/components/parameters/textSender'
         - $ref: '#/components/parameters/textRecipient'
         - $ref: '#/components/parameters/textExpires'
+        - $ref: '#/components/parameters/access_token'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/Prefer'
       requestBody:
@@ -204,7 +213,8 @@ paths:
                   value: { id: 1042 }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '400': { $ref: '#/components/responses/BadRequest' }
-        '403': { $ref: '#/components/responses/ForeignPage' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '411': { $ref: '#/components/responses/LengthRequired' }
@@ -214,6 +224,7 @@ paths:
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/Misdirected' }
         '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/WriteUnavailable' }
@@ -223,8 +234,11 @@ paths:
     get:
       operationId: receiveMessages
       tags: [messages]
+      security: [{ bearer: [] }, { basic: [] }, {}]
       summary: List, wait for or stream messages.
       description: |
+        Scope: `receive`, `receive:NAME` with `recipient=NAME`, or `sent:NAME` with `sender=NAME`.
+
         ```
         curl -i 'http://127.0.0.1:12345/messages?recipient=bob&after=1042&limit=10'
         curl -i 'http://127.0.0.1:12345/messages?recipient=bob&order=desc&limit=10'
@@ -260,6 +274,7 @@ paths:
         - $ref: '#/components/parameters/follow'
         - $ref: '#/components/parameters/positions'
         - $ref: '#/components/parameters/lastEventId'
+        - $ref: '#/components/parameters/access_token'
         - $ref: '#/components/parameters/Last-Event-ID'
       responses:
         '200':
@@ -296,6 +311,8 @@ paths:
               schema: { type: string, description: One message per line. }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '413': { $ref: '#/components/responses/BodyTooLarge' }
@@ -303,6 +320,7 @@ paths:
         '421': { $ref: '#/components/responses/Misdirected' }
         '410': { $ref: '#/components/responses/NoLongerKept' }
         '422': { $ref: '#/components/responses/ConflictingParameters' }
+        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '500': { $ref: '#/components/responses/StorageFailure' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
@@ -313,8 +331,11 @@ paths:
     get:
       operationId: receiveMessage
       tags: [messages]
+      security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Get one message.
       description: |
+        Scope: `receive:RECIPIENT` or `sent:SENDER`. Other messages get 404.
+
         Messages are immutable, so any node that has the message returns it. Before it returns 404, a node confirms that
         it is up to date, unless you set `consistency=stale`. A witness always routes the request to the primary.
 
@@ -346,6 +367,8 @@ paths:
         '304': { $ref: '#/components/responses/NotModified' }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
         '404': { $ref: '#/components/responses/NoSuchMessage' }
         '410': { $ref: '#/components/responses/NoLongerKept' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
@@ -353,6 +376,7 @@ paths:
         '413': { $ref: '#/components/responses/BodyTooLarge' }
         '414': { $ref: '#/components/responses/URLTooLong' }
         '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '500': { $ref: '#/components/responses/StorageFailure' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
@@ -364,8 +388,11 @@ paths:
     get:
       operationId: listMembers
       tags: [administration]
+      security: [{ bearer: [] }, { basic: [] }, {}]
       summary: List the members of the cluster.
       description: |
+        Scope: `status`.
+
         Returns the membership in this node's log. A change takes effect as soon as it is appended.
 
         ```
@@ -385,11 +412,14 @@ paths:
                   - { id: a, kind: voter, url: 'http://127.0.0.1:12345', incarnation: 5d0c4b7a1e9f8360 }
                   - { id: b, kind: voter, url: 'http://127.0.0.1:12346', incarnation: e2a4f1b03c7d5968 }
         '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '413': { $ref: '#/components/responses/BodyTooLarge' }
         '414': { $ref: '#/components/responses/URLTooLong' }
         '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/Unavailable' }
@@ -397,8 +427,11 @@ paths:
     post:
       operationId: setMember
       tags: [administration]
+      security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Add a member, or change its role or URL.
       description: |
+        Scope: `admin`.
+
         The body describes the desired state of the member; omitted fields stay unchanged. Each request performs one
         step. A 202 means that another step remains, such as promoting a new learner to a voter: repeat the request. The
         request is idempotent.
@@ -450,6 +483,8 @@ paths:
                 member: { id: d, kind: learner, url: 'http://127.0.0.1:12348', incarnation: 91c7a3c05f0d2e4b }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
         '404': { $ref: '#/components/responses/NoSuchMember' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
@@ -461,6 +496,7 @@ paths:
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/Misdirected' }
         '422': { $ref: '#/components/responses/InvalidFields' }
+        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/ChangeUnavailable' }
@@ -469,8 +505,11 @@ paths:
     delete:
       operationId: removeMember
       tags: [administration]
+      security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Remove a member.
       description: |
+        Scope: `admin`.
+
         Removal is permanent. The removed node serves stale reads until you stop it, but no longer replicates or votes.
         If you remove the primary, it transfers leadership.
 
@@ -497,6 +536,8 @@ paths:
                 member: { id: d, kind: learner, url: 'http://127.0.0.1:12348', incarnation: 91c7a3c05f0d2e4b }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
         '404': { $ref: '#/components/responses/NoSuchMember' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
@@ -507,6 +548,7 @@ paths:
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/Misdirected' }
         '422': { $ref: '#/components/responses/InvalidFields' }
+        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/ChangeUnavailable' }
@@ -516,8 +558,11 @@ paths:
     delete:
       operationId: removeNamedMember
       tags: [administration]
+      security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Remove the member named in the path.
       description: |
+        Scope: `admin`.
+
         Equivalent to `DELETE /members`, but needs no body.
 
         ```
@@ -540,6 +585,8 @@ paths:
                 member: { id: d, kind: learner, url: 'http://127.0.0.1:12348', incarnation: 91c7a3c05f0d2e4b }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
         '404': { $ref: '#/components/responses/NoSuchMember' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
@@ -548,6 +595,7 @@ paths:
         '413': { $ref: '#/components/responses/BodyTooLarge' }
         '414': { $ref: '#/components/responses/URLTooLong' }
         '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/ChangeUnavailable' }
@@ -557,8 +605,11 @@ paths:
     post:
       operationId: transferLeader
       tags: [administration]
+      security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Transfer leadership to another node.
       description: |
+        Scope: `admin`.
+
         Use this before maintenance. The primary brings the target up to date, then transfers leadership. Requests that
         arrive meanwhile are held, not lost. The response is sent once the target is the primary.
 
@@ -584,6 +635,8 @@ paths:
                 leader: { id: b, url: 'http://127.0.0.1:12346' }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
         '404': { $ref: '#/components/responses/NoSuchMember' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
@@ -595,6 +648,7 @@ paths:
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/Misdirected' }
         '422': { $ref: '#/components/responses/InvalidFields' }
+        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/TransferUnavailable' }
@@ -605,8 +659,11 @@ paths:
     post:
       operationId: promote
       tags: [administration]
+      security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Force this node to become the primary after quorum loss.
       description: |
+        Scope: `admin`.
+
         Use this if the cluster can no longer elect a primary: a pair lost one node, three nodes lost two, or a degraded
         pair with a witness lost its primary. The request is never forwarded. This node becomes the primary and the only
         voter, in a new epoch. A witness is removed, and the other members become learners. Former voters catch up when
@@ -637,6 +694,8 @@ paths:
               schema: { $ref: '#/components/schemas/PromotionReport' }
               example: { epoch: 1, mayLackAfter: null }
         '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '409': { $ref: '#/components/responses/NotPromoted' }
@@ -647,6 +706,7 @@ paths:
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/Misdirected' }
         '422': { $ref: '#/components/responses/InvalidFields' }
+        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/PromotionUnavailable' }
@@ -657,8 +717,11 @@ paths:
     get:
       operationId: showRetention
       tags: [administration]
+      security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Get the retention policy.
       description: |
+        Scope: `status`.
+
         Returns this node's copy of the policy immediately, even without a primary.
 
         ```
@@ -674,11 +737,14 @@ paths:
               schema: { $ref: '#/components/schemas/Retention' }
               example: { maxAge: 7d, maxMessages: 1000000, maxBytes: null }
         '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '413': { $ref: '#/components/responses/BodyTooLarge' }
         '414': { $ref: '#/components/responses/URLTooLong' }
         '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/Unavailable' }
@@ -686,8 +752,11 @@ paths:
     put:
       operationId: setRetention
       tags: [administration]
+      security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Replace the retention policy.
       description: |
+        Scope: `admin`.
+
         When any limit is exceeded, every node deletes the oldest messages. They disappear from reads within about two
         seconds, and disk space is freed one log segment at a time. An omitted or null field means no limit. A batch is
         deleted as a unit. The request also works on full disks, so you can use it to free space.
@@ -713,6 +782,8 @@ paths:
               example: { maxAge: 7d, maxMessages: 1000000, maxBytes: null }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '411': { $ref: '#/components/responses/LengthRequired' }
@@ -722,6 +793,94 @@ paths:
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/Misdirected' }
         '422': { $ref: '#/components/responses/InvalidFields' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/WriteUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+
+  /revocations:
+    get:
+      operationId: listRevocations
+      tags: [administration]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: List the token revocations.
+      description: |
+        Scope: `admin`.
+
+        Returns this node's view, even without a primary. An application's subjects are listed for 25 hours.
+
+        ```
+        curl -s --cacert tandem.secret.ca.pem --oauth2-bearer "$TANDEM_TOKEN" https://localhost:12345/revocations
+        ```
+      responses:
+        '200':
+          description: The revocations in force.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [revocations]
+                properties:
+                  revocations: { type: array, items: { $ref: '#/components/schemas/Revocation' } }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/WriteUnavailable' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+    post:
+      operationId: revokeTokens
+      tags: [administration]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Revoke the tokens of a subject or an issuer.
+      description: |
+        Scope: `admin`, or `revoke` for subjects of the token's own issuer.
+
+        Invalidates the subject's tokens with `iat` up to `through`, and ends their streams within a second. The
+        response waits for the end of that second, so that new tokens are valid. Without `subject`, the issuer is revoked
+        permanently. An issuer can have 100,000 revoked subjects. Requires data format 3.
+
+        ```
+        curl -i --cacert tandem.secret.ca.pem --oauth2-bearer "$TANDEM_TOKEN" https://localhost:12345/revocations \
+             -H 'Content-Type: application/json' -d '{"issuer":"shop","subject":"bob"}'
+        ```
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/RevocationRequest' }
+            example: { issuer: shop, subject: bob }
+      responses:
+        '200':
+          description: The revocation is committed.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Revocation' }
+              example: { issuer: shop, subject: bob, through: 1800000000 }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidFields' }
+        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/WriteUnavailable' }
@@ -732,8 +891,11 @@ paths:
     get:
       operationId: getStatus
       tags: [operation]
+      security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Get the status of the node and its cluster.
       description: |
+        Scope: `status`.
+
         The node responds immediately from its local state, even without a primary and during startup or bootstrap.
 
         ```
@@ -783,11 +945,14 @@ paths:
                   repairedEntries: 0 }
                 problems: []
         '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '413': { $ref: '#/components/responses/BodyTooLarge' }
         '414': { $ref: '#/components/responses/URLTooLong' }
         '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/Unavailable' }
@@ -904,8 +1069,11 @@ paths:
     get:
       operationId: getMetrics
       tags: [operation]
+      security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Get Prometheus metrics.
       description: |
+        Scope: `status`.
+
         Returns request counts and latencies, and the state of the node, its log and its members, in the Prometheus text
         format.
 
@@ -921,10 +1089,13 @@ paths:
             text/plain:
               schema: { type: string }
         '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '413': { $ref: '#/components/responses/BodyTooLarge' }
         '414': { $ref: '#/components/responses/URLTooLong' }
         '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/Unavailable' }
@@ -1035,6 +1206,7 @@ paths:
             application/json:
               schema: { type: object }
         '400': { $ref: '#/components/responses/BadRequest' }
+        '403': { $ref: '#/components/responses/Forbidden' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '409': { $ref: '#/components/responses/ForeignPeer' }
         '411': { $ref: '#/components/responses/LengthRequired' }
@@ -1090,7 +1262,16 @@ paths:
       responses: *peerResponses
 
 components:
+  securitySchemes:
+    bearer: { type: http, scheme: bearer, bearerFormat: JWT }
+    basic: { type: http, scheme: basic, description: The password is the token. The user name is ignored. }
+
   parameters:
+    access_token:
+      name: access_token
+      in: query
+      description: The token, for clients that can't set `Authorization`. Proxies may log URLs, so prefer the header.
+      schema: { type: string }
     copies:
       name: copies
       in: query
@@ -1726,6 +1907,21 @@ components:
           description: An integer with a unit, from `1s` to ten years (`3650d`).
         maxMessages: { type: [integer, 'null'], format: int64, minimum: 1, maximum: 9223372036854775807 }
         maxBytes: { type: [integer, 'null'], format: int64, minimum: 1048576, maximum: 9223372036854775807 }
+    RevocationRequest:
+      type: object
+      additionalProperties: false
+      required: [issuer]
+      properties:
+        issuer: { type: string, pattern: '^[a-z0-9-]{1,64}$' }
+        subject: { type: string, minLength: 1, description: Required for the issuer `tandem`. }
+    Revocation:
+      type: object
+      additionalProperties: false
+      required: [issuer, subject, through]
+      properties:
+        issuer: { type: string }
+        subject: { type: [string, 'null'], description: Null if the issuer is revoked. }
+        through: { type: integer, format: int64, description: 'The time of the revocation, in seconds since 1970.' }
     Problem:
       type: object
       description: An RFC 9457 error. `type` links to an explanation on the node that responded.
@@ -1752,6 +1948,7 @@ components:
         copiesAtHand: { type: integer, description: The number of copies that the cluster can currently store. }
         firstId: { type: integer, format: int64, description: The ID of the oldest retained message. }
         primary: { $ref: '#/components/schemas/NodeAddress' }
+        scope: { type: string, description: The scope that the token lacks. }
     ProblemType:
       type: string
       format: uri-reference
@@ -1821,6 +2018,14 @@ components:
         - /problems/disk-full
         - /problems/timed-out
         - /problems/storage-failure
+        - /problems/token-missing
+        - /problems/token-invalid
+        - /problems/token-expired
+        - /problems/token-revoked
+        - /problems/tls-required
+        - /problems/peers-only
+        - /problems/scope-missing
+        - /problems/rate-limited
 
   # Each response lists its problem types in x-problems.
   responses:
@@ -1849,9 +2054,22 @@ components:
         Consistency: { $ref: '#/components/headers/Consistency' }
         ETag: { $ref: '#/components/headers/ETag' }
         Cache-Control: { $ref: '#/components/headers/Cache-Control' }
-    ForeignPage:
-      description: A web page whose origin is not allowed sent a form or raw content.
-      x-problems: [foreign-page]
+    Unauthorized:
+      description: The token is missing, invalid, expired or revoked.
+      x-problems: [token-missing, token-invalid, token-expired, token-revoked]
+      headers:
+        WWW-Authenticate: { description: Always `Bearer`., schema: { type: string } }
+      content: *problem
+    Forbidden:
+      description: The request lacks TLS, a scope or a node certificate, or comes from an origin that is not allowed.
+      x-problems: [foreign-page, tls-required, peers-only, scope-missing]
+      content: *problem
+    RateLimited:
+      description: A limit of the token's subject or issuer is exceeded.
+      x-problems: [rate-limited]
+      headers:
+        Retry-After: { description: Seconds to wait., schema: { type: integer } }
+        RateLimit: { description: 'The exceeded limit, such as `"rate";r=0;t=2`.', schema: { type: string } }
       content: *problem
     NoSuchPath:
       description: The path does not exist.

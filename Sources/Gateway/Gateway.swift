@@ -53,6 +53,7 @@ package final class Gateway: Sendable {
         // After each answer, a loop visits every waiting connection. So connections that wait for long get a loop of
         // their own.
         serverConfiguration.isStream = { [router] target, accept in router.mayLast(target, accept: accept) }
+        if router.authorizer != nil { serverConfiguration.admit = { [router] in router.admit($0) } }
         server = HTTPServer(
             configuration: serverConfiguration,
             logger: logger,
@@ -115,6 +116,7 @@ package final class Gateway: Sendable {
             forwardingTracker: ForwardingTracker(replica: replica)
         )
         let origins = OriginPolicy(allowed: configuration.corsOrigins)
+        let authorizer = Authorizer(configuration: configuration, replica: replica)
         let health = HealthHandler(replica: replica, lifecycle: lifecycle)
         let routes = Routes.table(
             clients: ClientHandler(
@@ -123,6 +125,7 @@ package final class Gateway: Sendable {
                 relay: relay,
                 lifecycle: lifecycle,
                 origins: origins,
+                authorizer: authorizer,
                 logger: logger
             ),
             administration: AdministrationHandler(
@@ -134,12 +137,18 @@ package final class Gateway: Sendable {
             status: StatusHandler(replica: replica, lifecycle: lifecycle, version: configuration.version),
             health: health,
             documents: DocumentHandler(version: configuration.version),
-            home: HomeHandler(replica: replica, health: health, version: configuration.version),
+            home: HomeHandler(
+                replica: replica,
+                health: health,
+                version: configuration.version,
+                isSecured: authorizer != nil
+            ),
             metrics: MetricsHandler(
                 replica: replica,
                 lifecycle: lifecycle,
                 version: configuration.version,
-                server: watch
+                server: watch,
+                authorizer: authorizer
             ),
             peers: peers
         )
@@ -148,6 +157,7 @@ package final class Gateway: Sendable {
             routes: routes,
             hosts: HostPolicy(names: ownNames.compactMap { $0 } + configuration.hosts),
             origins: origins,
+            authorizer: authorizer,
             logger: logger,
             cluster: { replica.status.clusterID?.description }
         )

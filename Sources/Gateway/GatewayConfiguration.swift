@@ -49,6 +49,7 @@ package struct GatewayConfiguration: Sendable {
     package var forwardRetryInterval: Duration
     /// How long a peer's request takes at most.
     package var peerTimeout: Duration
+    package var subjectLimits = SubjectLimits()
 
     package init(
         server: HTTPServerConfiguration,

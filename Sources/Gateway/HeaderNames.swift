@@ -7,6 +7,8 @@ extension HTTPField.Name {
     static let consistency = name("Consistency")
     static let durability = name("Durability")
     static let forwardedBy = name("Tandem-Forwarded")
+    /// Marks a forwarded request that came from a node, such as one that joins through a backup.
+    static let forwardedForPeer = name("Tandem-Forwarded-Peer")
     /// HTTPTypes has it as `HTTPRequest.authority` only.
     static let hostField = name("Host")
     static let idempotencyKey = name("Idempotency-Key")
@@ -18,6 +20,7 @@ extension HTTPField.Name {
     static let prefer = name("Prefer")
     static let preferenceApplied = name("Preference-Applied")
     static let primary = name("Primary")
+    static let rateLimit = name("RateLimit")
 
     private static func name(_ text: String) -> HTTPField.Name {
         guard let name = HTTPField.Name(text) else { preconditionFailure("\(text) is not a field name") }

@@ -26,7 +26,9 @@ package protocol ReplicaService: Sendable {
     )
     func changeMembership(_ change: MembershipChange, completion: @escaping @Sendable (MembershipOutcome) -> Void)
     func transferLeadership(to target: NodeID?, completion: @escaping @Sendable (TransferOutcome) -> Void)
-    func retain(_ policy: RetentionPolicy, completion: @escaping @Sendable (RetentionOutcome) -> Void)
+    func retain(_ policy: RetentionPolicy, completion: @escaping @Sendable (DirectiveOutcome) -> Void)
+    func revoke(_ revocation: Revocation, completion: @escaping @Sendable (DirectiveOutcome) -> Void)
+    var revocations: KnownRevocations { get }
     func promote(
         in epoch: UInt64,
         acceptsLoss: Bool,

@@ -24,12 +24,21 @@ package protocol StreamWriting: Sendable {
     @discardableResult func write(_ bytes: [UInt8], holding reservation: MemoryReservation?) -> Bool
     /// Ends the body after what was written.
     func finish()
+    /// Writes the last bytes, and ends the body.
+    func finish(with bytes: [UInt8])
     /// Calls `body` once the stream has ended, for whatever reason.
     func onEnd(_ body: @escaping @Sendable () -> Void)
     /// How many written bytes are not sent yet.
     var bufferedBytes: Int { get }
     /// Calls `body` once everything written is being sent, so that writers need not pile up more.
     func whenDrained(_ body: @escaping @Sendable () -> Void)
+}
+
+extension StreamWriting {
+    package func finish(with bytes: [UInt8]) {
+        write(bytes, holding: nil)
+        finish()
+    }
 }
 
 extension ResponseStream: StreamWriting {}

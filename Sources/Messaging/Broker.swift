@@ -15,12 +15,20 @@ package struct Broker: Hashable, Sendable {
     package private(set) var lastID: UInt64?
     /// The clock reading of the last message: every later one is greater.
     package private(set) var latestStamp: HybridTimestamp
+    package private(set) var revocations: RevocationList
 
     package init() {
         self.init(kept: RetainedMessages(), lastID: nil, stamp: .zero)
     }
 
-    init(kept: RetainedMessages, lastID: UInt64?, stamp: HybridTimestamp, retentions: [Retention] = []) {
+    init(
+        kept: RetainedMessages,
+        lastID: UInt64?,
+        stamp: HybridTimestamp,
+        retentions: [Retention] = [],
+        revocations: RevocationList = RevocationList()
+    ) {
+        self.revocations = revocations
         self.kept = kept
         self.retentions = retentions
         self.lastID = lastID
@@ -70,6 +78,7 @@ package struct Broker: Hashable, Sendable {
         switch directive {
         case .retain(let policy): retentions.append(Retention(since: index, policy: policy))
         case .forget(let id): kept.forget(through: min(id, index - 1))
+        case .revoke(let revocation): revocations.add(revocation)
         }
     }
 
@@ -97,7 +106,9 @@ package struct Broker: Hashable, Sendable {
             kept: RetainedMessages(after: index, lastForgotten: lastID ?? 0),
             lastID: lastID,
             stamp: stamp,
-            retentions: retentions.last { $0.since <= index }.map { [$0] } ?? []
+            retentions: retentions.last { $0.since <= index }.map { [$0] } ?? [],
+            // Includes later revocations. They are committed, and applying them again has no effect.
+            revocations: revocations
         )
     }
 

@@ -10,17 +10,28 @@ package import Coding
 ///
 /// ```
 /// 1 = how long messages are kept: milliseconds (8) │ messages (8) │ bytes (8); 0: no limit
+/// 2 = the `RevocationList`, unless it is empty
 /// ```
 /// The messages of the removed entries are removed with them, so there is nothing to say of their number.
 extension Broker {
     private static let version: UInt64 = 1
     private static let versionWithSections: UInt64 = 2
     private static let retentionTag: UInt64 = 1
+    private static let revocationsTag: UInt64 = 2
+
+    private var revocationsSection: [UInt8] {
+        guard !revocations.entries.isEmpty else { return [] }
+        let list = revocations.encoded
+        var bytes = [UInt8(Self.revocationsTag)]
+        bytes.append(littleEndian: UInt32(list.count))
+        return bytes + list
+    }
 
     /// The state from which a log continues after everything applied so far.
     package var encodedAsBase: [UInt8] {
         var bytes: [UInt8] = []
-        bytes.append(littleEndian: retention == nil ? Self.version : Self.versionWithSections, bytes: 1)
+        let hasSections = retention != nil || !revocations.entries.isEmpty
+        bytes.append(littleEndian: hasSections ? Self.versionWithSections : Self.version, bytes: 1)
         bytes.append(littleEndian: appliedIndex, bytes: 8)
         bytes.append(littleEndian: lastID ?? 0, bytes: 8)
         bytes.append(littleEndian: latestStamp.rawValue, bytes: 8)
@@ -29,7 +40,7 @@ extension Broker {
             bytes.append(littleEndian: 24, bytes: 4)
             bytes.append(retention)
         }
-        return bytes
+        return bytes + revocationsSection
     }
 
     /// Reads what `encodedAsBase` writes: a state machine whose log holds no message yet.
@@ -43,10 +54,14 @@ extension Broker {
         let last = try reader.number(bytes: 8)
         let stamp = try reader.number(bytes: 8)
         var retentions: [Retention] = []
+        var revocations = RevocationList()
         if version == Self.versionWithSections {
             try reader.readExtensions { tag, reader throws(ByteCodingError) in
-                guard tag == Self.retentionTag else { return false }
-                retentions = [Retention(since: applied, policy: try reader.policy())]
+                switch tag {
+                case Self.retentionTag: retentions = [Retention(since: applied, policy: try reader.policy())]
+                case Self.revocationsTag: revocations = try RevocationList(from: &reader)
+                default: return false
+                }
                 return true
             }
         }
@@ -55,7 +70,8 @@ extension Broker {
             kept: RetainedMessages(after: applied, lastForgotten: last),
             lastID: last == 0 ? nil : last,
             stamp: HybridTimestamp(rawValue: stamp),
-            retentions: retentions
+            retentions: retentions,
+            revocations: revocations
         )
     }
 }
@@ -67,6 +83,7 @@ extension Broker {
 ///                    │ last message id, 0 for none (8) │ latest clock reading (8)
 ///                    │ entries that are no messages: how many (4), each (8)
 ///                    │ how long messages are kept: how many (4), each: since (8), and what the section above has
+///                    │ section 2 of a snapshot, if there are revocations
 /// ```
 extension Broker {
     private static let checkpointVersion: UInt64 = 2
@@ -85,7 +102,7 @@ extension Broker {
             bytes.append(littleEndian: retention.since, bytes: 8)
             bytes.append(retention.policy)
         }
-        return bytes
+        return bytes + revocationsSection
     }
 
     /// Reads what `encodedAsCheckpoint` writes.
@@ -106,14 +123,20 @@ extension Broker {
         for _ in 0..<(try reader.number(bytes: 4)) {
             retentions.append(Retention(since: try reader.number(bytes: 8), policy: try reader.policy()))
         }
-        guard reader.isAtEnd, after <= applied, UInt64(others.count) <= applied - after else {
+        var revocations = RevocationList()
+        try reader.readExtensions { tag, reader throws(ByteCodingError) in
+            if tag == Self.revocationsTag { revocations = try RevocationList(from: &reader) }
+            return tag == Self.revocationsTag
+        }
+        guard after <= applied, UInt64(others.count) <= applied - after else {
             throw ByteCodingError("the checkpoint is corrupt")
         }
         self.init(
             kept: RetainedMessages(after: after, lastForgotten: lastForgotten, end: applied, others: others),
             lastID: last == 0 ? nil : last,
             stamp: HybridTimestamp(rawValue: stamp),
-            retentions: retentions
+            retentions: retentions,
+            revocations: revocations
         )
     }
 }

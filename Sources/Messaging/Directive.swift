@@ -6,19 +6,23 @@ package enum Directive: Hashable, Sendable {
     case retain(RetentionPolicy)
     /// Removes messages with ids up to this one.
     case forget(through: UInt64)
+    /// Invalidates tokens. Requires format 3.
+    case revoke(Revocation)
 }
 
 /// The bytes of a directive, part of the disk and wire formats. Numbers are little-endian.
 ///
 /// ```
-/// kind     1 byte    1 = retain, 2 = forget
+/// kind     1 byte    1 = retain, 2 = forget, 3 = revoke
 /// retain   8 bytes each: milliseconds, messages, bytes; 0: no limit
 /// forget   8 bytes: the last id
+/// revoke   see `RevocationList`
 /// then any number of extensions, as in a command
 /// ```
 extension Directive {
     private static let retainKind: UInt64 = 1
     private static let forgetKind: UInt64 = 2
+    private static let revokeKind: UInt64 = 3
 
     package var payload: [UInt8] {
         var payload: [UInt8] = []
@@ -29,6 +33,9 @@ extension Directive {
         case .forget(let id):
             payload.append(littleEndian: Self.forgetKind, bytes: 1)
             payload.append(littleEndian: id, bytes: 8)
+        case .revoke(let revocation):
+            payload.append(littleEndian: Self.revokeKind, bytes: 1)
+            revocation.encode(into: &payload)
         }
         return payload
     }
@@ -41,6 +48,7 @@ extension Directive {
         switch try reader.number(bytes: 1) {
         case Self.retainKind: self = .retain(try reader.policy())
         case Self.forgetKind: self = .forget(through: try reader.number(bytes: 8))
+        case Self.revokeKind: self = .revoke(try Revocation(from: &reader))
         case let kind: throw ByteCodingError("directive \(kind) requires a newer release")
         }
         try reader.skipExtensions()

@@ -115,6 +115,7 @@ package final class ReplicaCore: ReplicaComponent {
         case .change(let change, let completion): requests.changeMembership(change, completion)
         case .promote(let promotion, let completion): requests.promote(promotion, completion)
         case .retain(let policy, let completion): requests.retain(policy, completion)
+        case .revoke(let revocation, let completion): requests.revoke(revocation, completion)
         case .inboundRPC(let request): receiver.receive(request, isLogSynced: promises.isDurable)
         case .rpcCompletion(let report): peers.receive(report)
         case .inboundReply(let answer): peers.receive(answer)

@@ -12,7 +12,8 @@ package enum ReplicaInput: Sendable {
     case transfer(to: NodeID?, completion: @Sendable (TransferOutcome) -> Void)
     case change(MembershipChange, completion: @Sendable (MembershipOutcome) -> Void)
     case promote(Promotion, completion: @Sendable (PromotionOutcome) -> Void)
-    case retain(RetentionPolicy, completion: @Sendable (RetentionOutcome) -> Void)
+    case retain(RetentionPolicy, completion: @Sendable (DirectiveOutcome) -> Void)
+    case revoke(Revocation, completion: @Sendable (DirectiveOutcome) -> Void)
 
     case inboundRPC(InboundRPC)
     case rpcCompletion(RPCCompletion)

@@ -19,7 +19,7 @@ struct Tandem: AsyncParsableCommand {
         version: TandemVersion.text,
         subcommands: [
             Serve.self, Send.self, Receive.self, Status.self, Member.self, Transfer.self, Promote.self, Salvage.self,
-            Retention.self, Bench.self, Version.self,
+            Retention.self, TokenCommand.self, Bench.self, Version.self,
         ]
     )
 

@@ -1,6 +1,8 @@
 import GatewayTestSupport
 import HTTPTypes
 import Logging
+import Messaging
+import Security
 import XCTest
 
 @testable import Gateway
@@ -20,16 +22,29 @@ final class ContractNode {
     static let json: HTTPFields = [.contentType: "application/json"]
     static let draft = Array(#"{"sender":"alice","recipient":"bob","content":"hello"}"#.utf8)
 
-    var router: Router {
-        Gateway.router(
-            configuration: configuration,
-            replica: replica,
-            sender: sender,
-            waitingSender: sender,
-            peers: PeerHandler(replica: replica, limit: configuration.peerTimeout),
-            lifecycle: lifecycle,
-            logger: Logger(label: "test")
-        )
+    var transport = Transport.plain
+
+    lazy var router = Gateway.router(
+        configuration: configuration,
+        replica: replica,
+        sender: sender,
+        waitingSender: sender,
+        peers: PeerHandler(replica: replica, limit: configuration.peerTimeout),
+        lifecycle: lifecycle,
+        logger: Logger(label: "test")
+    )
+
+    /// Gives the node a secret. Returns an admin token that allows one request per second.
+    @discardableResult
+    func secure(transport: Transport) throws -> HTTPFields {
+        let file = SecretFile(path: FileManager.default.temporaryDirectory.path + "/tandem-\(UUID()).secret")
+        let secret = try Secret.generate()
+        try file.create(secret)
+        (configuration.server.credentials, self.transport) = (try Credentials(secretFile: file), transport)
+        for path in [file.path, file.authoritiesPath] { try FileManager.default.removeItem(atPath: path) }
+        var claims = TokenClaims(subject: "ops", scopes: [.admin], issuedAt: TokenClaims.now)
+        claims.rate = 1
+        return [.authorization: "Bearer \(try JWT.sign(claims, with: secret))"]
     }
 
     /// The answer; where there is none at once, the one that comes when the time is over.
@@ -39,7 +54,7 @@ final class ContractNode {
         _ headers: HTTPFields = [:],
         _ body: [UInt8] = []
     ) throws -> Reply {
-        let exchange = FakeExchange(try .reading(method, target, headers: headers, body: body))
+        let exchange = FakeExchange(try .reading(method, target, headers: headers, body: body, transport: transport))
         router.handle(exchange)
         if exchange.response == nil { exchange.expire() }
         let response = try XCTUnwrap(exchange.response)

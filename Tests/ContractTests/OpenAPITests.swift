@@ -20,6 +20,16 @@ final class OpenAPITests: XCTestCase {
         XCTAssertEqual(documented, routes.map { "\($0.method) \($0.path)" }.sorted())
     }
 
+    func testSecurityIsThatOfTheRoutes() throws {
+        let document = try OpenAPI()
+        for operation in try document.operations() {
+            let route = try XCTUnwrap(routes.first { "\($0.method) \($0.path)" == operation.name })
+            let takesToken = route.requirement != .nothing && route.requirement != .peer
+            XCTAssertEqual(operation.object["security"] != nil, takesToken, operation.name)
+            XCTAssertEqual(try document.responses(of: operation)["401"] != nil, takesToken, operation.name)
+        }
+    }
+
     func testParametersAreThoseOfTheRoutes() throws {
         let document = try OpenAPI()
         for operation in try document.operations() {
@@ -72,7 +82,7 @@ final class OpenAPITests: XCTestCase {
         for reference in references { XCTAssertNoThrow(try document.resolve(["$ref": reference]), reference) }
         // Those that belong to no path, but to all that are not there.
         let general: Set = ["#/components/responses/NoSuchPath", "#/components/responses/MethodNotAllowed"]
-        for (kind, components) in try document.object(at: "components") {
+        for (kind, components) in try document.object(at: "components") where kind != "securitySchemes" {
             for name in try document.resolve(components).keys {
                 let reference = "#/components/\(kind)/\(name)"
                 XCTAssertTrue(references.contains(reference) || general.contains(reference), "\(reference) is not used")

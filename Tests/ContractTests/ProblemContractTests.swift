@@ -53,7 +53,8 @@ final class ProblemContractTests: XCTestCase {
                 limit: 1,
                 copiesAtHand: 1,
                 firstId: 5,
-                primary: NodeAddress(id: "a", url: "http://a:1")
+                primary: NodeAddress(id: "a", url: "http://a:1"),
+                scope: "admin"
             )
         )
         let body = try JSONSerialization.jsonObject(

@@ -25,6 +25,7 @@ final class StatusContractTests: XCTestCase {
             if [.post, .put, .delete].contains(method), !PeerPath.all.contains(operation.path) {
                 ways["412"] = { try $0.ask(method, operation.path.replacing("{id}", with: "b"), [.ifMatch: #""no""#]) }
             }
+            ways.merge(accessWays(method, operation)) { specific, _ in specific }
             XCTAssertEqual(Set(responses.keys), Set(ways.keys), operation.name)
             for (status, way) in ways {
                 guard let response = responses[status] else { continue }
@@ -105,8 +106,9 @@ final class StatusContractTests: XCTestCase {
             ]) { $1 }
         case "GET /readyz": readinessWays(.get)
         case "OPTIONS /readyz": readinessWays(.options)
-        case "PUT /retention": retentionWays
-        case "GET /status", "GET /version", "GET /retention":
+        case "PUT /retention": directiveWays(.put, "/retention", "{}")
+        case "POST /revocations": directiveWays(.post, "/revocations", #"{"issuer":"shop"}"#)
+        case "GET /status", "GET /version", "GET /retention", "GET /revocations":
             documentWays(operation.path).merging([
                 "406": { try $0.ask(.get, operation.path, [.accept: "text/html"]) }
             ]) { $1 }
@@ -118,6 +120,24 @@ final class StatusContractTests: XCTestCase {
             peerWays(operation.path)
         default: throw OpenAPI.Mistake(description: "no way is known to try \(operation.name)")
         }
+    }
+
+    private func accessWays(_ method: HTTPRequest.Method, _ operation: OpenAPI.Operation) -> [String: Way] {
+        let path = operation.path.replacing("{id}", with: "1")
+        func anonymous(_ transport: Transport) -> Way {
+            { node in
+                try node.secure(transport: transport)
+                return try node.ask(method, path)
+            }
+        }
+        if PeerPath.all.contains(path) { return ["403": anonymous(.tls)] }
+        guard operation.object["security"] != nil else { return [:] }
+        let exhausted: Way = { node in
+            let token = try node.secure(transport: .tls)
+            _ = try node.ask(.post, "/leader", token, Array(repeating: 0, count: 1 << 20))
+            return try node.ask(method, path, token)
+        }
+        return ["401": anonymous(.tls), "403": anonymous(.plain), "429": exhausted]
     }
 
     private func documentWays(_ path: String, _ method: HTTPRequest.Method = .get) -> [String: Way] {
@@ -211,9 +231,9 @@ final class StatusContractTests: XCTestCase {
         }
     }
 
-    private var retentionWays: [String: Way] {
-        func set(_ body: String = "{}", _ headers: HTTPFields = ContractNode.json) -> Way {
-            { try $0.ask(.put, "/retention", headers, Array(body.utf8)) }
+    private func directiveWays(_ method: HTTPRequest.Method, _ path: String, _ valid: String) -> [String: Way] {
+        func set(_ body: String? = nil, _ headers: HTTPFields = ContractNode.json) -> Way {
+            { try $0.ask(method, path, headers, Array((body ?? valid).utf8)) }
         }
         func following(_ mode: GatewayConfiguration.NotPrimaryMode) -> Way {
             { node in
@@ -228,7 +248,7 @@ final class StatusContractTests: XCTestCase {
             "406": set("{}", [.contentType: "application/json", .accept: "text/html"]), "415": set("{}", [:]),
             "422": set(#"{"maxAge":7}"#), "307": following(.redirect), "421": following(.reject),
             "503": { node in
-                node.replica.update { $0.retentionOutcomes = [.notAccepted(.noQuorum)] }
+                node.replica.update { $0.directiveOutcomes = [.notAccepted(.noQuorum)] }
                 return try set()(node)
             },
             "504": following(.forward),

@@ -42,6 +42,18 @@ final class RequestLogTests: GatewayTestCase {
         XCTAssertNotNil(line["milliseconds"])
     }
 
+    func testTokensAreNotLogged() async throws {
+        let lines = Lines()
+        logger = Logger(label: "requests") { _ in Handler(lines: lines, logLevel: .debug) }
+        for target in [
+            "/messages?access_token=secret", "/status?access_token=secret", "/messages/1&access_token=secret",
+        ] {
+            _ = try await ask(.get, target, [.authorization: "Bearer secret"])
+        }
+        XCTAssertEqual(lines.all.withLock { $0.count }, 3)
+        XCTAssertFalse(lines.all.withLock { "\($0)" }.contains("secret"))
+    }
+
     func testRefusalIsLoggedWithItsCauseButNoContent() async throws {
         let lines = Lines()
         logger = Logger(label: "requests") { _ in Handler(lines: lines, logLevel: .debug) }

@@ -56,7 +56,7 @@ final class RetentionTests: GatewayTestCase {
     }
 
     func testAnOlderMemberHoldsItBack() async throws {
-        replica.update { $0.retentionOutcomes = [.notAccepted(.notKnownToAll("Retention"))] }
+        replica.update { $0.directiveOutcomes = [.notAccepted(.notKnownToAll("Retention"))] }
         try assertProblem(try await set("{}"), 400, "not-supported-yet", outcome: "not-accepted")
     }
 

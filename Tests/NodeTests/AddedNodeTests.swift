@@ -36,6 +36,14 @@ final class AddedNodeTests: XCTestCase {
         }
     }
 
+    func testAJoiningNodeDoesNotKnowTheRevocationsBeforeItHasTheLog() throws {
+        try withNode(joining: JoinRequest(url: "http://127.0.0.1:1", kind: .voter)) { replica, _ in
+            XCTAssertTrue(try isUnavailable(replica, heartbeatTo: "d", 255))
+            waitUntil { replica.status.role == .follower }
+            XCTAssertFalse(replica.revocations.isComplete)
+        }
+    }
+
     func testAWitnessKnowsThatItIsOne() throws {
         try withNode(joining: JoinRequest(url: "http://127.0.0.1:1", kind: .witness)) { replica, directory in
             XCTAssertTrue(try isUnavailable(replica, heartbeatTo: "d", 255))
@@ -134,6 +142,7 @@ final class AddedNodeTests: XCTestCase {
         let client = HTTPClient(name: "added")
         defer { client.close() }
         var configuration = NodeConfiguration(id: "d", url: "http://d:1", members: [], joining: joining, seed: 1)
+        configuration.checksTokens = true
         if joining == nil {
             let listed = [("c", "http://127.0.0.1:1"), ("d", "http://d:1")]
             configuration.members = listed.map { ListedMember(id: NodeID($0), kind: .voter, url: $1) }

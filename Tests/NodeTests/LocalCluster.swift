@@ -104,6 +104,7 @@ final class LocalCluster {
     var lowWaterBytes = StorageSettings().lowWaterBytes
     /// A busy machine does not change the primary in the middle of a test.
     var replicaSettings = RaftSettings(electionTimeout: .milliseconds(500))
+    var checksTokens = false
     private let root: String
 
     init(_ count: Int, witness: Bool = false) throws {
@@ -143,15 +144,17 @@ final class LocalCluster {
         let client = HTTPClient(name: "peers-\(node.id)")
         let members = nodes.map { ListedMember(id: $0.id, kind: $0.kind, url: $0.url) }
         let view = node.kind == .witness ? nil : directory.openIndex(path: node.path + "/view.db")
+        var configuration = NodeConfiguration(
+            id: node.id,
+            url: node.url,
+            members: members,
+            settings: replicaSettings,
+            seed: .random(in: .min ... .max),
+            scrubInterval: scrubInterval
+        )
+        configuration.checksTokens = checksTokens
         let replica = NodeRuntime(
-            configuration: NodeConfiguration(
-                id: node.id,
-                url: node.url,
-                members: members,
-                settings: replicaSettings,
-                seed: .random(in: .min ... .max),
-                scrubInterval: scrubInterval
-            ),
+            configuration: configuration,
             directory: directory,
             view: view,
             client: client,

@@ -166,6 +166,20 @@ final class RetentionTests: XCTestCase {
         XCTAssertEqual(page.scannedThrough, last)
     }
 
+    func testRevocationsReachALaggingNodeInTheSnapshot() throws {
+        let cluster = try start(3)
+        let absent = try XCTUnwrap(cluster.nodes.first { $0.id != (try? cluster.primary().id) })
+        try cluster.eventually("it has joined") { absent.running?.replica.status.isReady == true ? true : nil }
+        try cluster.stop(absent)
+        XCTAssertEqual(try cluster.revoke(.bob), .set)
+        try retain(RetentionPolicy(maxMessages: 10), in: cluster)
+        try send(1...120, in: cluster)
+        try waitUntilAllKeep(10, in: cluster)
+        try cluster.start(absent)
+        try waitUntilAllKeep(10, in: cluster)
+        for replica in cluster.replicas { XCTAssertEqual(replica.revocations.list.entries, [.bob]) }
+    }
+
     func testAgeAndBytesCountToo() throws {
         let cluster = try start(1)
         try retain(RetentionPolicy(maxBytes: 1 << 20), in: cluster)

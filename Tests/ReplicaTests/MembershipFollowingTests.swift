@@ -25,7 +25,7 @@ final class MembershipFollowingTests: XCTestCase {
         XCTAssertNil(change(["b": .second, "w": .first]))
         XCTAssertNil(change(["b": .second, "w": .second], own: .first))
         XCTAssertEqual(change(["b": .second, "w": .second]), .raise(.second))
-        let raised = membership.with(.second)
+        let raised = membership.with(.latest)
         XCTAssertNil(MembershipChange.raisingFormat(of: raised, own: ("a", .latest), reads: { _ in .latest }))
     }
 }

@@ -89,7 +89,7 @@ final class ReplicaCoreTests: XCTestCase {
         replica.turn(.diskSpace(none), write(replica, refused))
         guard case .notAccepted(.diskFull)? = refused.all.first else { return XCTFail("\(refused.all)") }
 
-        let limited = Told<RetentionOutcome>()
+        let limited = Told<DirectiveOutcome>()
         replica.turn(.diskSpace(plenty), .retain(RetentionPolicy(maxBytes: 1), completion: limited.record))
         try replica.writeAll()
         XCTAssertEqual(limited.all.count, 1)
@@ -159,7 +159,7 @@ final class ReplicaCoreTests: XCTestCase {
         XCTAssertEqual(replica.core.applier.broker.retention, own)
         XCTAssertEqual(replica.shell.warnings, [])
         for _ in 1...2 {
-            let told = Told<RetentionOutcome>()
+            let told = Told<DirectiveOutcome>()
             replica.turn(.retain(RetentionPolicy(maxMessages: 20), completion: told.record))
             try replica.writeAll()
             XCTAssertEqual(told.all.count, 1)

@@ -84,7 +84,8 @@ extension Problem {
             self.init(
                 .lossNotAccepted,
                 "This node has every acknowledged message up to id \(last), but later ones may be missing (its log "
-                    + "ends at index \(status.lastIndex)). To promote it anyway, run tandem promote --accept-loss.",
+                    + "ends at index \(status.lastIndex)), and so may recent token revocations. To promote it anyway, "
+                    + "run tandem promote --accept-loss.",
                 Members(field: "acceptLoss")
             )
         case .removed:

@@ -4,6 +4,7 @@ import Messaging
 import Node
 import Raft
 import Replica
+import Security
 
 /// Takes messages: `POST /messages`.
 extension ClientHandler {
@@ -19,7 +20,11 @@ extension ClientHandler {
         let inflated = try request.inflatedBody(limit: configuration.bodyBytesMax)
         let body = try MessageBody(inflated ?? request.body, format: format, configuration)
         try MediaType.requireAcceptsJSON(request)
-        let key = try IdempotencyKey.read(from: request)
+        try call.caller.requireSend(body)
+        if let authorizer, granted == nil {
+            try authorizer.charge(call, messages: body.drafts.count, bodyBytes: (inflated ?? request.body).count)
+        }
+        let key = try IdempotencyKey.read(from: request, scope: call.caller.token?.owner ?? "")
         let overdue = body.overdue(at: replica.time)
         if let overdue, key == nil { throw overdue }
         let copies = try copies(call.query)
@@ -143,8 +148,9 @@ extension ClientHandler {
                 if let difference = Self.difference(between: messages, and: reply.body.drafts) {
                     return Problem(
                         .keyReused,
-                        "This Idempotency-Key was already used for \(difference). All senders share one set of keys: "
-                            + "use a UUID, or prefix the key with the sender's name."
+                        "This Idempotency-Key was already used for \(difference). All senders share one set of keys, "
+                            + "unless their tokens have different subjects: use a UUID, or "
+                            + "prefix the key with the sender's name."
                     ).response(to: exchange.request)
                 }
                 var response = reply.response(messages, copies: copies)

@@ -11,6 +11,7 @@ final class ClientHandler: Sendable {
     let relay: Relay
     let lifecycle: Lifecycle
     let origins: OriginPolicy
+    let authorizer: Authorizer?
     let logger: Logger
     /// Admits 8 MiB of large writes to the replica at a time. Copying more in one turn would delay its heartbeats.
     let proposalWindow = MemoryBudget(limit: 16 << 20)
@@ -21,6 +22,7 @@ final class ClientHandler: Sendable {
         relay: Relay,
         lifecycle: Lifecycle,
         origins: OriginPolicy,
+        authorizer: Authorizer?,
         logger: Logger
     ) {
         self.configuration = configuration
@@ -28,6 +30,7 @@ final class ClientHandler: Sendable {
         self.relay = relay
         self.lifecycle = lifecycle
         self.origins = origins
+        self.authorizer = authorizer
         self.logger = logger
     }
 

@@ -6,12 +6,12 @@ extension IdempotencyKey {
     /// Reads the header field `Idempotency-Key`: a text in quotes (RFC 8941 §3.3.3), or without.
     ///
     /// - Returns: nil if there is none.
-    static func read(from request: Request) throws(Problem) -> IdempotencyKey? {
+    static func read(from request: Request, scope: String) throws(Problem) -> IdempotencyKey? {
         guard let field = request.header(.idempotencyKey) else { return nil }
         guard !field.contains(", ") || request.headers[fields: .idempotencyKey].count == 1 else {
             throw Problem(.invalidKey, "The request must have only one Idempotency-Key.")
         }
-        guard let key = IdempotencyKey(unquoted(field)) else {
+        guard let key = IdempotencyKey(unquoted(field), scope: scope) else {
             throw Problem(
                 .invalidKey,
                 "Idempotency-Key must be 1 to \(bytesMax) printable ASCII characters, optionally quoted."

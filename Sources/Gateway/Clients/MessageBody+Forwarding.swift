@@ -18,6 +18,7 @@ extension MessageBody {
         var headers = request.headers
         headers[.contentType] = MediaType.json
         headers[.contentEncoding] = nil
+        headers[.authorization] = request.authorization
         let copies = request.query.filter { $0.name == "copies" }
         return Request(
             method: request.method,

@@ -43,6 +43,9 @@ extension ClientHandler {
                     forwardChunk(of: request, after: place, as: form, from: primary, to: stream)
                 }
             }
+            if case .success(let response) = result, response.status == .unauthorized {
+                return stream.finish(with: form.unauthorized(response))
+            }
             guard case .success(let response) = result, response.status == .ok,
                 let next = response.headers[.lastEventID], let id = EventID(next)
             else { return stream.finish() }

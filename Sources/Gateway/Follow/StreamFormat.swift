@@ -72,4 +72,10 @@ enum StreamFormat: String, Sendable {
         case .lines, .linesWithPositions: Array("{\"gap\":{\"through\":\(id.message)}}\n".utf8)
         }
     }
+
+    /// The last event of a stream whose token is no longer valid. Its data is the problem in a 401 response.
+    func unauthorized(_ response: Response) -> [UInt8] {
+        let (start, end) = self == .events ? ("event: unauthorized\ndata: ", "\n\n") : ("{\"unauthorized\":", "}\n")
+        return Array(start.utf8) + response.body + Array(end.utf8)
+    }
 }

@@ -85,7 +85,7 @@ struct Forwarder: Sendable {
 
     /// The header fields of a client's request that the primary needs.
     private static let passedRequestHeaders: [HTTPField.Name] = [
-        .accept, .authorization, .contentType, .idempotencyKey, .ifMatch, .ifNoneMatch, .lastEventID, .prefer,
+        .accept, .contentType, .idempotencyKey, .ifMatch, .ifNoneMatch, .lastEventID, .prefer,
         .contentEncoding, .traceparent, .tracestate, .userAgent,
     ]
 
@@ -98,6 +98,8 @@ struct Forwarder: Sendable {
 
     private func headers(of request: Request) -> HTTPFields {
         var headers: HTTPFields = [.forwardedBy: node.rawValue]
+        headers[.authorization] = request.authorization
+        if request.isFromPeer { headers[.forwardedForPeer] = "1" }
         for name in Self.passedRequestHeaders {
             if let value = request.header(name) { headers[name] = value }
         }

@@ -1,3 +1,4 @@
+import HTTPClient
 import HTTPServer
 import HTTPTypes
 
@@ -65,7 +66,14 @@ extension Request {
     }
 
     /// Path and query as sent, without the host that a request to a proxy has in front (RFC 9112 §3.2).
+    /// Never contains a token.
     var originForm: String {
+        if query.contains(where: { $0.name == Self.tokenParameter }) {
+            let others = query.filter { $0.name != Self.tokenParameter }.map {
+                "\($0.name.percentEncoded())=\($0.value.percentEncoded())"
+            }
+            return path.percentEncoded(keeping: "/") + (others.isEmpty ? "" : "?") + others.joined(separator: "&")
+        }
         guard !target.hasPrefix("/"), let scheme = target.firstRange(of: "://") else { return target }
         let rest = target[scheme.upperBound...]
         let start = rest.firstIndex { $0 == "/" || $0 == "?" } ?? rest.endIndex

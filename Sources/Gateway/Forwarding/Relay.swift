@@ -4,6 +4,7 @@ import HTTPTypes
 import Node
 import Raft
 import Replica
+import Security
 
 /// Handles requests that this node's replica did not take.
 struct Relay: Sendable {
@@ -34,6 +35,10 @@ struct Relay: Sendable {
         switch configuration.notPrimaryMode {
         case .forward: forward(pending, to: primary)
         case .reject: pending.refuse(Problem(.notPrimary(primary)))
+        // Clients drop `Authorization` at a redirect to another host, and `Location` must not contain a token.
+        case .redirect
+        where configuration.server.credentials.mode != .off && pending.exchange.request.authorization != nil:
+            forward(pending, to: primary)
         case .redirect:
             let location = primary.url + pending.exchange.request.originForm
             pending.exchange.respond(

@@ -4,6 +4,7 @@ import Node
 import Raft
 import Replica
 import Storage
+import Synchronization
 
 /// `GET /metrics` for Prometheus and similar tools.
 struct MetricsHandler: Sendable {
@@ -11,6 +12,7 @@ struct MetricsHandler: Sendable {
     let lifecycle: Lifecycle
     let version: String
     let server: HTTPServerReference
+    let authorizer: Authorizer?
 
     func report(_ call: RoutedRequest) throws(Problem) {
         var metrics = MetricsText()
@@ -20,6 +22,7 @@ struct MetricsHandler: Sendable {
         addMembers(status, to: &metrics)
         addTimes(status, to: &metrics)
         addRequests(call.table, to: &metrics)
+        if let authorizer { addAccess(authorizer, to: &metrics) }
         if let server = server.metrics {
             addServer(server, to: &metrics)
             addMemory(server, to: &metrics)
@@ -52,6 +55,15 @@ struct MetricsHandler: Sendable {
             let isThere = status.problems.contains { $0.name == name }
             metrics.add("problem", ["name": name.rawValue], isThere ? 1 : 0)
         }
+    }
+
+    private func addAccess(_ authorizer: Authorizer, to metrics: inout MetricsText) {
+        let insecure = Double(authorizer.insecureRequests.load(ordering: .relaxed))
+        metrics.add("insecure_requests_total", .counter, "Requests accepted only because of --insecure.", insecure)
+        let name = "rate_limited_total"
+        metrics.begin(name, .counter, "Requests rejected by a limit of their token's subject.")
+        metrics.add(name, ["limit": "rate"], Double(authorizer.rateRejections.load(ordering: .relaxed)))
+        metrics.add(name, ["limit": "streams"], Double(authorizer.streamRejections.load(ordering: .relaxed)))
     }
 
     private func addLog(_ status: ReplicaStatus, to metrics: inout MetricsText) {

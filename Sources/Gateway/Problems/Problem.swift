@@ -39,6 +39,8 @@ package struct Problem: Error, Sendable {
         package var firstId: UInt64?
         /// The node that takes writes.
         package var primary: NodeAddress?
+        /// The scope that the token lacks.
+        package var scope: String?
 
         package init(
             field: String? = nil,
@@ -48,7 +50,8 @@ package struct Problem: Error, Sendable {
             limit: Int? = nil,
             copiesAtHand: Int? = nil,
             firstId: UInt64? = nil,
-            primary: NodeAddress? = nil
+            primary: NodeAddress? = nil,
+            scope: String? = nil
         ) {
             self.field = field
             self.position = position
@@ -58,6 +61,7 @@ package struct Problem: Error, Sendable {
             self.copiesAtHand = copiesAtHand
             self.firstId = firstId
             self.primary = primary
+            self.scope = scope
         }
     }
 }
@@ -79,6 +83,7 @@ extension Problem {
         headers[.contentType] = Self.mediaType
         headers[.cacheControl] = "no-store"
         if let seconds = type.retryAfterSeconds { headers[.retryAfter] = String(seconds) }
+        if type.status == .unauthorized { headers[.wwwAuthenticate] = "Bearer" }
         let body = Body(
             type: type.path,
             title: type.title,

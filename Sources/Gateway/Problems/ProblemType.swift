@@ -47,6 +47,9 @@ package struct ProblemType: CaseIterable, Sendable {
         .notPrimary, .noPrimary, .notAMember, .noQuorum, .tooFewCopies, .forming, .overwritten, .changeUnderWay,
         .memberBehind, .transferUnderWay, .transferFailed, .promotionTooSoon, .overloaded, .stopping, .notCaughtUp,
         .peerNotReady, .repairing, .indexing, .historyDiffers, .diskFull, .timedOut, .storageFailure,
+        // The caller may not do it.
+        .tokenMissing, .tokenInvalid, .tokenExpired, .tokenRevoked, .tlsRequired, .peersOnly, .scopeMissing,
+        .rateLimited,
     ]
 
     private static let byName = Dictionary(uniqueKeysWithValues: allCases.map { ($0.rawValue, $0) })

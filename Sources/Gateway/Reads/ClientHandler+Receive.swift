@@ -10,17 +10,20 @@ extension ClientHandler {
     func receive(_ call: RoutedRequest) throws(Problem) {
         var selection = try MessageSelection(call.query, limitMax: configuration.listLimitMax, now: replica.time)
         let form = try form(of: selection, call.exchange.request)
+        try call.caller.requireRead(to: selection.filter.recipient, from: selection.filter.sender)
         try requireSameHistory()
         let resumed = try lastEventID(call)
+        if form.endless != nil { try selection.requireEndless() }
+        let staysOpen = form.endless != nil || selection.wait != nil
+        let exchange = try authorizer?.guardRead(call, staysOpen: staysOpen) ?? call.exchange
         if let endless = form.endless {
-            try selection.requireEndless()
-            if replica.status.kind == .witness { return forwardChunks(after: resumed, as: endless, to: call.exchange) }
-            return follow(selection, after: resumed, as: endless, for: call.exchange)
+            if replica.status.kind == .witness { return forwardChunks(after: resumed, as: endless, to: exchange) }
+            return follow(selection, after: resumed, as: endless, for: exchange)
         }
         selection.comesAsLines = form.mediaType == MediaType.lines
         let wait = selection.effectiveWait ?? .zero
-        park(call.exchange, longer: wait)
-        let pending = PendingRequest(call.exchange, configuration: configuration, wait: wait) {
+        park(exchange, longer: wait)
+        let pending = PendingRequest(exchange, configuration: configuration, wait: wait) {
             [self, selection] pending in
             // A witness has no messages, so an answer of its own would be wrong, not stale.
             if selection.consistency == .stale, replica.status.kind != .witness {

@@ -8,7 +8,8 @@ import Replica
 /// Gives one message: `GET /messages/{id}`.
 extension ClientHandler {
     func receiveOne(_ call: RoutedRequest) throws(Problem) {
-        let exchange = call.exchange
+        let caller = call.caller
+        let exchange = try authorizer?.guardRead(call, staysOpen: false) ?? call.exchange
         try MediaType.requireAcceptsJSON(exchange.request)
         let consistency: Consistency = try call.query.word("consistency") ?? .linearizable
         let text = call.pathValues["id"] ?? ""
@@ -24,7 +25,7 @@ extension ClientHandler {
         park(exchange)
         let isStaleAllowed = consistency == .stale && status.kind != .witness
         let pending = PendingRequest(exchange, configuration: configuration) { [self] pending in
-            readLinearizable(id, for: pending)
+            readLinearizable(id, as: caller, for: pending)
         }
         let absent: @Sendable () -> Void = { [self] in
             guard status.isRestored || !isStaleAllowed else { return refuse(exchange, .repairing) }
@@ -34,11 +35,11 @@ extension ClientHandler {
         // Above the applied index, the log may have entries that will never be committed.
         guard id <= status.appliedIndex else { return absent() }
         // Messages never change, so any node that has this one can answer.
-        read(id, for: exchange, otherwise: absent)
+        read(id, as: caller, for: exchange, otherwise: absent)
     }
 
     /// Finds out whether a message that this node lacks exists at all.
-    private func readLinearizable(_ id: UInt64, for pending: PendingRequest) {
+    private func readLinearizable(_ id: UInt64, as caller: Caller, for pending: PendingRequest) {
         replica.read(hold: pending.hold) { [self] outcome in
             switch outcome {
             case .notAccepted(let reason): relay.settle(pending, after: reason)
@@ -47,7 +48,7 @@ extension ClientHandler {
                     pending.exchange.refuse(Self.noSuchMessage(id, .linearizable))
                 }
                 guard id <= index else { return absent() }
-                read(id, for: pending.exchange) { [self] in
+                read(id, as: caller, for: pending.exchange) { [self] in
                     let status = replica.status
                     guard id <= status.forgottenThrough, id > 0 else { return absent() }
                     pending.exchange.refuse(.noLongerKept("Message \(id) is no longer kept.", status))
@@ -58,19 +59,22 @@ extension ClientHandler {
 
     private func read(
         _ id: UInt64,
+        as caller: Caller,
         for exchange: any Responder,
         granted: MemoryReservation? = nil,
         otherwise absent: @escaping @Sendable () -> Void
     ) {
         replica.message(id: id) { [self] result in
             switch result {
-            case .success(let message?):
+            case .success(let message?)
+            where caller.mayRead(to: ExactText(message.recipient), from: ExactText(message.sender)):
                 respond(to: exchange, with: [message], granted: granted) {
                     response(message, to: exchange.request)
                 } readAgain: {
-                    self.read(id, for: exchange, granted: $0, otherwise: absent)
+                    self.read(id, as: caller, for: exchange, granted: $0, otherwise: absent)
                 }
-            case .success(nil): absent()
+            // Another user's message is reported exactly like a missing one.
+            case .success: absent()
             case .failure(let failure): refuse(exchange, failure)
             }
         }

@@ -14,7 +14,7 @@ package struct OriginPolicy: Sendable {
 
     private static let exposed =
         "Consistency, Durability, ETag, Idempotency-Replayed, Link, Location, Preference-Applied, Primary, "
-        + "Retry-After, Tandem-Cluster, Last-Event-ID"
+        + "Retry-After, Tandem-Cluster, Last-Event-ID, RateLimit, WWW-Authenticate"
     private static let requestFields =
         "Accept, Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID, Prefer, "
         + "Tandem-Cluster, traceparent, tracestate"
@@ -31,6 +31,10 @@ package struct OriginPolicy: Sendable {
     func admit(_ response: inout Response, from origin: String?) {
         guard !allowed.isEmpty else { return }
         addHeaders(to: &response, for: origin ?? (allowed.count == 1 ? allowed.first : nil))
+    }
+
+    func admit(_ response: inout Response, to request: Request) {
+        admit(&response, from: request.header(Self.originField))
     }
 
     private func addHeaders(to response: inout Response, for origin: String?) {

@@ -12,15 +12,18 @@ struct RequestLog: Sendable {
     func follow(_ exchange: any Responder) -> any Responder {
         guard logger.logLevel <= .debug else { return exchange }
         let begun = ContinuousClock.now
-        return TransformingResponder(exchange: exchange) { response in
-            let time = (ContinuousClock.now - begun) / .milliseconds(1)
-            var metadata = Self.cause(of: response, path: exchange.request.path)
-            metadata["method"] = "\(exchange.request.method)"
-            metadata["path"] = "\(exchange.request.path)"
-            metadata["status"] = "\(response.status.code)"
-            metadata["milliseconds"] = "\((time * 100).rounded() / 100)"
-            logger.debug("answered", metadata: metadata)
-        }
+        return TransformingResponder(exchange: exchange) { record($0, to: exchange.request, after: .now - begun) }
+    }
+
+    func record(_ response: Response, to request: Request, after duration: Duration) {
+        guard logger.logLevel <= .debug else { return }
+        var metadata = Self.cause(of: response, path: request.path)
+        metadata["method"] = "\(request.method)"
+        // In a mistyped URL, access_token=... can be part of the path.
+        metadata["path"] = "\(request.path.prefix { $0 != "=" })"
+        metadata["status"] = "\(response.status.code)"
+        metadata["milliseconds"] = "\((duration / .milliseconds(1) * 100).rounded() / 100)"
+        logger.debug("answered", metadata: metadata)
     }
 
     /// Why a request was refused. It is read from the response, which may come from the primary.

@@ -21,6 +21,7 @@ package final class Route: Sendable {
     package let laterParameters: [String]
     /// Query parameters that make an answer take long, or have no end.
     let lastingParameters: [String]
+    let requirement: Requirement
     package let audience: Audience
     let handler: Handler
     let metrics = RouteMetrics()
@@ -28,10 +29,10 @@ package final class Route: Sendable {
     private init(
         _ method: HTTPRequest.Method,
         _ path: String,
+        needs requirement: Requirement,
         parameters: [String] = [],
         laterParameters: [String] = [],
         lastingParameters: [String] = [],
-        audience: Audience = .clients,
         _ handler: @escaping Handler
     ) {
         self.method = method
@@ -39,38 +40,60 @@ package final class Route: Sendable {
         self.parameters = parameters
         self.laterParameters = laterParameters
         self.lastingParameters = lastingParameters
-        self.audience = audience
+        self.requirement = requirement
+        audience = requirement == .peer ? .peers : .clients
         self.handler = handler
     }
 
     static func get(
         _ path: String,
+        needs requirement: Requirement,
         query parameters: [String] = [],
         later: [String] = [],
         mayLast lasting: [String] = [],
         _ handler: @escaping Handler
     ) -> Route {
-        Route(.get, path, parameters: parameters, laterParameters: later, lastingParameters: lasting, handler)
+        Route(
+            .get,
+            path,
+            needs: requirement,
+            parameters: parameters,
+            laterParameters: later,
+            lastingParameters: lasting,
+            handler
+        )
     }
 
     /// Only needed where the answer has more than the methods of a path, which `Router` gives by itself.
-    static func options(_ path: String, query parameters: [String] = [], _ handler: @escaping Handler) -> Route {
-        Route(.options, path, parameters: parameters, handler)
+    static func options(
+        _ path: String,
+        needs requirement: Requirement,
+        query parameters: [String] = [],
+        _ handler: @escaping Handler
+    ) -> Route {
+        Route(.options, path, needs: requirement, parameters: parameters, handler)
     }
 
     static func post(
         _ path: String,
+        needs requirement: Requirement,
         query parameters: [String] = [],
-        for audience: Audience = .clients,
         _ handler: @escaping Handler
     ) -> Route {
-        Route(.post, path, parameters: parameters, audience: audience, handler)
+        Route(.post, path, needs: requirement, parameters: parameters, handler)
     }
 
-    static func put(_ path: String, _ handler: @escaping Handler) -> Route { Route(.put, path, handler) }
+    static func put(_ path: String, needs requirement: Requirement, _ handler: @escaping Handler) -> Route {
+        Route(.put, path, needs: requirement, handler)
+    }
 
-    static func delete(_ path: String, query parameters: [String] = [], _ handler: @escaping Handler) -> Route {
-        Route(.delete, path, parameters: parameters, handler)
+    static func delete(
+        _ path: String,
+        needs requirement: Requirement,
+        query parameters: [String] = [],
+        _ handler: @escaping Handler
+    ) -> Route {
+        Route(.delete, path, needs: requirement, parameters: parameters, handler)
     }
 }
 
@@ -80,6 +103,7 @@ package struct RoutedRequest: Sendable {
     /// The values of the names in the path template.
     package let pathValues: [String: String]
     package let query: Query
+    let caller: Caller
     /// Every route with the same path.
     let siblings: [Route]
     /// Every route.

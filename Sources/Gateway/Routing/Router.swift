@@ -1,10 +1,11 @@
 import HTTPServer
 import HTTPTypes
-package import Logging
+import Logging
 
 /// Finds the handler for each request, or answers why there is none.
 package struct Router: Sendable {
     package let routes: [Route]
+    let authorizer: Authorizer?
     private let hosts: HostPolicy
     private let clusters: ClusterCheck
     private let origins: OriginPolicy
@@ -13,15 +14,17 @@ package struct Router: Sendable {
     private let templates: [(template: PathTemplate, routes: [Route])]
 
     /// - Parameter cluster: the id of the cluster that the node belongs to.
-    package init(
+    init(
         routes: [Route],
         hosts: HostPolicy,
         origins: OriginPolicy = OriginPolicy(),
+        authorizer: Authorizer?,
         logger: Logger,
         cluster: @escaping @Sendable () -> String? = { nil }
     ) {
         self.routes = routes
         self.hosts = hosts
+        self.authorizer = authorizer
         self.origins = origins
         log = RequestLog(logger: logger)
         clusters = ClusterCheck(cluster: cluster)
@@ -45,10 +48,14 @@ package struct Router: Sendable {
     private func dispatch(_ exchange: any Responder) throws(Problem) {
         let request = exchange.request
         let found = find(request.path)
+        let method = request.routedMethod
+        let route = found?.routes.first { $0.method == method }
+        let caller = try caller(of: request, route)
         var exchange = exchange
+        if request.usesHTTPS { exchange = exchange.showingHTTPS(hasMessages: request.path.hasPrefix("/messages")) }
         if found?.routes.first?.audience != .peers {
             try hosts.check(request.targetAuthority ?? request.header(.hostField))
-            exchange = try clusters.check(exchange)
+            if !caller.isAnonymous { exchange = try clusters.check(exchange) }
         }
         guard let (candidates, pathValues) = found else {
             if request.path == "*", request.method == .options {
@@ -56,8 +63,7 @@ package struct Router: Sendable {
             }
             throw Problem(.noSuchPath, "No endpoint matches \(request.path). See /openapi.yaml.")
         }
-        let method = request.method == .head ? .get : request.method
-        guard let route = candidates.first(where: { $0.method == method }) else {
+        guard let route else {
             if method == .options {
                 let preflight = origins.preflight(request, methods: candidates.methods)
                 return exchange.respond(preflight ?? candidates.options)
@@ -79,6 +85,7 @@ package struct Router: Sendable {
                 exchange: answering,
                 pathValues: pathValues,
                 query: query,
+                caller: caller,
                 siblings: candidates,
                 table: routes
             )
@@ -88,10 +95,43 @@ package struct Router: Sendable {
             } else if route.audience == .clients, method != .options {
                 try call.checkWritePreconditions()
             }
-            try route.handler(call)
+            guard let authorizer, authorizer.mustWait(caller, for: route.requirement) else { return run(route, call) }
+            authorizer.awaitRevocations(for: answering) { run(route, call) }
         } catch {
             answering.refuse(error)
         }
+    }
+
+    private func run(_ route: Route, _ call: RoutedRequest) {
+        do throws(Problem) {
+            try authorizer?.confirm(call.exchange.request, from: call.caller)
+            try route.handler(call)
+        } catch {
+            call.exchange.refuse(error)
+        }
+    }
+
+    /// Authorizes a request by its head, so that the server never buffers a body for an unauthorized client.
+    func admit(_ head: Request) -> Admission {
+        let method = head.routedMethod
+        let route = find(head.path)?.routes.first { $0.method == method }
+        do throws(Problem) {
+            let caller = try caller(of: head, route)
+            let readsBody = route != nil && method != .get && method != .options
+            return readsBody ? .accept(caller) : .acceptWithoutBody(caller)
+        } catch {
+            var response = error.response(to: head)
+            origins.admit(&response, to: head)
+            route?.metrics.count(status: response.status.code, after: .zero, isLongPoll: false)
+            log.record(response, to: head, after: .zero)
+            return .refuse(response)
+        }
+    }
+
+    private func caller(of request: Request, _ route: Route?) throws(Problem) -> Caller {
+        guard let authorizer else { return .unrestricted }
+        if let admitted = request.attachment as? Caller { return admitted }
+        return try authorizer.admit(request, for: route?.requirement ?? .nothing)
     }
 
     /// Whether the answer may take long or have no end, judged by the head of a request.
@@ -115,4 +155,8 @@ package struct Router: Sendable {
         }
         return nil
     }
+}
+
+extension Request {
+    fileprivate var routedMethod: HTTPRequest.Method { method == .head ? .get : method }
 }

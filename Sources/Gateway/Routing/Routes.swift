@@ -1,4 +1,6 @@
+import HTTPServer
 import Node
+import Security
 
 /// Every call that this server answers, as in openapi.yaml. A contract test keeps the two equal.
 package enum Routes {
@@ -13,46 +15,54 @@ package enum Routes {
         peers: PeerHandler
     ) -> [Route] {
         [
-            .post("/messages", query: ["copies", "sender", "recipient", "expires"], clients.send),
+            .post(
+                "/messages",
+                needs: .send,
+                query: ["copies", "sender", "recipient", "expires", Request.tokenParameter],
+                clients.send
+            ),
             .get(
                 "/messages",
+                needs: .receive,
                 query: MessageFilter.parameterNames
                     + [
                         "after", "since", "before", "order", "limit", "consistency", "min_id", "wait", "follow",
-                        "positions", "lastEventId",
+                        "positions", "lastEventId", Request.tokenParameter,
                     ],
                 later: ["cursor"],
                 mayLast: ["min_id", "wait", "follow"],
                 clients.receive
             ),
-            .get("/messages/{id}", query: ["consistency"], clients.receiveOne),
+            .get("/messages/{id}", needs: .receive, query: ["consistency"], clients.receiveOne),
 
-            .get("/members", administration.listMembers),
-            .post("/members", administration.setMember),
-            .delete("/members", administration.removeMember),
-            .delete("/members/{id}", query: ["incarnation"], administration.removeNamedMember),
-            .post("/leader", administration.transfer),
-            .post("/promote", administration.promote),
-            .get("/retention", administration.showRetention),
-            .put("/retention", administration.setRetention),
+            .get("/members", needs: .peerOr(.status), administration.listMembers),
+            .post("/members", needs: .peerOr(.admin), administration.setMember),
+            .delete("/members", needs: .peerOr(.admin), administration.removeMember),
+            .delete("/members/{id}", needs: .peerOr(.admin), query: ["incarnation"], administration.removeNamedMember),
+            .post("/leader", needs: .scope(.admin), administration.transfer),
+            .post("/promote", needs: .scope(.admin), administration.promote),
+            .get("/retention", needs: .scope(.status), administration.showRetention),
+            .put("/retention", needs: .scope(.admin), administration.setRetention),
+            .get("/revocations", needs: .scope(.admin), administration.listRevocations),
+            .post("/revocations", needs: .scope(.revoke), administration.revoke),
 
-            .get("/status", status.report),
-            .get("/metrics", metrics.report),
-            .get("/livez", query: ["verbose", "exclude"], health.live),
-            .get("/readyz", query: ["verbose", "exclude"], health.ready),
-            .options("/readyz", query: ["verbose", "exclude"], health.ready),
-            .get("/", home.page),
-            .get("/version", documents.version),
-            .get("/openapi.yaml", documents.openAPI),
-            .get("/problems/{name}", documents.problem),
+            .get("/status", needs: .peerOr(.status), status.report),
+            .get("/metrics", needs: .scope(.status), metrics.report),
+            .get("/livez", needs: .nothing, query: ["verbose", "exclude"], health.live),
+            .get("/readyz", needs: .nothing, query: ["verbose", "exclude"], health.ready),
+            .options("/readyz", needs: .nothing, query: ["verbose", "exclude"], health.ready),
+            .get("/", needs: .nothing, home.page),
+            .get("/version", needs: .nothing, documents.version),
+            .get("/openapi.yaml", needs: .nothing, documents.openAPI),
+            .get("/problems/{name}", needs: .nothing, documents.problem),
 
-            .post(PeerPath.replicate, for: .peers, peers.handle),
-            .post(PeerPath.vote, for: .peers, peers.handle),
-            .post(PeerPath.readIndex, for: .peers, peers.handle),
-            .post(PeerPath.takeOver, for: .peers, peers.handle),
-            .post(PeerPath.snapshot, for: .peers, peers.handle),
-            .post(PeerPath.repair, for: .peers, peers.handle),
-            .post(PeerPath.form, for: .peers, peers.handle),
+            .post(PeerPath.replicate, needs: .peer, peers.handle),
+            .post(PeerPath.vote, needs: .peer, peers.handle),
+            .post(PeerPath.readIndex, needs: .peer, peers.handle),
+            .post(PeerPath.takeOver, needs: .peer, peers.handle),
+            .post(PeerPath.snapshot, needs: .peer, peers.handle),
+            .post(PeerPath.repair, needs: .peer, peers.handle),
+            .post(PeerPath.form, needs: .peer, peers.handle),
         ]
     }
 }

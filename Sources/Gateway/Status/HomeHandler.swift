@@ -1,15 +1,23 @@
 import HTTPServer
 import HTTPTypes
 import Node
+import Security
 
 /// `GET /`: an introduction, for people who open the address in a browser or ask with curl.
 struct HomeHandler: Sendable {
     let replica: any ReplicaService
     let health: HealthHandler
     let version: String
+    let isSecured: Bool
 
     func page(_ call: RoutedRequest) throws(Problem) {
-        let page = HomePage(replica.status, unreadiness: health.unreadiness(replica.status), version: version)
+        var page = HomePage(
+            replica.status,
+            unreadiness: health.unreadiness(replica.status),
+            version: version,
+            isSecured: isSecured
+        )
+        if !call.caller.has(.status) { page.state = "This node requires TLS and a token." }
         let accept = call.exchange.request.header(.accept) ?? "*/*"
         let wantsHTML =
             MediaType.quality(of: "text/html", accepting: accept)
@@ -32,7 +40,7 @@ struct HomeHandler: Sendable {
 /// The introduction as text and as HTML.
 struct HomePage {
     let title: String
-    let state: String
+    var state: String
     /// Commands to try.
     let commands: String
 
@@ -41,17 +49,19 @@ struct HomePage {
         ("openapi.yaml", "the API specification"),
     ]
 
-    init(_ status: ReplicaStatus, unreadiness: String?, version: String) {
+    init(_ status: ReplicaStatus, unreadiness: String?, version: String, isSecured: Bool) {
         title = "Tandem \(version), a fault-tolerant messaging server"
         let problems = status.problems.map(\.name.rawValue).joined(separator: ", ")
         state =
             "Node \(status.nodeID) (\(status.roleName)) is "
             + (unreadiness.map { "not ready: \($0)." } ?? "ready.")
             + (problems.isEmpty ? "" : " Problems: \(problems).")
+        let url = isSecured ? status.url.replacing("http://", with: "https://") : status.url
+        let curl = isSecured ? #"curl --cacert tandem.secret.ca.pem --oauth2-bearer "$TANDEM_TOKEN""# : "curl"
         commands = """
-            curl \(status.url)/messages -H "Content-Type: application/json" \\
+            \(curl) \(url)/messages -H "Content-Type: application/json" \\
                  -d '{"sender":"alice","recipient":"bob","content":"hello"}'
-            curl '\(status.url)/messages?recipient=bob'
+            \(curl) '\(url)/messages?recipient=bob'
             """
     }
 

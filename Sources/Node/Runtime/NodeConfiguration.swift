@@ -42,6 +42,8 @@ package struct NodeConfiguration: Sendable {
     package var waitingReadsMax: Int
     /// The time in which the whole log is read once, to find damage while others have copies; nil: it is not read.
     package var scrubInterval: Duration?
+    /// Whether the node must find all revocations in its log before it starts.
+    package var checksTokens = false
 
     package init(
         id: NodeID,

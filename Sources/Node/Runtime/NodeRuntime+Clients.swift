@@ -66,9 +66,16 @@ extension NodeRuntime {
 
     /// Sets how long the cluster keeps its messages, if this node is the primary. Works with full disks too, because it
     /// may be meant to free them.
-    package func retain(_ policy: RetentionPolicy, completion: @escaping @Sendable (RetentionOutcome) -> Void) {
+    package func retain(_ policy: RetentionPolicy, completion: @escaping @Sendable (DirectiveOutcome) -> Void) {
         inbox.send(.replica(.retain(policy, completion: answers.holding(completion))))
     }
+
+    /// Replicates a revocation, if this node is the primary.
+    package func revoke(_ revocation: Revocation, completion: @escaping @Sendable (DirectiveOutcome) -> Void) {
+        inbox.send(.replica(.revoke(revocation, completion: answers.holding(completion))))
+    }
+
+    package var revocations: KnownRevocations { published.revocations.current }
 
     /// Lets this node go on alone if no primary is known, neither here nor to a majority of the members that answer
     /// within a second.

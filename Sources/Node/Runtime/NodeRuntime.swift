@@ -212,6 +212,7 @@ package final class NodeRuntime: Sendable {
             now: now,
             wall: wall
         )
+        if configuration.checksTokens { try published.revocations.load(from: core) }
         if formed.campaignsAtOnce { core.campaign() }
         return ReplicaLoop(core: core, shell: shell, published: published, inbox: inbox, answers: answers)
     }

@@ -62,6 +62,7 @@ struct ReplicaLoop {
             }
             inputs.removeAll(keepingCapacity: true)
             core.endTurn()
+            published.revocations.update(from: core)
             shell.reader.classifyRemovals(in: core.applier.broker)
             turns.add(Clocks.monotonic().since(now))
             recordLeaderContact()

@@ -107,7 +107,8 @@ extension ThreadInput {
         case .replica(.transfer(_, let completion)): completion(.notAccepted(reason))
         case .replica(.change(_, let completion)): completion(.notAccepted(reason))
         case .replica(.promote(_, let completion)): completion(.notAccepted(reason))
-        case .replica(.retain(_, let completion)): completion(.notAccepted(reason))
+        case .replica(.retain(_, let completion)), .replica(.revoke(_, let completion)):
+            completion(.notAccepted(reason))
         case .replica(.inboundRPC(let request)):
             request.respond(.unavailable("this node is not ready: \(reason)"))
         default: break

@@ -12,6 +12,7 @@ final class PublishedStatus: Sendable {
         var problems = ProblemLog()
     }
 
+    let revocations = PublishedRevocations()
     private let state: Mutex<State>
     private let view: BackgroundIndexer?
     private let logger: Logger

@@ -6,8 +6,10 @@ package enum Format: UInt8, Comparable, Sendable {
     /// The membership names its format, so that the earlier release refuses the whole data directory. There may be
     /// commands that the earlier release does not know, directives, and a state with sections.
     case second = 2
+    /// Adds token revocations.
+    case third = 3
 
-    package static let latest = Format.second
+    package static let latest = Format.third
 
     package static func < (one: Format, other: Format) -> Bool { one.rawValue < other.rawValue }
 }

@@ -168,7 +168,7 @@ package final class RequestCoordinator: ReplicaComponent {
             case .change(let completion): completion(.changed(index: indexes.upperBound.rawValue))
             case .promote(let completion, let mayLackAfter):
                 completion(promoted(mayLackAfter: mayLackAfter))
-            case .retain(let completion): completion(.set)
+            case .directive(let completion): completion(.set)
             case .read, .transfer, nil: break
             }
         case .readable(let ticket, let index):
@@ -179,7 +179,7 @@ package final class RequestCoordinator: ReplicaComponent {
             case .write(let write, _), .repeated(let write): write.completion(.notAccepted(.overwritten))
             case .change(let completion): completion(.notAccepted(.overwritten))
             case .promote(let completion, _): completion(.notAccepted(.overwritten))
-            case .retain(let completion): completion(.notAccepted(.overwritten))
+            case .directive(let completion): completion(.notAccepted(.overwritten))
             case .read, .transfer, nil: break
             }
         case .transferred(let ticket, let successor):
@@ -205,7 +205,7 @@ package final class RequestCoordinator: ReplicaComponent {
         case .transfer(let completion): completion(transferOutcome(rejection))
         case .change(let completion): completion(membershipOutcome(rejection))
         case .promote(let completion, _): completion(promotionOutcome(rejection))
-        case .retain(let completion): completion(.notAccepted(NotAccepted(rejection) ?? notPrimary))
+        case .directive(let completion): completion(.notAccepted(NotAccepted(rejection) ?? notPrimary))
         }
     }
 
@@ -270,7 +270,7 @@ package final class RequestCoordinator: ReplicaComponent {
         for asked in waiting.asked.values {
             switch asked {
             // These may still take effect, so their outcome is unknown.
-            case .write, .repeated, .promote, .retain, .transfer, .change: break
+            case .write, .repeated, .promote, .directive, .transfer, .change: break
             case .read(let read): read.completion(.notAccepted(.stopping))
             }
         }

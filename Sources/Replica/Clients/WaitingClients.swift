@@ -13,7 +13,7 @@ package struct WaitingClients {
         case transfer(@Sendable (TransferOutcome) -> Void)
         case change(@Sendable (MembershipOutcome) -> Void)
         case promote(@Sendable (PromotionOutcome) -> Void, mayLackAfter: LogIndex?)
-        case retain(@Sendable (RetentionOutcome) -> Void)
+        case directive(@Sendable (DirectiveOutcome) -> Void)
     }
 
     /// Requests that were given to the node and are not settled yet.
@@ -59,7 +59,7 @@ package struct WaitingClients {
             case .repeated(var write):
                 write.payloads = []
                 asked[ticket] = .repeated(write)
-            case .read, .transfer, .change, .promote, .retain, nil: break
+            case .read, .transfer, .change, .promote, .directive, nil: break
             }
         }
         fresh.removeAll(keepingCapacity: true)

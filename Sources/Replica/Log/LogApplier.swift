@@ -28,7 +28,7 @@ package final class LogApplier: ReplicaComponent {
         shell.advance(to: broker.appliedIndex, nil)
     }
 
-    var isInstallingSnapshot: Bool { installing != nil }
+    package var isInstallingSnapshot: Bool { installing != nil }
     var hasBacklog: Bool { installing == nil && !awaitsRepair && broker.appliedIndex < applicable.rawValue }
 
     func commit(through index: LogIndex) { applicable = index }
@@ -89,7 +89,9 @@ package final class LogApplier: ReplicaComponent {
             }
             return broker.apply(try Command(payload: entry.payload), at: entry.index.rawValue)
         case .directive:
-            broker.apply(try Directive(payload: entry.payload), at: entry.index.rawValue)
+            let directive = try Directive(payload: entry.payload)
+            broker.apply(directive, at: entry.index.rawValue)
+            if case .revoke = directive { break }
             enforceRetention()
             retention.directiveApplied()
         case .membership:

@@ -52,7 +52,8 @@ struct Promote: AsyncParsableCommand {
             try StandardOutput.print("Promoted the node at \(url.text) to sole voter, in epoch \(promotion.epoch).")
             if let last = promotion.mayLackAfter {
                 try StandardOutput.print(
-                    "Acknowledged messages with ids above \(last) may be missing."
+                    "Acknowledged messages with ids above \(last) may be missing. So may recent token revocations: "
+                        + "check GET /revocations and repeat them."
                 )
             }
         }

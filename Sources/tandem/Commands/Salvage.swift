@@ -81,6 +81,7 @@ struct Salvage: ParsableCommand {
             lines.append(
                 "The retention limits may be lost too. They are disabled until you run tandem retention set."
             )
+            lines.append("Token revocations may be lost too. Check GET /revocations and repeat any that are missing.")
         }
         return lines.joined(separator: "\n")
     }

@@ -132,7 +132,7 @@ struct Serve: AsyncParsableCommand {
         var server = HTTPServerConfiguration(host: node.listen.host, port: node.listen.port)
         server.connectionsMax = limits.connectionsMax
         server.memory = MemoryBudget(limit: limits.memoryBudget(cgroupLimit: ControlGroup.memoryLimit()))
-        return GatewayConfiguration(
+        var gateway = GatewayConfiguration(
             server: server,
             advertisedURL: node.url,
             hosts: node.host + [ownListedHost].compactMap { $0 },
@@ -145,5 +145,7 @@ struct Serve: AsyncParsableCommand {
             contentBytesMax: limits.contentBytesMax,
             batchMax: limits.maxBatch
         )
+        (gateway.subjectLimits.rate, gateway.subjectLimits.streams) = (limits.rate, limits.streamsPerSubject)
+        return gateway
     }
 }

@@ -41,6 +41,22 @@ struct LimitOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
+            "Requests or messages per second for each subject of an application's tokens. 0 disables the limit.",
+            valueName: "count"
+        )
+    )
+    var rate = SubjectLimits().rate
+
+    @Option(
+        help: ArgumentHelp(
+            "Maximum streams and long polls for each subject of an application's tokens. 0 disables the limit.",
+            valueName: "count"
+        )
+    )
+    var streamsPerSubject = SubjectLimits().streams
+
+    @Option(
+        help: ArgumentHelp(
             "Size of each preallocated log segment file.",
             valueName: "size",
             default: "64MiB"
@@ -91,6 +107,8 @@ struct LimitOptions: ParsableArguments {
                     + "--max-message."
             )
         }
+        if rate > 1_000_000_000 { throw ValidationError("--rate must be from 0 to 1000000000.") }
+        if streamsPerSubject < 0 { throw ValidationError("--streams-per-subject must not be negative.") }
         if maxMessage.bytes < 1 { throw ValidationError("--max-message must be at least 1 byte.") }
         if !(1...10_000).contains(maxBatch) {
             throw ValidationError("--max-batch must be between 1 and 10000.")

@@ -7,6 +7,7 @@ import MessageIndex
 import Node
 import Raft
 import Replica
+import Security
 import Storage
 import Threads
 
@@ -75,8 +76,10 @@ struct Server {
             let isWitness = configuration.replica.ownKind(in: directory) == .witness
             let view = isWitness ? nil : directory.openIndex(path: "\(configuration.directory)/view.db")
             let client = HTTPClient(name: "peers")
+            var node = configuration.replica
+            node.checksTokens = configuration.gateway.server.credentials.mode != .off
             let replica = NodeRuntime(
-                configuration: configuration.replica,
+                configuration: node,
                 directory: directory,
                 view: view,
                 client: client,

@@ -20,6 +20,7 @@ class GatewayTestCase: XCTestCase {
         advertisedURL: "http://node.example:12345",
         version: "1.2.3"
     )
+    var transport = Transport.plain
     var logger = Logger(label: "test")
     private(set) lazy var lifecycle = Lifecycle()
     private(set) lazy var router = Gateway.router(
@@ -127,7 +128,7 @@ class GatewayTestCase: XCTestCase {
         _ headers: HTTPFields = [:],
         bytes: [UInt8] = []
     ) throws -> FakeExchange {
-        let exchange = FakeExchange(try .reading(method, target, headers: headers, body: bytes))
+        let exchange = FakeExchange(try .reading(method, target, headers: headers, body: bytes, transport: transport))
         router.handle(exchange)
         return exchange
     }

@@ -144,7 +144,8 @@ extension Request {
         _ method: HTTPRequest.Method,
         _ target: String,
         headers: HTTPFields,
-        body: [UInt8]
+        body: [UInt8],
+        transport: Transport = .plain
     ) throws -> Request {
         var packed: [UInt8] = []
         for field in headers {
@@ -158,7 +159,8 @@ extension Request {
             method: method,
             target: try RequestTarget(Array(target.utf8)),
             headers: HeaderBlock(packed: packed),
-            body: body
+            body: body,
+            transport: transport
         )
     }
 }

@@ -36,10 +36,12 @@ package final class FakeReplica: ReplicaService {
         package var promotionOutcomes: [PromotionOutcome] = []
         /// How the next changes of the membership end; then each is made.
         package var membershipOutcomes: [MembershipOutcome] = []
-        /// How the next changes of what is kept end; then each counts.
-        package var retentionOutcomes: [RetentionOutcome] = []
+        /// The outcomes of the next retention changes and revocations. Later ones succeed.
+        package var directiveOutcomes: [DirectiveOutcome] = []
         /// Whether `propose` answers at all.
         package var isSilent = false
+        /// Replaces the wall clock.
+        package var time: Timestamp?
         package var readFailure: ReadFailure?
         package var pageReadings: [MessageQuery] = []
         /// Set where a test wants pages that the messages alone don't give.
@@ -52,6 +54,7 @@ package final class FakeReplica: ReplicaService {
         package var promotions: [Promotion] = []
         package var changes: [MembershipChange] = []
         package var retentions: [RetentionPolicy] = []
+        package var revocations = KnownRevocations(isComplete: true)
         package var refusals: [NodeID] = []
         package var ended: [NodeID] = []
         package var peerRequests: [String] = []
@@ -75,7 +78,7 @@ package final class FakeReplica: ReplicaService {
         self.state = Mutex(state)
     }
 
-    package var time: Timestamp { Timestamp(millisecondsSinceEpoch: Clocks.wallMilliseconds()) }
+    package var time: Timestamp { read(\.time) ?? Timestamp(millisecondsSinceEpoch: Clocks.wallMilliseconds()) }
 
     package func update(_ change: (inout State) -> Void) { state.withLock { change(&$0) } }
 
@@ -227,12 +230,24 @@ package final class FakeReplica: ReplicaService {
         )
     }
 
-    package func retain(_ policy: RetentionPolicy, completion: @escaping @Sendable (RetentionOutcome) -> Void) {
+    package func retain(_ policy: RetentionPolicy, completion: @escaping @Sendable (DirectiveOutcome) -> Void) {
         completion(
             state.withLock { state in
                 state.retentions.append(policy)
-                guard state.retentionOutcomes.isEmpty else { return state.retentionOutcomes.removeFirst() }
+                guard state.directiveOutcomes.isEmpty else { return state.directiveOutcomes.removeFirst() }
                 state.status.retention = policy
+                return .set
+            }
+        )
+    }
+
+    package var revocations: KnownRevocations { read(\.revocations) }
+
+    package func revoke(_ revocation: Revocation, completion: @escaping @Sendable (DirectiveOutcome) -> Void) {
+        completion(
+            state.withLock { state in
+                guard state.directiveOutcomes.isEmpty else { return state.directiveOutcomes.removeFirst() }
+                state.revocations.list.add(revocation)
                 return .set
             }
         )

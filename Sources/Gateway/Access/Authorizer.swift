@@ -1,0 +1,179 @@
+import Dispatch
+import HTTPServer
+import HTTPTypes
+import Messaging
+import Node
+import Replica
+import Security
+import Synchronization
+
+/// Authenticates requests, and enforces their routes' requirements and the limits. A node without a secret has none.
+final class Authorizer: Sendable {
+    let openReads = OpenReads()
+    /// Requests that were served only because the node allows insecure ones.
+    let insecureRequests = Atomic(0)
+    let rateRejections = Atomic(0)
+    let streamRejections = Atomic(0)
+    private let replica: any ReplicaService
+    private let verifier: TokenVerifier
+    private let allowsInsecure: Bool
+    private let limits: SubjectLimits
+    private let hold: Duration
+    private let limiter = Mutex(RateLimiter())
+    private let startedAt = ContinuousClock.now
+
+    init?(configuration: GatewayConfiguration, replica: any ReplicaService) {
+        let credentials = configuration.server.credentials
+        guard credentials.mode != .off else { return nil }
+        (self.replica, limits, hold) = (replica, configuration.subjectLimits, configuration.hold)
+        allowsInsecure = credentials.mode == .mixed
+        verifier = TokenVerifier { credentials.secret }
+    }
+
+    /// Identifies the caller, checks the requirement and charges the request. Uses only the request's head.
+    func admit(_ request: Request, for requirement: Requirement) throws(Problem) -> Caller {
+        let caller = try authorize(request, for: requirement)
+        guard requirement != .nothing else { return caller }
+        if allowsInsecure, request.transport == .plain || caller.token == nil && !request.isFromPeer {
+            insecureRequests.add(1, ordering: .relaxed)
+        }
+        try charge(1, paid: 0, request, caller)
+        return caller
+    }
+
+    /// Checks a complete request. Its token may have become invalid while the body arrived.
+    func confirm(_ request: Request, from caller: Caller) throws(Problem) {
+        if let problem = caller.token.flatMap(denial) { throw problem }
+        try charge(RateLimiter.cost(bodyBytes: request.body.count), paid: 1, request, caller)
+    }
+
+    private func authorize(_ request: Request, for requirement: Requirement) throws(Problem) -> Caller {
+        switch requirement {
+        case .nothing:
+            if allowsInsecure || request.isFromPeer { return .unrestricted }
+            return (try? authenticate(request)) ?? .anonymous
+        case .peer:
+            if allowsInsecure || request.isFromPeer { return .unrestricted }
+            throw Problem(
+                .peersOnly,
+                "Only nodes of this cluster may use this path. Give every node the same --secret."
+            )
+        case .peerOr where request.isFromPeer: return .unrestricted
+        case .peerOr(let scope), .scope(let scope):
+            let caller = try authenticate(request)
+            try caller.require(scope)
+            return caller
+        case .receive: return try authenticate(request)
+        case .send:
+            let caller = try authenticate(request)
+            let maySend = caller.token?.claims.scopes.contains { $0 == .admin || Scope.send(nil).includes($0) }
+            guard maySend != false else { throw .scopeMissing(.send(nil), hint: " It has no send:NAME either.") }
+            return caller
+        }
+    }
+
+    private func authenticate(_ request: Request) throws(Problem) -> Caller {
+        guard request.transport != .plain || allowsInsecure else {
+            throw Problem(.tlsRequired, "This node requires TLS. Use https://, or name your proxy with --proxy.")
+        }
+        guard let text = try request.token() else {
+            if allowsInsecure { return .unrestricted }
+            throw Problem(
+                .tokenMissing,
+                "Send a token as \"Authorization: Bearer TOKEN\". tandem token new creates one."
+            )
+        }
+        let token: VerifiedToken
+        do { token = try verifier.verify(text, now: replica.time.seconds) } catch { throw Problem(error) }
+        if let problem = revocation(of: token) { throw problem }
+        return .token(token)
+    }
+
+    private func denial(of token: VerifiedToken) -> Problem? {
+        do { try verifier.recheck(token, now: replica.time.seconds) } catch { return Problem(error) }
+        return revocation(of: token)
+    }
+
+    private func revocation(of token: VerifiedToken) -> Problem? {
+        let (list, claims) = (replica.revocations.list, token.claims)
+        guard list.revokes(issuer: claims.issuer, subject: claims.subject, issuedAt: claims.issuedAt) else {
+            return nil
+        }
+        return Problem(.tokenRevoked, "The token has been revoked. Get a new one.")
+    }
+
+    /// Whether the request must wait, because this node can't tell yet if its token is revoked. Monitoring is exempt:
+    /// operators need it to find out why a node does not start.
+    func mustWait(_ caller: Caller, for requirement: Requirement) -> Bool {
+        caller.token != nil && !replica.revocations.isComplete
+            && ![.nothing, .scope(.status), .peerOr(.status)].contains(requirement)
+    }
+
+    /// Calls `retry` once the revocations are known, or rejects the request if that takes too long.
+    func awaitRevocations(
+        for exchange: any Responder,
+        since start: ContinuousClock.Instant = .now,
+        retry: @escaping @Sendable () -> Void
+    ) {
+        if replica.revocations.isComplete { return retry() }
+        guard ContinuousClock.now >= start + hold else {
+            return DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(50)) { [self] in
+                awaitRevocations(for: exchange, since: start, retry: retry)
+            }
+        }
+        if exchange.request.header(.accept) == MediaType.events { return exchange.respond(StreamFormat.retryLater) }
+        let detail = "This node can't check tokens until it has started and joined its cluster. Use another node."
+        exchange.refuse(Problem(.forming, detail))
+    }
+
+    /// Charges the rest of a write, whose cost is known only after it is decompressed and parsed.
+    func charge(_ call: RoutedRequest, messages: Int, bodyBytes: Int) throws(Problem) {
+        let request = call.exchange.request
+        let cost = RateLimiter.cost(bodyBytes: bodyBytes, messages: messages)
+        try charge(cost, paid: RateLimiter.cost(bodyBytes: request.body.count), request, call.caller)
+    }
+
+    private func charge(_ cost: Int, paid: Int, _ request: Request, _ caller: Caller) throws(Problem) {
+        guard cost > paid, let token = caller.token else { return }
+        let rate = token.claims.rate ?? (token.claims.isFromApplication ? limits.rate : 0)
+        guard rate > 0, !request.isForwardedByPeer else { return }
+        do throws(Problem) {
+            try limiter.withLock { limiter throws(Problem) in
+                try limiter.charge(cost, paid: paid, to: token.owner, rate: rate, now: ContinuousClock.now - startedAt)
+            }
+        } catch {
+            rateRejections.add(1, ordering: .relaxed)
+            throw error
+        }
+    }
+
+    /// Returns a responder that delivers messages only while the caller's token is valid.
+    ///
+    /// - Parameter staysOpen: whether the request is a stream or a long poll.
+    func guardRead(_ call: RoutedRequest, staysOpen: Bool) throws(Problem) -> any Responder {
+        guard let token = call.caller.token else { return call.exchange }
+        let read = GuardedRead(call.exchange, registry: staysOpen ? openReads : nil) { [self] in denial(of: token) }
+        let limit = limits.streams
+        let isLimited = limit > 0 && token.claims.isFromApplication && !call.exchange.request.isForwardedByPeer
+        guard !staysOpen || openReads.add(read, owner: isLimited ? token.owner : nil, limit: limit) else {
+            streamRejections.add(1, ordering: .relaxed)
+            let detail = "The token's subject already has \(limit) streams and long polls on this node. Close one."
+            throw .rateLimited(detail, policy: "streams", limit: limit, retryAfter: 1)
+        }
+        call.exchange.onHangUp { read.close(notifying: true) }
+        return read
+    }
+}
+
+extension Problem {
+    fileprivate init(_ error: TokenError) {
+        switch error {
+        case .invalid(let reason): self.init(.tokenInvalid, "The token is invalid: \(reason).")
+        case .expired: self.init(.tokenExpired, "The token has expired. Get a new one.")
+        }
+    }
+}
+
+extension Timestamp {
+    var seconds: UInt64 { millisecondsSinceEpoch / 1000 }
+}

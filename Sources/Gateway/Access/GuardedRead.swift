@@ -1,0 +1,108 @@
+import HTTPServer
+import HTTPTypes
+import Synchronization
+
+/// The responder and the stream of a read with a token. Once the token is invalid, a waiting request gets 401, and a
+/// stream ends with the event `unauthorized`.
+final class GuardedRead: Responder, StreamWriting {
+    private struct State {
+        var isAnswered = false
+        var isClosed = false
+        var stream: (any StreamWriting)?
+        var format = StreamFormat.lines
+        /// The handler's callback for a hang-up or for the end of the stream.
+        var onClose: (@Sendable () -> Void)?
+    }
+
+    private let exchange: any Responder
+    private let registry: OpenReads?
+    private let denial: @Sendable () -> Problem?
+    private let state = Mutex(State())
+
+    /// - Parameter denial: returns a problem if the token is no longer valid.
+    init(_ exchange: any Responder, registry: OpenReads?, denial: @escaping @Sendable () -> Problem?) {
+        (self.exchange, self.registry, self.denial) = (exchange, registry, denial)
+    }
+
+    func recheck() {
+        guard let response = denial()?.response(to: request) else { return }
+        guard claimResponse() else { return finish(with: state.withLock { $0.format }.unauthorized(response)) }
+        close(notifying: true)
+        exchange.respond(response)
+    }
+
+    func close(notifying: Bool) {
+        let onClose = state.withLock { state in
+            state.isClosed = true
+            return state.onClose.take()
+        }
+        registry?.remove(self)
+        if notifying { onClose?() }
+    }
+
+    /// Only the first response counts. A later one must not unregister a running stream.
+    private func claimResponse() -> Bool {
+        state.withLock { state in
+            defer { state.isAnswered = true }
+            return !state.isAnswered
+        }
+    }
+
+    // MARK: Responder
+
+    var request: Request { exchange.request }
+
+    func respond(_ response: Response) { respond { response } }
+
+    func respond(with render: @escaping @Sendable () -> Response) {
+        guard claimResponse() else { return }
+        close(notifying: false)
+        // A backup may have learned of a revocation while it caught up for this read.
+        exchange.respond { [self] in denial()?.response(to: request) ?? render() }
+    }
+
+    func park(until limit: Duration, otherwise: @escaping @Sendable () -> Response) {
+        exchange.park(until: limit) { [self] in
+            close(notifying: false)
+            return otherwise()
+        }
+    }
+
+    func onHangUp(_ body: @escaping @Sendable () -> Void) { onEnd(body) }
+
+    func respondStreaming(_ head: Response, heartbeat: [UInt8], every interval: Duration) -> any StreamWriting {
+        guard claimResponse() else { return self }
+        let stream = exchange.respondStreaming(head, heartbeat: heartbeat, every: interval)
+        let format: StreamFormat = head.headers[.contentType] == MediaType.lines ? .lines : .events
+        state.withLock { ($0.stream, $0.format) = (stream, format) }
+        stream.onEnd { [self] in close(notifying: true) }
+        return self
+    }
+
+    func tagConnection(_ tag: String) { exchange.tagConnection(tag) }
+
+    // MARK: StreamWriting
+
+    func write(_ bytes: [UInt8], holding reservation: MemoryReservation?) -> Bool {
+        state.withLock { $0.stream?.write(bytes, holding: reservation) ?? false }
+    }
+
+    func finish() { finish(with: []) }
+
+    /// Taking the stream ensures that nothing is written after `bytes`.
+    func finish(with bytes: [UInt8]) { state.withLock { $0.stream.take() }?.finish(with: bytes) }
+
+    func onEnd(_ body: @escaping @Sendable () -> Void) {
+        let isClosed = state.withLock { state in
+            if !state.isClosed { state.onClose = body }
+            return state.isClosed
+        }
+        if isClosed { body() }
+    }
+
+    var bufferedBytes: Int { state.withLock { $0.stream }?.bufferedBytes ?? 0 }
+
+    func whenDrained(_ body: @escaping @Sendable () -> Void) {
+        if let stream = state.withLock({ $0.stream }) { stream.whenDrained(body) } else { body() }
+    }
+}

@@ -1,0 +1,76 @@
+import HTTPTypes
+
+/// Authentication, authorization and limits.
+extension ProblemType {
+    static let tokenMissing = ProblemType(
+        "token-missing",
+        .unauthorized,
+        "Token required",
+        means: "This node runs with `--secret`, and the request has no token.",
+        remedy: "Send `Authorization: Bearer TOKEN`. `tandem token new` creates a token. Clients that can't set a "
+            + "header can add `access_token=TOKEN` to the URL of `/messages`."
+    )
+
+    static let tokenInvalid = ProblemType(
+        "token-invalid",
+        .unauthorized,
+        "Invalid token",
+        means: "The token is malformed, has an invalid claim, or was not signed for this cluster. `detail` says which.",
+        remedy: "Use a JWT with the algorithm HS256 and the claims `iss`, `sub`, `iat`, `exp` and `scope`. Sign it "
+            + "with the text that `tandem token key ISSUER` prints. Keys change when the secret is rotated."
+    )
+
+    static let tokenExpired = ProblemType(
+        "token-expired",
+        .unauthorized,
+        "Token expired",
+        means: "The time in the token's `exp` claim has passed.",
+        remedy: "Retry with a new token. Resume a stream with `Last-Event-ID` or the parameter `lastEventId`."
+    )
+
+    static let tokenRevoked = ProblemType(
+        "token-revoked",
+        .unauthorized,
+        "Token revoked",
+        means: "The token's subject was revoked after the token was issued, or its issuer was revoked.",
+        remedy: "Get a new token. A revoked issuer needs a new name and key. `GET /revocations` lists the revocations."
+    )
+
+    static let tlsRequired = ProblemType(
+        "tls-required",
+        .forbidden,
+        "TLS required",
+        means: "This node runs with `--secret`, and the request used plain HTTP.",
+        remedy: "Use `https://` on the same port. If a proxy terminates TLS, start the node with `--proxy CIDR`. "
+            + "Revoke any token that was sent over an untrusted network."
+    )
+
+    static let peersOnly = ProblemType(
+        "peers-only",
+        .forbidden,
+        "Reserved for nodes",
+        means: "The path is internal to the cluster, and the connection has no node certificate.",
+        remedy: "Start every node with the same `--secret` file. While you secure a running cluster, keep "
+            + "`--insecure` until all nodes have the secret."
+    )
+
+    static let scopeMissing = ProblemType(
+        "scope-missing",
+        .forbidden,
+        "Insufficient scope",
+        means: "The token is valid, but does not permit this request. `scope` names the required scope. If `field` is "
+            + "`recipient`, the token's `to` claim excludes the recipient.",
+        remedy: "Use a token with that scope. To read with `receive:NAME`, add `recipient=NAME`; with `sent:NAME`, add "
+            + "`sender=NAME`."
+    )
+
+    static let rateLimited = ProblemType(
+        "rate-limited",
+        .tooManyRequests,
+        "Limit exceeded",
+        means: "The token's subject has exceeded its request rate or its number of open streams, or its issuer has too "
+            + "many revocations. The `RateLimit` header names the limit.",
+        remedy: "Retry after `Retry-After` seconds. To allow more, set the token's `rate` claim, or raise `--rate` or "
+            + "`--streams-per-subject`."
+    )
+}

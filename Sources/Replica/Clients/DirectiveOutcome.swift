@@ -1,0 +1,7 @@
+/// The outcome of a retention change or a revocation.
+package enum DirectiveOutcome: Hashable, Sendable {
+    /// The change is in force.
+    case set
+    /// Nothing changed.
+    case notAccepted(NotAccepted)
+}

@@ -1,0 +1,104 @@
+import ArgumentParser
+import Messaging
+import Security
+
+/// `tandem token`
+struct TokenCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "token",
+        abstract: "Create tokens and application keys.",
+        subcommands: [New.self, Key.self]
+    )
+
+    struct SecretOption: ParsableArguments {
+        @Option(help: ArgumentHelp("The cluster's secret file.", valueName: "file"))
+        var secret: String
+
+        func read() throws -> Secret {
+            do {
+                return try SecretFile(path: secret).read()
+            } catch {
+                throw CommandFailure(status: .refused, message: "\(error)")
+            }
+        }
+    }
+
+    struct New: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Print a new token.",
+            discussion: "Example: tandem token new bob --scope send:bob --scope receive:bob --secret tandem.secret"
+        )
+
+        @Argument(help: "The user or service that the token is for. Revocations and limits apply per subject.")
+        var subject: String
+
+        @Option(parsing: .upToNextOption, help: "\(Scope.forms). Repeatable.", transform: Self.scope(parsing:))
+        var scope: [Scope]
+
+        @Option(
+            parsing: .upToNextOption,
+            help: ArgumentHelp("Allow sending only to this recipient. Repeatable.", valueName: "name")
+        )
+        var to: [String] = []
+
+        @Option(
+            help: ArgumentHelp("The token's lifetime. By default, it never expires.", valueName: "duration"),
+            transform: Duration.init(parsing:)
+        )
+        var valid: Duration?
+
+        @Option(help: ArgumentHelp("Limit the requests or messages per second, on each node.", valueName: "count"))
+        var rate: UInt64?
+
+        @OptionGroup var file: SecretOption
+
+        private static func scope(parsing text: String) throws -> Scope {
+            guard let scope = Scope(text) else { throw ValidationError("Use \(Scope.forms).") }
+            return scope
+        }
+
+        func validate() throws {
+            if let valid, valid < .seconds(1) { throw ValidationError("--valid must be at least 1s.") }
+        }
+
+        func token(signedWith secret: Secret, now: UInt64) throws -> String {
+            var claims = TokenClaims(subject: subject, scopes: scope, issuedAt: now)
+            claims.expiresAt = valid.map { now + UInt64($0.components.seconds) }
+            claims.recipients = to.isEmpty ? nil : to.map { ExactText($0) }
+            claims.rate = rate
+            do {
+                return try JWT.sign(claims, with: secret)
+            } catch {
+                guard case .invalid(let reason) = error else { throw error }
+                throw ValidationError("Can't create the token: \(reason).")
+            }
+        }
+
+        func run() throws { try StandardOutput.print(token(signedWith: file.read(), now: TokenClaims.now)) }
+    }
+
+    struct Key: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Print the key with which an application signs its own tokens.",
+            discussion: """
+                Use the printed text, as it is, as the HS256 key of any JWT library. Tokens need the claims iss, sub, \
+                iat, exp and scope, and last at most 24 hours. The key gives access to all messages: keep it on your \
+                server.
+                """
+        )
+
+        @Argument(help: "The application's name, which its tokens carry in the claim iss.")
+        var issuer: String
+
+        @OptionGroup var file: SecretOption
+
+        func validate() throws {
+            guard Issuer.isValid(issuer) else { throw ValidationError("The issuer \(Issuer.rule).") }
+            guard issuer != Issuer.builtIn else {
+                throw ValidationError("The issuer tandem is reserved for tandem token new. Choose another name.")
+            }
+        }
+
+        func run() throws { try StandardOutput.print(file.read().signer.tokenKey(issuer: issuer)) }
+    }
+}

@@ -1,0 +1,92 @@
+import Messaging
+import XCTest
+
+@testable import Security
+
+final class TokenTests: XCTestCase {
+    private let generated = Result { try Secret.generate() }
+    private var secret: Secret { get throws { try generated.get() } }
+    private let payload = #"{"iss":"shop","sub":"bob","iat":1000,"exp":2000,"scope":["send:bob"]}"#
+
+    /// Signs like an application's JWT library.
+    private func sign(_ payload: String, header: String = #"{"alg":"HS256"}"#) throws -> String {
+        let content = [header, payload].map { JWT.base64URL(Array($0.utf8)) }.joined(separator: ".")
+        let key = Array(try secret.signer.tokenKey(issuer: "shop").utf8)
+        return content + "." + JWT.base64URL(Crypto.hmac(Array(content.utf8), key: key))
+    }
+
+    private func assertInvalid(_ token: String, _ reason: String, line: UInt = #line) {
+        XCTAssertThrowsError(try JWT.verify(token, secret: secret), reason, line: line) {
+            XCTAssertTrue("\($0)".contains(reason), "\($0)", line: line)
+        }
+    }
+
+    func testUnknownClaimsAndFractionsAreAccepted() throws {
+        let token = try JWT.verify(sign(payload.replacing("1000", with: #"1000.7,"aud":{"x":[1]}"#)), secret: secret)
+        XCTAssertEqual(
+            token.claims,
+            TokenClaims(issuer: "shop", subject: "bob", scopes: [.send("bob")], issuedAt: 1000, expiresAt: 2000)
+        )
+        XCTAssertEqual(token.owner, "YuvplQ8T-gkwE_YYmKZYeQ", "stored idempotency keys depend on this value")
+    }
+
+    func testInvalidClaimsAreExplained() throws {
+        for name in ["iss", "sub", "iat", "exp", "scope"] {
+            assertInvalid(try sign(payload.replacing(name, with: "x")), "\(name) is missing")
+        }
+        let changes = [
+            ("shop", "tandem", "signature"), ("shop", "blog", "signature"), ("shop", "Shop", "lowercase"),
+            ("send:bob", "admin", "grant"), ("send:bob", "status", "grant"), ("send:bob", "send:", "each scope"),
+            (#"["send:bob"]"#, #""send""#, "array of strings"), ("]", #"],"to":[1]"#, "array of strings"),
+            ("2000", "87401", "24 hours"), ("1000", "1800000000000", "milliseconds"), ("1000", "-1", "seconds"),
+            ("2000", "1e999", "seconds"), ("]", #"],"s\u0075b":"eve""#, "duplicate"), ("]", #"],"rate":0"#, "rate"),
+            (#""bob""#, "7", "must be a string"), (#""bob""#, #""""#, "empty"), ("}", "}}", "not a JSON object"),
+            ("}", String(repeating: " ", count: 4000) + "}", "4096"),
+        ]
+        for (old, new, reason) in changes { assertInvalid(try sign(payload.replacing(old, with: new)), reason) }
+    }
+
+    func testOnlyPlainHS256IsAccepted() throws {
+        for header in [#"{"alg":"none"}"#, #"{"alg":"RS256"}"#, "{}"] {
+            assertInvalid(try sign(payload, header: header), "HS256")
+        }
+        assertInvalid(try sign(payload, header: #"{"alg":"HS256","crit":[]}"#), "crit")
+    }
+
+    func testEveryChangedOrTruncatedTokenIsRejected() throws {
+        let token = Array(try sign(payload).utf8)
+        for position in token.indices {
+            var changed = token
+            changed[position] += 1
+            for bytes in [changed[...], token[..<position]] {
+                assertInvalid(String(decoding: bytes, as: UTF8.self), "invalid")
+            }
+        }
+    }
+
+    func testTimeIsCheckedForCachedTokensToo() throws {
+        let (secret, token) = (try secret, try sign(payload))
+        let verifier = TokenVerifier { secret }
+        XCTAssertIdentical(try verifier.verify(token, now: 970), try verifier.verify(token, now: 1999))
+        XCTAssertThrowsError(try verifier.verify(token, now: 969))
+        XCTAssertThrowsError(try verifier.verify(token, now: 2000)) { XCTAssertEqual($0 as? TokenError, .expired) }
+        XCTAssertThrowsError(try verifier.verify(sign(payload.replacing("]", with: #"],"nbf":1500"#)), now: 1469))
+    }
+
+    func testTheCacheIsBounded() throws {
+        let secret = try secret
+        let verifier = TokenVerifier(cacheBytesMax: 3 * (try sign(payload).utf8.count)) { secret }
+        for number in 100..<120 {
+            _ = try verifier.verify(sign(payload.replacing("bob", with: "\(number)")), now: 1000)
+            XCTAssertTrue((1...3).contains(verifier.cachedCount))
+        }
+    }
+
+    func testNamesAreExactAndHaveNoWildcards() {
+        XCTAssertEqual(Scope("send:\u{308}a:b"), .send("\u{308}a:b"))
+        XCTAssertFalse(Scope.receive("zo\u{EB}").includes(.receive("zoe\u{308}")))
+        XCTAssertFalse(Scope.receive("*").includes(.receive("bob")))
+        XCTAssertFalse(Scope.receive("bob").includes(.sent("bob")))
+        XCTAssertTrue(Scope.receive(nil).includes(.sent("bob")))
+    }
+}

@@ -1,0 +1,29 @@
+import ArgumentParser
+import Messaging
+import Security
+import XCTest
+
+@testable import tandem
+
+final class TokenCommandTests: XCTestCase {
+    private func claims(_ line: String) throws -> TokenClaims {
+        let secret = try Secret.generate()
+        let command = try TokenCommand.New.parse(line.split(separator: " ").map(String.init) + ["--secret", "file"])
+        return try JWT.verify(command.token(signedWith: secret, now: 1000), secret: secret).claims
+    }
+
+    func testOptionsBecomeClaims() throws {
+        var expected = TokenClaims(subject: "bob", scopes: [.send("bob"), .status], issuedAt: 1000)
+        XCTAssertEqual(try claims("bob --scope send:bob status"), expected)
+        (expected.expiresAt, expected.recipients, expected.rate) = (1060, ["a", "b"], 5)
+        XCTAssertEqual(try claims("bob --scope send:bob --scope status --to a b --valid 1m --rate 5"), expected)
+    }
+
+    func testInvalidArgumentsAreRejected() {
+        for line in ["bob", "bob --scope read", "bob --scope send --valid 0s", "bob --scope send --rate 0"] {
+            XCTAssertThrowsError(try claims(line), line)
+        }
+        XCTAssertNoThrow(try TokenCommand.Key.parse(["shop", "--secret", "file"]))
+        for name in ["tandem", "Shop"] { XCTAssertThrowsError(try TokenCommand.Key.parse([name, "--secret", "file"])) }
+    }
+}
