@@ -134,7 +134,13 @@ let package = Package(
             dependencies: ["MessageIndex", "Raft", "SimulatedDisk", "Storage", grdb],
             swiftSettings: rules
         ),
-        .testTarget(name: "HTTPServerTests", dependencies: ["HTTPServer", httpTypes, logging], swiftSettings: rules),
+        .testTarget(name: "SecurityTests", dependencies: ["Security"], swiftSettings: rules),
+        .systemLibrary(name: "CGnuTLSClient", path: "Tests/Support/CGnuTLSClient"),
+        .testTarget(
+            name: "HTTPServerTests",
+            dependencies: ["CGnuTLSClient", "HTTPClient", "HTTPServer", "Security", httpTypes, logging],
+            swiftSettings: rules
+        ),
         .target(name: "SocketTestSupport", path: "Tests/Support/SocketTestSupport", swiftSettings: rules),
         .testTarget(
             name: "HTTPClientTests",

@@ -9,7 +9,8 @@
 /* What CURLOPT_CONNECT_TO reads while a handle runs. */
 struct ccurl_direction {
   struct curl_slist node;
-  char text[CCURL_ADDRESS_BYTES + 8];
+  /* Enough for any DNS name. */
+  char text[272];
 };
 
 struct ccurl_transfer {
@@ -35,6 +36,10 @@ void ccurl_set_common_options(CURL *easy);
 
 /* Lets a handle connect to this address of the host, whose name is not looked up; NULL: as the URL says. */
 void ccurl_direct(CURL *easy, struct ccurl_direction *direction, const char *address);
+
+/* Returns false without memory. */
+bool ccurl_set_tls(CURL *easy, const ccurl_tls *tls);
+enum ccurl_tls_failure ccurl_tls_failure_of(const struct ccurl_transfer *transfer, CURLcode code);
 
 /* Translates libcurl's code. */
 void ccurl_transfer_result(struct ccurl_transfer *transfer, CURLcode code, ccurl_result *result);

@@ -41,8 +41,8 @@ void ccurl_set_common_options(CURL *easy) {
 
 void ccurl_direct(CURL *easy, struct ccurl_direction *direction, const char *address) {
   if (address) {
-    bool is_ipv6 = strchr(address, ':') != NULL;
-    snprintf(direction->text, sizeof direction->text, is_ipv6 ? "::[%s]:" : "::%s:", address);
+    bool needs_brackets = address[0] != '[' && strchr(address, ':') != NULL;
+    snprintf(direction->text, sizeof direction->text, needs_brackets ? "::[%s]:" : "::%s:", address);
     direction->node = (struct curl_slist){.data = direction->text};
   }
   curl_easy_setopt(easy, CURLOPT_CONNECT_TO, address ? &direction->node : NULL);
@@ -112,7 +112,7 @@ static int socket_made(void *nobody, curl_socket_t socket, curlsocktype purpose)
   return CURL_SOCKOPT_OK;
 }
 
-static void set_lasting_options(struct ccurl_transfer *transfer, const ccurl_tls *tls) {
+static void set_lasting_options(struct ccurl_transfer *transfer) {
   CURL *easy = transfer->easy;
   ccurl_set_common_options(easy);
   curl_easy_setopt(easy, CURLOPT_PRIVATE, transfer);
@@ -134,10 +134,6 @@ static void set_lasting_options(struct ccurl_transfer *transfer, const ccurl_tls
   curl_easy_setopt(easy, CURLOPT_SEEKDATA, transfer);
   curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, request_begins);
   curl_easy_setopt(easy, CURLOPT_PREREQDATA, transfer);
-  if (!tls) return;
-  if (tls->authorities) curl_easy_setopt(easy, CURLOPT_CAINFO, tls->authorities);
-  if (tls->certificate) curl_easy_setopt(easy, CURLOPT_SSLCERT, tls->certificate);
-  if (tls->key) curl_easy_setopt(easy, CURLOPT_SSLKEY, tls->key);
 }
 
 ccurl_transfer *ccurl_transfer_new(void *owner, const ccurl_callbacks *callbacks, const ccurl_tls *tls) {
@@ -150,7 +146,11 @@ ccurl_transfer *ccurl_transfer_new(void *owner, const ccurl_callbacks *callbacks
     free(transfer);
     return NULL;
   }
-  set_lasting_options(transfer, tls);
+  set_lasting_options(transfer);
+  if (tls && !ccurl_set_tls(transfer->easy, tls)) {
+    ccurl_transfer_free(transfer);
+    return NULL;
+  }
   return transfer;
 }
 
@@ -265,6 +265,7 @@ void ccurl_transfer_result(struct ccurl_transfer *transfer, CURLcode code, ccurl
   /* Stale unless this very connect failed: libcurl does not clear it between requests. */
   if (code == CURLE_COULDNT_CONNECT) curl_easy_getinfo(transfer->easy, CURLINFO_OS_ERRNO, &system_error);
   result->outcome = outcome_of(transfer, code);
+  result->tls_failure = ccurl_tls_failure_of(transfer, code);
   result->status = (int32_t)status;
   result->system_error = (int32_t)system_error;
   if (transfer->error[0] == '\0' && code != CURLE_OK) {

@@ -28,8 +28,15 @@ static void *connection_context(struct MHD_Connection *connection) {
    of 0.9.75; StrictnessTests would notice others. */
 static const char own_refusal[] = "Error processing request (HTTP response code is %u ('%s')).";
 
+/* The library sets TCP options for every response, which fails on the socket pair of a TLS connection. */
+static bool is_about_tcp_options(const char *format) {
+  static const char option[] = "Setting %s option to %s state failed", push[] = "Failed to push the data";
+  return strncmp(format, option, sizeof option - 1) == 0 || strncmp(format, push, sizeof push - 1) == 0;
+}
+
 static void on_log(void *closure, const char *format, va_list arguments) {
   const struct cmicrohttpd_daemon *daemon = closure;
+  if (is_about_tcp_options(format)) return;
   if (strncmp(format, own_refusal, sizeof own_refusal - 1) == 0) {
     va_list copy;
     va_copy(copy, arguments);

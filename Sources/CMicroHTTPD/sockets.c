@@ -84,6 +84,34 @@ int64_t cmicrohttpd_peek(int descriptor, uint8_t *room, size_t room_bytes) {
   }
 }
 
+int64_t cmicrohttpd_receive(int descriptor, uint8_t *buffer, size_t capacity) {
+  ssize_t received = recv(descriptor, buffer, capacity, MSG_DONTWAIT);
+  return received >= 0 ? received : -errno;
+}
+
+bool cmicrohttpd_pair(int ends[2]) {
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) return false;
+  /* Bounds what a stalled connection holds outside the memory budget. The kernel doubles the value. */
+  for (int i = 0; i < 2; i++) set_option(ends[i], SOL_SOCKET, SO_SNDBUF, 32 * 1024);
+  return true;
+}
+
+void cmicrohttpd_disable_delay(int descriptor) { set_option(descriptor, IPPROTO_TCP, TCP_NODELAY, 1); }
+
+bool cmicrohttpd_address(int descriptor, bool is_local, uint8_t bytes[16]) {
+  struct sockaddr_storage address;
+  struct sockaddr *generic = (struct sockaddr *)&address;
+  socklen_t size = sizeof address;
+  if ((is_local ? getsockname(descriptor, generic, &size) : getpeername(descriptor, generic, &size)) != 0) return false;
+  if (address.ss_family == AF_INET6) {
+    memcpy(bytes, &((struct sockaddr_in6 *)&address)->sin6_addr, 16);
+  } else {
+    memcpy(bytes, (uint8_t[12]){[10] = 0xff, 0xff}, 12);
+    memcpy(bytes + 12, &((struct sockaddr_in *)&address)->sin_addr, 4);
+  }
+  return true;
+}
+
 int64_t cmicrohttpd_send(int descriptor, const uint8_t *bytes, size_t bytes_count) {
   for (;;) {
     ssize_t sent = send(descriptor, bytes, bytes_count, MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -151,6 +179,12 @@ int cmicrohttpd_watch(int watcher, int descriptor, uint64_t key, int interest) {
     break;
   case CMICROHTTPD_GONE:
     event.events = EPOLLRDHUP | EPOLLET;
+    break;
+  case CMICROHTTPD_WRITABLE_LEVEL:
+    event.events = EPOLLOUT;
+    break;
+  case CMICROHTTPD_EITHER_LEVEL:
+    event.events = EPOLLIN | EPOLLOUT;
     break;
   default:
     event.events = EPOLLIN;

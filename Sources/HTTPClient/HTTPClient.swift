@@ -31,7 +31,7 @@ package final class HTTPClient: Sendable {
         connectionsPerHostMax: Int = 64,
         keptConnectionsMax: Int? = nil,
         pendingMax: Int = 4096,
-        tls: HTTPClientTLS? = nil
+        tls: (any HTTPClientTLSSource)? = nil
     ) {
         // Initialised here and not on the thread: if the program ended meanwhile, libcurl's libraries would initialise
         // and clean up at the same time, and crash.
@@ -41,9 +41,9 @@ package final class HTTPClient: Sendable {
         guard let inbox else { return }
         thread.start {
             let keptMax = keptConnectionsMax ?? 4 * connectionsPerHostMax
-            let engine = CurlEngine(wake: inbox.wake, idleConnectionsMax: keptMax, tls: tls)
+            let engine = CurlEngine(wake: inbox.wake, idleConnectionsMax: keptMax)
             guard let engine else { return inbox.closeAndFailAll() }
-            var loop = ClientLoop(inbox: inbox, engine: engine, connectionsPerHostMax: connectionsPerHostMax)
+            var loop = ClientLoop(inbox: inbox, engine: engine, connectionsPerHostMax: connectionsPerHostMax, tls: tls)
             loop.run()
         }
     }

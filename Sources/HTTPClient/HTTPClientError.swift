@@ -27,6 +27,7 @@ package struct HTTPClientError: Error, Hashable, Sendable {
     /// False: no byte of the request left this machine, so sending it again cannot do it twice. True: the server may
     /// have acted on it.
     package var mayHaveBeenReceived: Bool
+    package var tlsFailure: TLSFailure?
 
     package init(_ code: Code, _ message: String, mayHaveBeenReceived: Bool) {
         self.code = code

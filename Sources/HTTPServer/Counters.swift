@@ -23,6 +23,10 @@ final class ServerCounters: Sendable {
     let stalledClients = Atomic<Int>(0)
     /// Connections dropped because the process had no descriptor for them.
     let descriptorShortages = Atomic<Int>(0)
+    let handshakes = Atomic<Int>(0)
+    let failedHandshakes = Atomic<Int>(0)
+    /// Connections closed because their address had too many.
+    let addressLimited = Atomic<Int>(0)
     private let isDraining = Atomic<Bool>(false)
     private let noConnection = Semaphore()
     private let refusals = Mutex<[String: Int]>([:])

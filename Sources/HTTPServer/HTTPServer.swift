@@ -1,5 +1,6 @@
 import Dispatch
 package import Logging
+import Security
 import Synchronization
 
 /// An HTTP/1.1 server with one acceptor thread and three kinds of loop threads, so that waiting streams don't slow
@@ -22,6 +23,8 @@ package final class HTTPServer: Sendable {
     private let counters = ServerCounters()
     private let phase = Mutex(Phase.new)
     private let loops = Mutex<[LoopHandle]>([])
+    private let handshakers = Mutex<[ThreadInbox<Handshaker.Message>]>([])
+    private let handshakeThreads = DispatchGroup()
     private let loopThreads = DispatchGroup()
     private let acceptorThread = DispatchGroup()
 
@@ -73,6 +76,7 @@ package final class HTTPServer: Sendable {
     package func drain(grace: Duration) {
         guard stopAccepting() else { return }
         for loop in loops.withLock({ $0 }) { loop.inbox.post(.drain) }
+        for handshaker in handshakers.withLock({ $0 }) { handshaker.post(.drain) }
         counters.waitUntilNoConnection(atMost: grace)
     }
 
@@ -96,7 +100,10 @@ package final class HTTPServer: Sendable {
             memoryWaiters: configuration.memory.waiterCount,
             stalledClientsTotal: counters.stalledClients.value,
             descriptorShortagesTotal: counters.descriptorShortages.value,
-            refusalsTotal: counters.refusalCounts
+            refusalsTotal: counters.refusalCounts,
+            handshakesTotal: counters.handshakes.value,
+            failedHandshakesTotal: counters.failedHandshakes.value,
+            addressLimitedTotal: counters.addressLimited.value
         )
     }
 
@@ -109,7 +116,8 @@ package final class HTTPServer: Sendable {
     /// better than failing to open a segment.
     private func configurationWithinDescriptors() throws(HTTPServerError) -> HTTPServerConfiguration {
         let limit = DescriptorLimit.raise()
-        guard let shares = DescriptorBudget(of: limit, peersMax: configuration.connectionsReservedForPeers) else {
+        let peersMax = configuration.connectionsReservedForPeers
+        guard let shares = DescriptorBudget(of: limit, peersMax: peersMax, usesTLS: configuration.usesTLS) else {
             throw .tooFewDescriptors(limit, needed: DescriptorBudget.limitMin)
         }
         var configuration = configuration
@@ -136,6 +144,9 @@ package final class HTTPServer: Sendable {
         let peerMemory = MemoryBudget(limit: configuration.memory.limit)
         peerMemory.onPressure { [weak self] in self?.reportMemoryPressure(toPeerLoop: true) }
         configuration.memory.onPressure { [weak self] in self?.reportMemoryPressure(toPeerLoop: false) }
+        configuration.credentials.onChange { [weak self] in
+            for loop in self?.loops.withLock({ $0 }) ?? [] { loop.inbox.post(.secretChanged) }
+        }
         for (number, kind) in kinds.enumerated() {
             let loop = LoopHandle(kind: kind, inbox: try LoopInbox(), counters: LoopCounters())
             let environment = ConnectionLoop.Environment(
@@ -168,16 +179,28 @@ package final class HTTPServer: Sendable {
         _ configuration: HTTPServerConfiguration
     ) throws(HTTPServerError) {
         let control = try AcceptorControl()
-        let environment = Acceptor.Environment(
-            listeners: listeners,
+        let dispatcher = Dispatcher(
             configuration: configuration,
             loops: loops.withLock { $0 },
             counters: counters,
-            control: control,
-            logger: logger,
             refusal: refusal
         )
-        try PlainThread.start("http-accept", in: acceptorThread) { isReady in
+        func startHandshaker(_ name: String) throws(HTTPServerError) -> ThreadInbox<Handshaker.Message> {
+            let inbox = try ThreadInbox<Handshaker.Message>()
+            try PlainThread.start(name, in: handshakeThreads) { Handshaker.run(inbox, dispatcher, isReady: $0) }
+            handshakers.withLock { $0.append(inbox) }
+            return inbox
+        }
+        var environment = Acceptor.Environment(
+            listeners: listeners,
+            dispatcher: dispatcher,
+            control: control,
+            logger: logger
+        )
+        if configuration.usesTLS {
+            environment.handshakers = (try startHandshaker("tls-peers"), try startHandshaker("tls-clients"))
+        }
+        try PlainThread.start("http-accept", in: acceptorThread) { [environment] isReady in
             Acceptor.run(environment, isReady: isReady)
         }
         phase.withLock { $0 = .running(control) }
@@ -197,6 +220,9 @@ package final class HTTPServer: Sendable {
     }
 
     private func stopLoops() {
+        // The handshake threads stop first, because they pass connections to the loops.
+        for handshaker in handshakers.withLock({ $0 }) { handshaker.post(.stop) }
+        handshakeThreads.wait()
         for loop in loops.withLock({ $0 }) { loop.inbox.post(.stop) }
         loopThreads.wait()
     }

@@ -64,10 +64,15 @@ package struct HTTPServerConfiguration: Sendable {
     package var isStream: @Sendable (_ target: String, _ accept: String) -> Bool
     /// Enables TLS, unless its mode is `off`.
     package var credentials = Credentials.off
+    /// Plain connections from these addresses have the transport ``Transport/proxy``.
+    package var proxies: [IPNetwork] = []
+    /// The most open connections from one IPv4 address or IPv6 /64. Proxies and peers are exempt.
+    package var connectionsPerAddressMax: Int?
     /// Called once for each request, with an empty body, before the body is read or memory is reserved for it. It runs
     /// on a loop thread and must not block.
     package var admit: (@Sendable (Request) -> Admission)?
 
+    var usesTLS: Bool { credentials.mode != .off }
     var allConnectionsMax: Int { connectionsMax + connectionsReservedForPeers }
 
     /// A configuration with the default limits.

@@ -37,6 +37,11 @@ package struct HTTPServerMetrics: Equatable, Sendable {
     package var descriptorShortagesTotal: Int
     /// The number of refusals by ``Refusal/name``.
     package var refusalsTotal: [String: Int]
+    package var handshakesTotal: Int
+    /// TLS handshakes that were rejected, abandoned or too slow.
+    package var failedHandshakesTotal: Int
+    /// Connections closed because their address had too many.
+    package var addressLimitedTotal: Int
 
     /// The sum over all loops of this kind.
     package func sum(_ value: KeyPath<Loop, Int>, of kind: LoopKind? = nil) -> Int {

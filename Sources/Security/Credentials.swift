@@ -68,9 +68,6 @@ package final class Credentials: Sendable {
 
     // MARK: Sessions
 
-    /// Whether the operator's certificate is valid for a host name or IP address.
-    package func hasCustomCertificate(for host: String) -> Bool { state.withLock { $0.custom }?.matches(host) ?? false }
-
     /// Starts a session with the certificate for the requested name or address. Nil without memory or a secret.
     package func session(on socket: Int32, for host: String) -> TLSSession? {
         guard case (let minted?, let custom) = state.withLock({ ($0.minted, $0.custom) }) else { return nil }

@@ -3,7 +3,7 @@ import HTTPServer
 import Logging
 import XCTest
 
-final class LifecycleTests: XCTestCase {
+class LifecycleTests: XCTestCase {
     private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
 
     func testPortInUse() throws {

@@ -4,7 +4,7 @@ import XCTest
 
 @testable import HTTPServer
 
-final class LimitTests: XCTestCase {
+class LimitTests: XCTestCase {
     func testHeadersTooLarge() throws {
         let server = try ServerUnderTest(self, configure: { $0.headerBytesMax = 1000 })
         for (length, status) in [(900, 200), (1000, 431), (10_000, 431)] {

@@ -2,7 +2,7 @@ import HTTPServer
 import HTTPTypes
 import XCTest
 
-final class MemoryTests: XCTestCase {
+class MemoryTests: XCTestCase {
     /// One upload of `body` fits, and two don't.
     private let memory = MemoryBudget(limit: 200_000)
     private let body = String(repeating: "a", count: 90_000)

@@ -2,7 +2,7 @@ import HTTPServer
 import HTTPTypes
 import XCTest
 
-final class RequestTests: XCTestCase {
+class RequestTests: XCTestCase {
     func testKeepsTheConnection() throws {
         let server = try ServerUnderTest(self)
         let client = try server.connect()

@@ -3,7 +3,7 @@ import HTTPServer
 import Synchronization
 import XCTest
 
-final class ResponseTests: XCTestCase {
+class ResponseTests: XCTestCase {
     private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
 
     func testFromAnotherThreadWhileParked() throws {

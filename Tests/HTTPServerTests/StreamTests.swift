@@ -2,7 +2,7 @@ import HTTPServer
 import HTTPTypes
 import XCTest
 
-final class StreamTests: XCTestCase {
+class StreamTests: XCTestCase {
     private let get = "GET /s HTTP/1.1\r\nHost: h\r\nAccept: text/event-stream\r\n\r\n"
     private let head = Response(status: .ok, headers: [.contentType: "text/event-stream"], body: Array("first".utf8))
 

@@ -4,7 +4,7 @@ import XCTest
 
 /// What libmicrohttpd 0.9.75 lets through and must not: every one is refused, the connection ends, and nothing reaches
 /// the handler.
-final class StrictnessTests: XCTestCase {
+class StrictnessTests: XCTestCase {
     /// Refused as a connection's first request, as a later one, and as one that came together with an earlier one.
     private func assertRefused(
         _ request: String,

@@ -1,7 +1,7 @@
 import HTTPServer
 import XCTest
 
-final class TimeoutTests: XCTestCase {
+class TimeoutTests: XCTestCase {
     private func server(handler: @escaping @Sendable (Exchange) -> Void = ServerUnderTest.echo) throws
         -> ServerUnderTest
     {

@@ -29,8 +29,19 @@ enum ccurl_outcome {
   CCURL_OUT_OF_MEMORY,
 };
 
+enum ccurl_tls_failure {
+  CCURL_TLS_NONE = 0,
+  CCURL_TLS_UNTRUSTED,
+  CCURL_TLS_EXPIRED,
+  CCURL_TLS_WRONG_NAME,
+  CCURL_TLS_REJECTED,
+  CCURL_TLS_UNREADABLE_FILE,
+  CCURL_TLS_NOT_TLS,
+};
+
 typedef struct {
   enum ccurl_outcome outcome;
+  enum ccurl_tls_failure tls_failure;
   /* The HTTP status code; 0 if no status line arrived. */
   int32_t status;
   /* errno of the last failed connect, else 0. */
@@ -97,7 +108,7 @@ void ccurl_transfer_free(ccurl_transfer *transfer);
 
 /* Prepares the next request of a transfer. Everything pointed to is copied.
 
-   `address` is the IP address to connect to; NULL: the host's name is looked up.
+   `address` is the IP address or host name to connect to; NULL: the URL's host.
    `fields` holds `fields_length` bytes of "Name: value" lines, each ended by a NUL.
    `body` is sent with the head in one write if it is not NULL; if it is NULL, `body_length` bytes come from `upload`.
    `sends_body` false: a method without body, no Content-Length is sent.

@@ -140,6 +140,14 @@ int cmicrohttpd_listen(const char *host, uint16_t port, int backlog, uint16_t *b
 int cmicrohttpd_accept(int listener);
 /* Looks at received bytes without taking them: bytes (0 is the end) or -errno. */
 int64_t cmicrohttpd_peek(int descriptor, uint8_t *room, size_t room_bytes);
+/* Reads without blocking: bytes (0 is the end) or -errno. */
+int64_t cmicrohttpd_receive(int descriptor, uint8_t *buffer, size_t capacity);
+/* Creates two connected, non-blocking local sockets. */
+bool cmicrohttpd_pair(int ends[2]);
+/* Sets TCP_NODELAY. */
+void cmicrohttpd_disable_delay(int descriptor);
+/* The local or remote IP address, with IPv4 mapped to IPv6. False if the connection is gone. */
+bool cmicrohttpd_address(int descriptor, bool is_local, uint8_t bytes[16]);
 /* Sends without blocking and without SIGPIPE: bytes or -errno. */
 int64_t cmicrohttpd_send(int descriptor, const uint8_t *bytes, size_t bytes_count);
 /* Throws away what was received: true while the peer may still send. */
@@ -162,6 +170,8 @@ void cmicrohttpd_event_clear(int event);
 #define CMICROHTTPD_READABLE 1  /* whenever bytes arrive, and the peer's end */
 #define CMICROHTTPD_GONE 2      /* the peer closed or reset; reported once each time it is watched */
 #define CMICROHTTPD_READABLE_LEVEL 3  /* while readable */
+#define CMICROHTTPD_WRITABLE_LEVEL 4  /* while writable */
+#define CMICROHTTPD_EITHER_LEVEL 5    /* while readable or writable */
 /* An epoll descriptor, or -errno. */
 int cmicrohttpd_watcher(void);
 /* Reports `key` for this descriptor from now on, until it is closed. Again: looks anew. 0 or -errno. */

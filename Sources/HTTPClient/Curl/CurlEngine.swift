@@ -10,17 +10,17 @@ final class CurlEngine {
 
     private let pointer: OpaquePointer
     private let wake: CurlWake
-    private let tls: HTTPClientTLS?
+    /// The settings of all idle handles.
+    private var tls: HTTPClientTLS?
     private var idleHandles: [CurlHandle] = []
 
     /// Nil if the process has no memory or no descriptor left.
-    init?(wake: CurlWake, idleConnectionsMax: Int, tls: HTTPClientTLS?) {
+    init?(wake: CurlWake, idleConnectionsMax: Int) {
         guard Self.isInitialized, let pointer = ccurl_engine_new(wake.descriptor, idleConnectionsMax) else {
             return nil
         }
         self.pointer = pointer
         self.wake = wake
-        self.tls = tls
     }
 
     deinit {
@@ -29,6 +29,7 @@ final class CurlEngine {
 
     /// Starts a transfer. Its first bytes are sent in the next `runTimers`. Returns false if there is no memory.
     func start(_ transfer: HTTPTransfer) -> Bool {
+        if transfer.destination?.tls != tls { (tls, idleHandles) = (transfer.destination?.tls, []) }
         guard let handle = idleHandles.popLast() ?? CurlHandle(tls: tls), handle.start(transfer, in: pointer) else {
             return false
         }
@@ -67,6 +68,6 @@ final class CurlEngine {
     }
 
     private func keep(_ handle: CurlHandle) {
-        if idleHandles.count < Self.idleHandlesMax { idleHandles.append(handle) }
+        if idleHandles.count < Self.idleHandlesMax, handle.tls == tls { idleHandles.append(handle) }
     }
 }

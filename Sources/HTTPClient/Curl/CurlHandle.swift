@@ -10,12 +10,14 @@ final class CurlHandle {
     /// piece.
     private static let bodyBytesAtOnceMax = 16 << 10
 
+    let tls: HTTPClientTLS?
     private var pointer: OpaquePointer?
     /// The transfer that the callbacks belong to. Set while the handle is in its engine.
     private(set) var transfer: HTTPTransfer?
 
     /// Nil if there is no memory.
     init?(tls: HTTPClientTLS?) {
+        self.tls = tls
         var callbacks = Self.callbacks
         let owner = Unmanaged.passUnretained(self).toOpaque()
         pointer = Self.withPointer(to: tls) { ccurl_transfer_new(owner, &callbacks, $0) }
@@ -34,13 +36,13 @@ final class CurlHandle {
     func start(_ transfer: HTTPTransfer, in engine: OpaquePointer) -> Bool {
         let request = transfer.request
         let sendsBody = !request.body.isEmpty || [.post, .put, .patch].contains(request.method)
-        let fields = RequestHead.lines(for: request, sendsBody: sendsBody)
+        let fields = RequestHead.lines(for: request, host: transfer.destination?.host, sendsBody: sendsBody)
         let goesAtOnce = request.body.count <= Self.bodyBytesAtOnceMax
         let prepared = request.body.withUnsafeBufferPointer { body in
             ccurl_transfer_prepare(
                 pointer,
-                request.url,
-                request.address,
+                transfer.destination?.url ?? request.url,
+                transfer.destination?.address ?? request.address,
                 request.method.rawValue,
                 fields,
                 fields.count,
@@ -48,7 +50,7 @@ final class CurlHandle {
                 goesAtOnce ? body.baseAddress : nil,
                 body.count,
                 request.connectTimeout.curlMilliseconds,
-                request.redirectsMax,
+                tls?.serverName == nil ? request.redirectsMax : 0,
                 request.isRepeatable,
                 request.streaming != nil
             )

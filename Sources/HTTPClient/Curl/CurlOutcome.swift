@@ -10,8 +10,24 @@ extension HTTPTransfer {
             return .success(HTTPClientResponse(status: status, headers: head.fields, body: body))
         }
         let (code, reason) = explanation(result, handle)
-        let message = "\(request.method.rawValue) \(request.url): \(reason)"
-        return .failure(HTTPClientError(code, message, mayHaveBeenReceived: handle.hasSent))
+        let tlsFailure = Self.tlsFailure(result)
+        let remedy = tlsFailure?.explanation(usesSecret: handle.tls?.serverName != nil)
+        let message = "\(request.method.rawValue) \(request.url): \(remedy ?? reason)"
+        var error = HTTPClientError(code, message, mayHaveBeenReceived: handle.hasSent)
+        error.tlsFailure = tlsFailure
+        return .failure(error)
+    }
+
+    private static func tlsFailure(_ result: ccurl_result) -> TLSFailure? {
+        switch result.tls_failure {
+        case CCURL_TLS_UNTRUSTED: .untrusted
+        case CCURL_TLS_EXPIRED: .expired
+        case CCURL_TLS_WRONG_NAME: .wrongName
+        case CCURL_TLS_REJECTED: .rejected
+        case CCURL_TLS_UNREADABLE_FILE: .unreadableFile
+        case CCURL_TLS_NOT_TLS: .notTLS
+        default: nil
+        }
     }
 
     private func explanation(_ result: ccurl_result, _ handle: CurlHandle) -> (HTTPClientError.Code, String) {

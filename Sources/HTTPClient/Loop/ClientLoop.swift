@@ -4,6 +4,7 @@ import HTTPTypes
 struct ClientLoop {
     private let inbox: JobInbox
     private let engine: CurlEngine
+    private var dialer: TLSDialer?
     private var queues: HostQueues
     private var transfers: [UInt64: HTTPTransfer] = [:]
     /// The next check of deadlines. No transfer's deadline is earlier; deadlines that move later cost no work until
@@ -11,7 +12,8 @@ struct ClientLoop {
     private var nextSweep: ContinuousClock.Instant?
     private var commands: [JobInbox.Command] = []
 
-    init(inbox: JobInbox, engine: CurlEngine, connectionsPerHostMax: Int) {
+    init(inbox: JobInbox, engine: CurlEngine, connectionsPerHostMax: Int, tls: (any HTTPClientTLSSource)?) {
+        dialer = tls.map(TLSDialer.init)
         self.inbox = inbox
         self.engine = engine
         queues = HostQueues(connectionsMax: connectionsPerHostMax)
@@ -67,6 +69,7 @@ struct ClientLoop {
 
     private mutating func start(_ transfer: HTTPTransfer) {
         transfer.progress()
+        transfer.destination = dialer?.destination(of: transfer.request)
         guard engine.start(transfer) else {
             let error = HTTPClientError(.couldNotConnect, "out of memory", mayHaveBeenReceived: false)
             return finish(transfer, .failure(error))
@@ -82,7 +85,9 @@ struct ClientLoop {
     }
 
     private mutating func settleFinished() {
-        while let (transfer, result) = engine.nextFinished() { finish(transfer, result) }
+        while let (transfer, result) = engine.nextFinished() {
+            if dialer?.retries(transfer, after: result) == true { start(transfer) } else { finish(transfer, result) }
+        }
     }
 
     /// Ends a transfer that has a connection, or was about to get one.

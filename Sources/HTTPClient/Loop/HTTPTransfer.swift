@@ -21,9 +21,12 @@ final class HTTPTransfer {
     /// For smaller bodies, reserving room costs more than it saves.
     private static let smallBodyBytesMax = 4 << 10
 
-    let job: Job
+    private(set) var job: Job
     let origin: Substring
     var phase = Phase.waiting
+    /// Nil if the client has no TLS settings.
+    var destination: Destination?
+    private var protocolChangesLeft = 2
     private(set) var head = ResponseHead()
     private(set) var body: [UInt8] = []
     /// Whether the response exceeded a limit, so that libcurl was told to stop.
@@ -73,6 +76,25 @@ final class HTTPTransfer {
 
     func rewind() {
         uploadedCount = 0
+    }
+
+    /// Prepares an attempt with or without TLS. Returns false if there have been too many.
+    func resetForOtherProtocol() -> Bool {
+        protocolChangesLeft -= 1
+        (head, body, uploadedCount) = (ResponseHead(), [], 0)
+        return protocolChangesLeft >= 0
+    }
+
+    /// Prepares to follow a 307 or 308 to an absolute URL. Returns false for other responses.
+    func resetForRedirect(in response: HTTPClientResponse) -> Bool {
+        guard request.redirectsMax > 0, [307, 308].contains(response.status.code),
+            let location = response.headers[.location], location.hasPrefix("http://") || location.hasPrefix("https://")
+        else { return false }
+        (job.request.url, job.request.address) = (location, nil)
+        job.request.redirectsMax -= 1
+        job.request.headers[.authorization] = nil
+        (head, body, uploadedCount) = (ResponseHead(), [], 0)
+        return true
     }
 
     func receive(headLine: some BidirectionalCollection<UInt8>) -> Bool {

@@ -3,7 +3,7 @@ import Synchronization
 /// A request on its way to the client's thread.
 struct Job: Sendable {
     let id: UInt64
-    let request: HTTPClientRequest
+    var request: HTTPClientRequest
     let deadline: ContinuousClock.Instant
     let completion: @Sendable (Result<HTTPClientResponse, HTTPClientError>) -> Void
 }

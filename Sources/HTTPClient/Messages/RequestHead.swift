@@ -6,7 +6,7 @@ enum RequestHead {
     ///
     /// A line "Name:" without a value keeps libcurl from adding that field on its own: `Expect: 100-continue` would
     /// cost a round trip, the others would say what the caller did not say. An empty value is written "Name;".
-    static func lines(for request: HTTPClientRequest, sendsBody: Bool) -> [UInt8] {
+    static func lines(for request: HTTPClientRequest, host: Substring?, sendsBody: Bool) -> [UInt8] {
         var lines: [UInt8] = []
         lines.reserveCapacity(256)
         var hasAccept = false
@@ -21,6 +21,7 @@ enum RequestHead {
             lines.append(contentsOf: field.value.utf8)
             lines.append(0)
         }
+        if let host { lines.append(contentsOf: "Host: \(host)\0".utf8) }
         if !hasAccept { lines.append(contentsOf: "Accept:\0".utf8) }
         if sendsBody {
             if !hasContentType { lines.append(contentsOf: "Content-Type:\0".utf8) }

@@ -1,4 +1,5 @@
 import Logging
+import Security
 import Synchronization
 
 /// Accepts connections on one thread, and chooses their loop by their first request. The library can't do this: a
@@ -6,23 +7,28 @@ import Synchronization
 final class Acceptor {
     struct Environment: Sendable {
         let listeners: [ListeningSocket]
-        let configuration: HTTPServerConfiguration
-        let loops: [LoopHandle]
-        let counters: ServerCounters
+        let dispatcher: Dispatcher
         let control: AcceptorControl
         let logger: Logger
-        let refusal: @Sendable (Refusal, RequestSummary?) -> Response
+        /// Nil without TLS.
+        var handshakers: (peers: ThreadInbox<Handshaker.Message>, clients: ThreadInbox<Handshaker.Message>)?
+
+        var configuration: HTTPServerConfiguration { dispatcher.configuration }
+        var counters: ServerCounters { dispatcher.counters }
     }
 
     /// A connection that no loop serves yet, or any more.
     private struct Pending {
-        let socket: Socket
+        let incoming: IncomingConnection
         /// Whether the connection was refused and is only read until its end. Otherwise a reset could destroy the
         /// refusal on its way.
         var isLingering = false
         var hasSentBytes = false
-        /// Whether the connection exceeds the limit, so that only a peer may use it.
-        var isSurplus = false
+        /// Whether the client has begun a ClientHello.
+        var isTLS = false
+
+        var socket: Socket { incoming.socket }
+        var isSurplus: Bool { incoming.isProvisional }
     }
 
     /// The key of the first listener; the others follow.
@@ -34,6 +40,9 @@ final class Acceptor {
 
     private let environment: Environment
     private let watcher: Watcher
+    private let dispatcher: Dispatcher
+    /// Nil if addresses do not matter.
+    private let limiter: AddressLimiter?
     private var pending: [Int32: Pending] = [:]
     private var lingeringCount = 0
     private var deadlines = DeadlineHeap()
@@ -47,6 +56,10 @@ final class Acceptor {
         self.environment = environment
         watcher = try Watcher()
         let configuration = environment.configuration
+        dispatcher = environment.dispatcher
+        let limit = configuration.connectionsPerAddressMax
+        let needsAddresses = limit != nil || configuration.usesTLS || !configuration.proxies.isEmpty
+        limiter = needsAddresses ? AddressLimiter(limit: limit ?? .max) : nil
         lingeringMax = min(max(configuration.connectionsMax / 4, 16), 1024)
         peekRoom = [UInt8](repeating: 0, count: RequestPeek.bytesMax(configuration))
         guard watcher.watch(environment.control.wake, key: Self.wakeKey), watchListeners() else {
@@ -93,13 +106,17 @@ final class Acceptor {
         }
         for entry in pending.values {
             if entry.isLingering || entry.isSurplus || entry.hasSentBytes {
-                if !entry.isLingering { forgetWaiting() }
-                if entry.hasSentBytes { entry.socket.sendLastWords(lastWords(.draining)) }
+                if !entry.isLingering { dispatcher.forgetWaiting() }
+                if entry.hasSentBytes, !entry.isTLS { entry.socket.sendLastWords(dispatcher.lastWords(.draining)) }
+                drop(entry)
+            } else if environment.configuration.credentials.mode == .on, entry.incoming.transport != .proxy {
+                // No request can be in flight before a handshake.
+                dispatcher.forgetWaiting()
                 drop(entry)
             } else {
                 // The first request may be on its way.
                 release(entry)
-                direct(entry, to: .requests)
+                direct(entry, nil)
             }
         }
     }
@@ -125,12 +142,29 @@ final class Acceptor {
 
     private func welcome(_ socket: Socket) {
         let open = environment.counters.connections.wrappingAdd(1, ordering: .relaxed).newValue
-        guard open <= environment.configuration.allConnectionsMax else {
-            environment.counters.connectionEnded()
-            return refuse(socket, .tooManyConnections)
-        }
         environment.counters.waiting.add(1)
-        examine(Pending(socket: socket, isSurplus: open > environment.configuration.connectionsMax), isNew: true)
+        var incoming = IncomingConnection(socket: socket, isSurplus: open > environment.configuration.connectionsMax)
+        if let limiter {
+            guard let address = socket.address(isLocal: false) else {
+                dispatcher.forgetWaiting()
+                return socket.close()
+            }
+            incoming.address = address
+            if environment.configuration.proxies.contains(where: { $0.contains(address) }) {
+                incoming.transport = .proxy
+            } else {
+                incoming.permit = limiter.permit(for: address, isSurplus: incoming.isSurplus)
+                guard incoming.permit != nil else { return dispatcher.closeForAddressLimit(incoming) }
+            }
+        }
+        guard open > environment.configuration.allConnectionsMax else {
+            return examine(Pending(incoming: incoming), isNew: true)
+        }
+        dispatcher.forgetWaiting()
+        guard environment.configuration.usesTLS else { return refuse(socket, .tooManyConnections) }
+        // A plain response would make the client conclude that this server does not support TLS.
+        environment.counters.refused(.tooManyConnections)
+        socket.close()
     }
 
     /// Without a free descriptor, the spare one is used to tell the next client so.
@@ -138,7 +172,7 @@ final class Acceptor {
         environment.counters.descriptorShortages.add(1)
         if spare.release(), case .socket(let socket) = listener.accept() {
             environment.counters.refused(.tooManyConnections)
-            socket.sendLastWords(lastWords(.tooManyConnections))
+            if !environment.configuration.usesTLS { socket.sendLastWords(dispatcher.lastWords(.tooManyConnections)) }
             socket.close()
         } else {
             pause(because: "out of file descriptors or memory")
@@ -174,18 +208,23 @@ final class Acceptor {
         switch entry.socket.peek(into: &peekRoom) {
         case .failed, .bytes(0):
             if isNew { entry.socket.close() } else { drop(entry) }
-            forgetWaiting()
+            dispatcher.forgetWaiting()
             return
+        case .bytes(let count) where peekRoom[0] == TLSSession.firstByte && environment.handshakers != nil:
+            (entry.hasSentBytes, entry.isTLS) = (true, true)
+            guard let name = TLSSession.serverName(inHello: peekRoom[..<count]) else { break }
+            if !isNew { release(entry) }
+            return beginHandshake(entry.incoming, serverName: name)
         case .bytes(let count):
             entry.hasSentBytes = true
             switch RequestPeek(peekRoom[..<count], limits: environment.configuration) {
             case .incomplete: break
             case .head(let request):
                 if !isNew { release(entry) }
-                return direct(entry, to: kind(target: request.target, accept: request.accept), request)
+                return direct(entry, request)
             case .refused(let refusal):
                 if !isNew { release(entry) }
-                forgetWaiting()
+                dispatcher.forgetWaiting()
                 return refuse(entry.socket, refusal)
             }
         case .nothingYet:
@@ -194,7 +233,8 @@ final class Acceptor {
         if isNew {
             let patience = environment.configuration.receiveTimeout
             // Connections beyond the limit hold places that peers may need.
-            keep(entry, for: .arrivals, until: now + (entry.isSurplus ? min(patience, .seconds(2)) : patience))
+            let timeout = entry.isSurplus ? min(patience, IncomingConnection.proofTimeout) : patience
+            keep(entry, for: .arrivals, until: now + timeout)
         } else {
             pending[entry.socket.descriptor] = entry
         }
@@ -203,7 +243,7 @@ final class Acceptor {
     private func keep(_ entry: Pending, for interest: Watcher.Interest, until deadline: ContinuousClock.Instant) {
         guard watcher.watch(entry.socket, for: interest, key: UInt64(entry.socket.descriptor)) else {
             entry.socket.close()
-            if !entry.isLingering { forgetWaiting() }
+            if !entry.isLingering { dispatcher.forgetWaiting() }
             return
         }
         pending[entry.socket.descriptor] = entry
@@ -224,57 +264,44 @@ final class Acceptor {
         entry.socket.close()
     }
 
-    private func forgetWaiting() {
-        environment.counters.waiting.subtract(1)
-        environment.counters.connectionEnded()
-    }
-
     private func expire(_ descriptor: Int32) {
         guard let entry = pending[descriptor] else { return }
         if entry.isLingering { return drop(entry) }
-        forgetWaiting()
         release(entry)
-        if entry.hasSentBytes { refuse(entry.socket, .requestTimeout) } else { entry.socket.close() }
+        if entry.incoming.isOverAddressLimit { return dispatcher.closeForAddressLimit(entry.incoming) }
+        dispatcher.forgetWaiting()
+        if entry.isTLS { environment.counters.failedHandshakes.add(1) }
+        if entry.hasSentBytes, !entry.isTLS { refuse(entry.socket, .requestTimeout) } else { entry.socket.close() }
     }
 
     // MARK: - Handing over and turning away
 
-    private func kind(target: String, accept: String) -> HTTPServerMetrics.LoopKind {
-        let configuration = environment.configuration
-        if configuration.peerPaths.contains(where: { $0 == RequestPeek.path(of: target) }) { return .peers }
-        return configuration.isStream(target, accept) ? .streams : .requests
+    private func beginHandshake(_ incoming: IncomingConnection, serverName: String) {
+        if serverName == TLSName.peer {
+            environment.handshakers?.peers.post(.begin(incoming, host: serverName))
+        } else if incoming.isOverAddressLimit {
+            dispatcher.closeForAddressLimit(incoming)
+        } else {
+            // A client that connects to an IP address sends no name.
+            let host = serverName.isEmpty ? incoming.socket.address(isLocal: true)?.text : serverName
+            environment.handshakers?.clients.post(.begin(incoming, host: host ?? TLSName.node))
+        }
     }
 
-    private func direct(_ entry: Pending, to kind: HTTPServerMetrics.LoopKind, _ request: RequestSummary? = nil) {
-        let isProbe = environment.configuration.probePaths.contains {
-            $0 == RequestPeek.path(of: request?.target ?? "")
-        }
-        if entry.isSurplus, kind != .peers, !isProbe {
-            forgetWaiting()
-            return refuse(entry.socket, .tooManyConnections, request)
-        }
-        environment.counters.waiting.subtract(1)
-        let candidates = environment.loops.lazy.filter { $0.kind == kind }
-        guard let loop = candidates.min(by: { $0.counters.connections.value < $1.counters.connections.value }) else {
-            preconditionFailure("no loop of kind \(kind)")
-        }
-        loop.counters.connections.add(1)
-        loop.counters.connectionsTotal.add(1)
-        // A probe that has no place of its own leaves it after the answer.
-        loop.inbox.post(.serve(entry.socket, once: entry.isSurplus && isProbe))
+    private func direct(_ entry: Pending, _ request: RequestSummary?) {
+        guard !dispatcher.dispatch(entry.incoming, request) else { return }
+        dispatcher.forgetWaiting()
+        refuse(entry.socket, .tooManyConnections, request)
     }
 
     private func refuse(_ socket: Socket, _ refusal: Refusal, _ request: RequestSummary? = nil) {
         environment.counters.refused(refusal)
-        socket.sendLastWords(lastWords(refusal, request))
+        socket.sendLastWords(dispatcher.lastWords(refusal, request))
         socket.shutdownSending()
         // Closing a socket with unread bytes would send a reset, which can overtake the refusal.
         guard lingeringCount < lingeringMax, socket.discardReceived() else { return socket.close() }
-        keep(Pending(socket: socket, isLingering: true), for: .arrivals, until: now + .seconds(1))
-    }
-
-    private func lastWords(_ refusal: Refusal, _ request: RequestSummary? = nil) -> [UInt8] {
-        environment.refusal(refusal, request).lastWords(serverName: environment.configuration.serverName)
+        let entry = Pending(incoming: IncomingConnection(socket: socket), isLingering: true)
+        keep(entry, for: .arrivals, until: now + .seconds(1))
     }
 }
 

@@ -57,6 +57,9 @@ final class Connection {
     unowned let loop: ConnectionLoop
 
     var transport = Transport.plain
+    /// Set for TLS. `socket` is then one end of a socket pair.
+    var tunnel: Tunnel?
+    var permit: AddressLimiter.Permit?
     var phase = Phase.idle
     /// Whether a refusal was sent without the library. Nothing more is sent then, and no handler sees the request.
     var hasLastWords = false

@@ -8,7 +8,10 @@ extension ConnectionLoop {
             deadline: now
                 + (isDraining ? environment.configuration.drainIdleTimeout : environment.configuration.receiveTimeout)
         )
-        connection.isServedOnce = servedOnce.remove(socket.descriptor) != nil
+        if let (incoming, tunnel) = arriving.removeValue(forKey: socket.descriptor) {
+            (connection.isServedOnce, connection.transport) = (incoming.isServedOnce, incoming.transport)
+            (connection.permit, connection.tunnel) = (incoming.permit, tunnel)
+        }
         slots.fill(connection)
         deadlines.lower(connection.id.slot, to: connection.deadline)
         return connection
@@ -21,13 +24,21 @@ extension ConnectionLoop {
         }
         deadlines.remove(connection.id.slot)
         slots.release(connection.id)
-        environment.counters.connections.subtract(1)
-        environment.serverCounters.connectionEnded()
+        if connection.endsAfterReply || connection.hasLastWords { connection.tunnel?.lingers = true }
+        connection.permit = nil
+        countClosed(tunnel: connection.tunnel.take())
         if let tag = connection.tag.close() { environment.connectionClosed(tag) }
+    }
+
+    func countClosed(tunnel: Tunnel?) {
+        environment.counters.connections.subtract(1)
+        guard let tunnel else { return environment.serverCounters.connectionEnded() }
+        tunnels.detach(tunnel, timeout: sendingTimeout)
     }
 
     /// Releases everything the request held: the reply is with the kernel, or the request failed.
     func requestEnded(_ connection: Connection) {
+        if let tunnel = connection.tunnel { tunnels.flush(tunnel) }
         _ = connection.exchange?.peerIsGone()
         connection.exchange = nil
         connection.stream?.end()

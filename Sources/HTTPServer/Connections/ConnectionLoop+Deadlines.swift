@@ -26,7 +26,7 @@ extension ConnectionLoop {
         case .idle:
             // A client's hang-up that came together with its request is a single event, and the library noticed only
             // the request.
-            if isDraining, connection.socket.hasUnreadBytes {
+            if isDraining, connection.hasUnreadBytes {
                 // The request is in time, and the library reads it in this turn.
                 setDeadline(connection, now + environment.configuration.drainReceiveTimeout)
             } else if connection.idleUntil <= now || connection.socket.hasEnded {
@@ -62,6 +62,7 @@ extension ConnectionLoop {
     /// Closes a connection: the library sees the end of the stream. The deadline checks it again in case the library
     /// does not.
     func close(_ connection: Connection) {
+        if connection.phase != .idle { connection.tunnel?.isAborted = true }
         connection.socket.shutdown()
         setDeadline(connection, now + .seconds(1))
     }
@@ -90,9 +91,13 @@ extension ConnectionLoop {
         setDeadline(connection, connection.isWatched ? exchange.deadline : min(exchange.deadline, max(watchTime, now)))
     }
 
-    /// Handles clients that went away while their requests were parked. The library does not notice them.
+    /// Handles TLS traffic, and clients that disconnected while parked, which the library does not notice.
     func readWatcher() {
         for key in watcher.wait(milliseconds: 0) {
+            guard key & TunnelSet.keyFlag == 0 else {
+                tunnels.handleEvent(key: key)
+                continue
+            }
             guard let connection = slots[key: key] else { continue }
             switch connection.phase {
             case .parked:

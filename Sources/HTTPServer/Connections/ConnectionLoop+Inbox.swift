@@ -1,9 +1,8 @@
 extension ConnectionLoop {
     func process(_ message: LoopMessage, _ daemon: MHDDaemon) {
         switch message {
-        case .serve(let socket, let once):
-            if once { servedOnce.insert(socket.descriptor) }
-            serve(socket, daemon)
+        case .serve(let incoming):
+            serve(incoming, daemon)
         case .answered(let exchange):
             if let connection = parkedConnection(of: exchange) { resume(connection) }
         case .deadlineMoved(let exchange):
@@ -16,6 +15,8 @@ extension ConnectionLoop {
             if let connection = slots[id] { endMemoryWait(of: connection, with: reservation) }
         case .memoryPressure:
             disconnectStalledClients()
+        case .secretChanged:
+            tunnels.closeUntrusted()
         case .drain:
             drain(idleTimeout: environment.configuration.drainIdleTimeout)
         case .stop:
@@ -24,12 +25,17 @@ extension ConnectionLoop {
     }
 
     /// The acceptor has already counted the connection.
-    private func serve(_ socket: Socket, _ daemon: MHDDaemon) {
-        guard isStopping || !daemon.add(socket) else { return }
-        servedOnce.remove(socket.descriptor)
-        if isStopping { socket.close() }
-        environment.counters.connections.subtract(1)
-        environment.serverCounters.connectionEnded()
+    private func serve(_ incoming: IncomingConnection, _ daemon: MHDDaemon) {
+        let opened = isStopping ? nil : incoming.session.flatMap { tunnels.open(incoming, $0) }
+        guard !isStopping, incoming.session == nil || opened != nil else {
+            incoming.socket.close()
+            return countClosed(tunnel: nil)
+        }
+        let socket = opened?.library ?? incoming.socket
+        arriving[socket.descriptor] = (incoming, opened?.tunnel)
+        // If the library fails after opening the connection, it also reports it as closed.
+        guard !daemon.add(socket), arriving.removeValue(forKey: socket.descriptor) != nil else { return }
+        countClosed(tunnel: opened?.tunnel)
     }
 
     private func parkedConnection(of exchange: Exchange) -> Connection? {
@@ -68,11 +74,12 @@ extension ConnectionLoop {
     private func drain(idleTimeout: Duration) {
         if !isDraining { repliesEnd = now + environment.configuration.drainReplyTimeout }
         isDraining = true
+        tunnels.limitDetached(to: sendingTimeout)
         drainPatience = environment.kind == .peers ? .zero : idleTimeout
         let limit = now + environment.configuration.drainReceiveTimeout
         for connection in slots.all {
             switch connection.phase {
-            case .idle where !connection.socket.hasUnreadBytes:
+            case .idle where !connection.hasUnreadBytes:
                 waitForLastRequest(on: connection)
             case .idle, .awaitingHead, .receiving:
                 // A request that is already on its way is still served, if the rest of it comes soon.
@@ -101,10 +108,11 @@ extension ConnectionLoop {
             if exchange.conclude(fallback: { removalNotice(.answerTimeout, nil) }) { resume(connection) }
         }
         let limit = now + .seconds(1)
-        while slots.count > 0, now < limit || suspendedCount > 0 {
+        while slots.count > 0 || !tunnels.isEmpty, now < limit || suspendedCount > 0 {
             turn(daemon, waitingAtMost: .milliseconds(20))
         }
         precondition(suspendedCount == 0, "stopping with \(suspendedCount) suspended connections")
         daemon.stop()
+        tunnels.closeAll()
     }
 }

@@ -56,7 +56,10 @@ extension ConnectionLoop {
 
     /// Handles a change of a stream: it has more to send, or was finished or cut.
     func streamChanged(_ connection: Connection, _ stream: ResponseStream) {
-        if stream.isCut { connection.socket.shutdown() }
+        if stream.isCut {
+            connection.tunnel?.isAborted = true
+            connection.socket.shutdown()
+        }
         guard case .streamWaiting = connection.phase, stream.stopWaiting() else { return }
         connection.phase = .streaming
         connection.progress = TransferProgress(at: now)

@@ -21,6 +21,7 @@ final class ConnectionLoop {
 
     let environment: Environment
     let watcher: Watcher
+    let tunnels: TunnelSet
     var slots = ConnectionSlots()
     var deadlines = DeadlineHeap()
     /// The time, read once for each turn, which takes well under a millisecond.
@@ -37,13 +38,18 @@ final class ConnectionLoop {
     var suspendedCount = 0
     /// Memory for one request's headers.
     var headerScratch: [UInt8]
-    /// The sockets of connections that are to end after their first reply.
-    var servedOnce: Set<Int32> = []
+    /// Connections that the library has been given but has not opened yet, by the descriptor it got.
+    var arriving: [Int32: (incoming: IncomingConnection, tunnel: Tunnel?)] = [:]
     private var messages: [LoopMessage] = []
 
     init(_ environment: Environment) throws(HTTPServerError) {
         self.environment = environment
         watcher = try Watcher()
+        tunnels = TunnelSet(
+            watcher: watcher,
+            credentials: environment.configuration.credentials,
+            counters: environment.serverCounters
+        )
         headerScratch = [UInt8](repeating: 0, count: environment.configuration.headerBytesMax)
         messages.reserveCapacity(1024)
     }
@@ -79,6 +85,7 @@ final class ConnectionLoop {
         readInbox(daemon)
         if ready.watcher { readWatcher() }
         passDeadlines()
+        tunnels.closeExpired(at: now)
         // This comes last, because resumed connections continue here, and the library's timeout does not include them.
         if !daemon.run() {
             environment.logger.critical("libmicrohttpd failed to run", metadata: ["loop": "\(environment.kind)"])
@@ -96,6 +103,7 @@ final class ConnectionLoop {
         var timeout = daemon.timeoutMilliseconds ?? Int32.max
         if timeout == 0 { return 0 }
         if let first = deadlines.first { timeout = min(timeout, (first - .now).millisecondsRoundedUp) }
+        if let first = tunnels.nextDeadline { timeout = min(timeout, (first - .now).millisecondsRoundedUp) }
         if let limit { timeout = min(timeout, limit.millisecondsRoundedUp) }
         return timeout == Int32.max ? -1 : timeout
     }

@@ -13,12 +13,12 @@ struct DescriptorBudget: Equatable {
     private static let othersMax = 512
     private static let waitsMax = 1024
 
-    /// Nil if the limit is below `limitMin`.
-    init?(of limit: Int, peersMax: Int) {
+    /// Nil if the limit is below `limitMin`. A TLS connection uses three descriptors: its own and a socket pair.
+    init?(of limit: Int, peersMax: Int, usesTLS: Bool = false) {
         guard limit >= Self.limitMin else { return nil }
         let others = min(Self.othersMax + Self.waitsMax, limit / 2)
         waits = max(others / 4, others - Self.othersMax)
-        let connections = limit - others
+        let connections = (limit - others) / (usesTLS ? 3 : 1)
         peers = min(peersMax, connections / 4)
         clients = connections - peers
     }

@@ -2,9 +2,7 @@ import Synchronization
 
 /// Messages from other threads to a loop's thread.
 enum LoopMessage: Sendable {
-    /// Serve this socket.
-    /// `once`: the connection ends after its first answer.
-    case serve(Socket, once: Bool)
+    case serve(IncomingConnection)
     /// This parked exchange was answered.
     case answered(Exchange)
     /// The deadline of this parked exchange has changed.
@@ -15,22 +13,25 @@ enum LoopMessage: Sendable {
     case memoryWaitEnded(ConnectionID, MemoryReservation?)
     /// Memory is short.
     case memoryPressure
+    case secretChanged
     /// Close idle connections soon, for a request may be on its way, and every other one after its next reply.
     case drain
     /// Answer parked requests, close everything, and end the thread.
     case stop
 }
 
-/// The way into a loop for other threads. A batch of messages costs one wake-up.
-final class LoopInbox: Sendable {
+typealias LoopInbox = ThreadInbox<LoopMessage>
+
+/// Passes messages to a thread that waits on descriptors. A batch of messages costs one wake-up.
+final class ThreadInbox<Message: Sendable>: Sendable {
     let event: WakeEvent
-    private let messages = Mutex<[LoopMessage]>([])
+    private let messages = Mutex<[Message]>([])
 
     init() throws(HTTPServerError) {
         event = try WakeEvent()
     }
 
-    func post(_ message: LoopMessage) {
+    func post(_ message: Message) {
         let wasEmpty = messages.withLock { messages in
             messages.append(message)
             return messages.count == 1
@@ -39,7 +40,7 @@ final class LoopInbox: Sendable {
     }
 
     /// Swaps the waiting messages for `emptied`, whose memory is used again.
-    func take(into emptied: inout [LoopMessage]) {
+    func take(into emptied: inout [Message]) {
         messages.withLock { messages in swap(&messages, &emptied) }
     }
 }

@@ -11,15 +11,35 @@ struct Socket: Sendable, Equatable {
         case bytes(Int)
         case nothingYet
         case failed
+
+        fileprivate init(_ result: Int64) {
+            self = result >= 0 ? .bytes(Int(result)) : -result == EAGAIN ? .nothingYet : .failed
+        }
     }
 
     /// Copies received bytes without removing them.
     func peek(into byteBuffer: inout [UInt8]) -> Peek {
-        let result = byteBuffer.withUnsafeMutableBufferPointer { byteBuffer in
-            cmicrohttpd_peek(descriptor, byteBuffer.baseAddress, byteBuffer.count)
-        }
-        if result >= 0 { return .bytes(Int(result)) }
-        return -result == EAGAIN ? .nothingYet : .failed
+        Peek(cmicrohttpd_peek(descriptor, &byteBuffer, byteBuffer.count))
+    }
+
+    func receive(into buffer: inout [UInt8]) -> Peek { Peek(cmicrohttpd_receive(descriptor, &buffer, buffer.count)) }
+
+    /// Returns how many bytes the kernel accepted, or nil if the other side is closed.
+    func send(_ bytes: UnsafeBufferPointer<UInt8>) -> Int? {
+        let result = cmicrohttpd_send(descriptor, bytes.baseAddress, bytes.count)
+        return result >= 0 ? Int(result) : -result == EAGAIN ? 0 : nil
+    }
+
+    /// Nil if the process has no descriptors left.
+    static func pair() -> (Socket, Socket)? {
+        var ends: [Int32] = [-1, -1]
+        return cmicrohttpd_pair(&ends) ? (Socket(descriptor: ends[0]), Socket(descriptor: ends[1])) : nil
+    }
+
+    /// Nil if the connection is gone.
+    func address(isLocal: Bool) -> IPAddress? {
+        var bytes = [UInt8](repeating: 0, count: 16)
+        return cmicrohttpd_address(descriptor, isLocal, &bytes) ? IPAddress(bytes: bytes) : nil
     }
 
     /// Whether there are received bytes that nobody has read.
@@ -46,6 +66,7 @@ struct Socket: Sendable, Equatable {
     /// Discards received bytes. Returns true while the client may still send.
     func discardReceived() -> Bool { cmicrohttpd_discard(descriptor) }
     var isWritable: Bool { cmicrohttpd_is_writable(descriptor) }
+    func disableDelay() { cmicrohttpd_disable_delay(descriptor) }
     func shutdown() { cmicrohttpd_shutdown(descriptor) }
     func shutdownSending() { cmicrohttpd_shutdown_sending(descriptor) }
     func close() { cmicrohttpd_close(descriptor) }
@@ -164,8 +185,15 @@ final class Watcher {
         case arrivals
         /// Reports as long as the socket is readable.
         case readable
+        case writable
+        case readableOrWritable
         /// Reports once, when the client closes or resets the connection.
         case hangUp
+
+        init?(reads: Bool, writes: Bool) {
+            guard reads || writes else { return nil }
+            self = reads ? (writes ? .readableOrWritable : .readable) : .writable
+        }
     }
 
     let descriptor: Int32
@@ -184,6 +212,8 @@ final class Watcher {
             switch interest {
             case .arrivals: CMICROHTTPD_READABLE
             case .readable: CMICROHTTPD_READABLE_LEVEL
+            case .writable: CMICROHTTPD_WRITABLE_LEVEL
+            case .readableOrWritable: CMICROHTTPD_EITHER_LEVEL
             case .hangUp: CMICROHTTPD_GONE
             }
         return cmicrohttpd_watch(descriptor, socket.descriptor, key, wanted) == 0

@@ -38,9 +38,9 @@ extension ConnectionLoop {
             guard connection.reservation != nil || connection.stream?.holdsMemory == true else { continue }
             // If the socket is ready, this loop is late and the client is not at fault.
             switch connection.phase {
-            case .receiving where !connection.socket.hasUnreadBytes: connection.intake?.discard(because: .overloaded)
-            case .replying where !connection.socket.isWritable: close(connection)
-            case .streaming where !connection.socket.isWritable: connection.stream?.cut()
+            case .receiving where !connection.hasUnreadBytes: connection.intake?.discard(because: .overloaded)
+            case .replying where !connection.isWritable: close(connection)
+            case .streaming where !connection.isWritable: connection.stream?.cut()
             default: continue
             }
             (connection.reservation, connection.unsent) = (nil, nil)

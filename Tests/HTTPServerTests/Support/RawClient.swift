@@ -23,10 +23,11 @@ final class RawClient {
     }
 
     private let descriptor: Int32
+    private(set) var tls: RawTLS?
     private var received: [UInt8] = []
 
     /// Connects to 127.0.0.1, or to ::1.
-    init(port: UInt16, isIPv6: Bool = false, patience seconds: Int = 20) throws {
+    init(port: UInt16, isIPv6: Bool = false, patience seconds: Int = 20, tls options: RawTLS.Options? = nil) throws {
         descriptor = socket(isIPv6 ? AF_INET6 : AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         guard descriptor >= 0 else { throw Failure(description: "socket: errno \(errno)") }
         var patience = timeval(tv_sec: seconds, tv_usec: 0)
@@ -38,6 +39,7 @@ final class RawClient {
             // `deinit` closes the descriptor here too: a second time it might be another thread's.
             throw Failure(description: "connect to port \(port): errno \(errno)")
         }
+        tls = try options.map { try RawTLS(socket: descriptor, $0) }
     }
 
     private static func connectIPv4(_ descriptor: Int32, _ port: UInt16) -> Int32 {
@@ -72,7 +74,7 @@ final class RawClient {
         var sent = 0
         while sent < bytes.count {
             let count = bytes[sent...].withUnsafeBytes {
-                Glibc.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
+                tls?.send($0) ?? Glibc.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
             }
             guard count > 0 else { throw Failure(description: "send after \(sent) bytes: errno \(errno)") }
             sent += count
@@ -158,7 +160,7 @@ final class RawClient {
 
     private func fill() throws -> Int {
         var byteBuffer = [UInt8](repeating: 0, count: 65536)
-        let count = recv(descriptor, &byteBuffer, byteBuffer.count, 0)
+        let count = tls?.receive(into: &byteBuffer) ?? recv(descriptor, &byteBuffer, byteBuffer.count, 0)
         if count < 0 {
             if errno == ECONNRESET { return 0 }
             throw Failure(

@@ -1,6 +1,7 @@
 import HTTPServer
 import HTTPTypes
 import Logging
+import Security
 import Synchronization
 import XCTest
 
@@ -8,6 +9,7 @@ import XCTest
 final class ServerUnderTest: Sendable {
     let server: HTTPServer
     let port: UInt16
+    private let usesTLS: Bool
     let handled: Log<String>
     let closedTags: Log<String>
 
@@ -20,6 +22,8 @@ final class ServerUnderTest: Sendable {
             peerPaths: ["/replicate"],
             isStream: { _, accept in accept.contains("text/event-stream") }
         )
+        usesTLS = test is any OverTLS
+        if usesTLS { configuration.credentials = try test.makeCredentials(.generate(), allowsInsecure: true) }
         configure(&configuration)
         let (handled, closedTags) = (Log<String>(), Log<String>())
         server = HTTPServer(
@@ -42,7 +46,7 @@ final class ServerUnderTest: Sendable {
         try self.init(test, configure: { _ in }, handler: handler)
     }
 
-    func connect() throws -> RawClient { try RawClient(port: port) }
+    func connect() throws -> RawClient { try RawClient(port: port, tls: usesTLS ? RawTLS.Options() : nil) }
 
     /// Waits until a metric has the wanted value; fails the test when it does not within 20 s.
     func wait(

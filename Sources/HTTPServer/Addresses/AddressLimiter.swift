@@ -1,0 +1,46 @@
+import Synchronization
+
+/// Limits the open connections of each client address.
+///
+/// A connection beyond a limit may still belong to a peer. So each address may have a few *provisional* connections,
+/// which get a short time to prove that.
+final class AddressLimiter: Sendable {
+    /// Counts one connection until it is deallocated.
+    final class Permit: Sendable {
+        /// Whether the address has used up its limit, so that only a peer may keep this connection.
+        let isOverLimit: Bool
+        private let key: Key
+        private let limiter: AddressLimiter
+
+        fileprivate init(_ key: Key, isOverLimit: Bool, of limiter: AddressLimiter) {
+            (self.key, self.isOverLimit, self.limiter) = (key, isOverLimit, limiter)
+        }
+
+        deinit { limiter.counts.withLock { $0[key] = $0[key].flatMap { $0 > 1 ? $0 - 1 : nil } } }
+    }
+
+    fileprivate struct Key: Hashable {
+        let client: IPAddress
+        let isProvisional: Bool
+    }
+
+    private static let provisionalMax = 8
+
+    private let limit: Int
+    private let counts = Mutex<[Key: Int]>([:])
+
+    init(limit: Int) { self.limit = limit }
+
+    /// Nil if the connection must be closed at once.
+    ///
+    /// - Parameter isSurplus: whether the connection exceeds the server's total limit.
+    func permit(for address: IPAddress, isSurplus: Bool) -> Permit? {
+        counts.withLock { counts in
+            let isOverLimit = counts[Key(client: address.client, isProvisional: false), default: 0] >= limit
+            let key = Key(client: address.client, isProvisional: isOverLimit || isSurplus)
+            guard !key.isProvisional || counts[key, default: 0] < Self.provisionalMax else { return nil }
+            counts[key, default: 0] += 1
+            return Permit(key, isOverLimit: isOverLimit, of: self)
+        }
+    }
+}

@@ -1,0 +1,27 @@
+import DequeModule
+
+/// A queue that serves clients in turn, so that one client's backlog does not delay the others.
+struct FairQueue<Element> {
+    private var turns = Deque<IPAddress>()
+    private var queues: [IPAddress: Deque<Element>] = [:]
+
+    var isEmpty: Bool { turns.isEmpty }
+
+    /// - Parameter isUrgent: whether the element goes before the others of the same client.
+    mutating func add(_ element: Element, from address: IPAddress, isUrgent: Bool = false) {
+        let client = address.client
+        if queues[client] == nil { turns.append(client) }
+        if isUrgent {
+            queues[client, default: []].prepend(element)
+        } else {
+            queues[client, default: []].append(element)
+        }
+    }
+
+    mutating func next() -> Element? {
+        guard let client = turns.popFirst() else { return nil }
+        let element = queues[client]?.popFirst()
+        if queues[client]?.isEmpty == false { turns.append(client) } else { queues[client] = nil }
+        return element
+    }
+}

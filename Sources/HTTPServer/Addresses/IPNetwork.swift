@@ -1,0 +1,49 @@
+import Glibc
+
+/// An IP address. IPv4 is stored in its IPv6-mapped form, which is how a dual-stack listener reports it.
+struct IPAddress: Hashable, Sendable {
+    let bits: UInt128
+
+    var isIPv4: Bool { bits >> 32 == 0xffff }
+
+    /// What counts as one client: an IPv4 address or an IPv6 /64.
+    var client: IPAddress { isIPv4 ? self : IPAddress(bits: (bits >> 64) << 64) }
+
+    var text: String {
+        isIPv4
+            ? (0..<4).reversed().map { String(bits >> (8 * $0) & 0xff) }.joined(separator: ".")
+            : (0..<8).reversed().map { String(bits >> (16 * $0) & 0xffff, radix: 16) }.joined(separator: ":")
+    }
+}
+
+extension IPAddress {
+    init(bytes: [UInt8]) { bits = bytes.reduce(0) { $0 << 8 | UInt128($1) } }
+
+    init?(_ text: String) {
+        var bytes = [UInt8](repeating: 0, count: 16)
+        guard inet_pton(AF_INET6, text.contains(":") ? text : "::ffff:" + text, &bytes) == 1 else { return nil }
+        self.init(bytes: bytes)
+        guard isIPv4 || text.contains(":") else { return nil }
+    }
+}
+
+/// A range of IP addresses.
+package struct IPNetwork: Hashable, Sendable {
+    private let address: IPAddress
+    private let hostBits: Int
+
+    /// Parses CIDR notation or a single address.
+    package init?(_ text: String) {
+        let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+        let width: UInt8 = text.contains(":") ? 128 : 32
+        guard let address = IPAddress(String(parts[0])), let length = parts.count == 1 ? width : UInt8(parts[1]),
+            length <= width
+        else { return nil }
+        self.address = address
+        hostBits = Int(width - length)
+    }
+
+    func contains(_ other: IPAddress) -> Bool {
+        other.isIPv4 == address.isIPv4 && other.bits >> hostBits == address.bits >> hostBits
+    }
+}

@@ -1,0 +1,91 @@
+import Security
+
+/// Copies between a client's TLS connection and a socket pair, on whose other end libmicrohttpd speaks plain HTTP.
+///
+/// A direction is read only while its previous bytes have been delivered, so backpressure works as without TLS.
+final class Tunnel {
+    let session: TLSSession
+    /// The client's TCP socket.
+    let outer: Socket
+    /// This side of the socket pair.
+    let inner: Socket
+    private let permit: AddressLimiter.Permit?
+
+    /// Whether libmicrohttpd still has its side of the pair.
+    var isAttached = true
+    var isClosed = false
+    /// Whether the client may still be sending when the response ends. Closing then could reset the connection before
+    /// the client has read the response.
+    var lingers = false
+    /// Whether the server gave up on the client, so that undelivered bytes no longer matter.
+    var isAborted = false
+    /// What the watcher currently reports.
+    var watched: (outer: Watcher.Interest?, inner: Watcher.Interest?)
+    private var hasInputEnded = false
+    private var hasOutputEnded = false
+    /// Whether all output, including its end, is with the kernel.
+    private(set) var isFlushed = false
+
+    init(_ incoming: IncomingConnection, session: TLSSession, inner: Socket) {
+        self.session = session
+        self.inner = inner
+        outer = incoming.socket
+        permit = incoming.permit
+    }
+
+    /// What each socket must become ready for before the tunnel can continue.
+    var interests: (outer: Watcher.Interest?, inner: Watcher.Interest?) {
+        let (hasPlaintext, hasUnsent) = (session.hasPlaintext, session.hasUnsent)
+        return (
+            Watcher.Interest(reads: !hasPlaintext && !session.hasEnded, writes: hasUnsent),
+            Watcher.Interest(reads: !hasUnsent && !hasOutputEnded, writes: hasPlaintext)
+        )
+    }
+
+    var isDone: Bool { session.hasFailed || (isFlushed && !isAttached && (!lingers || session.hasEnded)) }
+
+    /// Whether bytes from the client have not reached the pair yet.
+    var hasUnreadBytes: Bool { !isClosed && (session.hasPlaintext || outer.hasUnreadBytes) }
+
+    /// Moves bytes from the client to libmicrohttpd.
+    func copyInput() {
+        if !session.hasPlaintext { session.receive() }
+        if let sent = session.withPlaintext({ $0.isEmpty ? 0 : inner.send($0) }) {
+            session.consume(sent)
+        } else {
+            session.consume(.max)
+            lingers = true
+        }
+        if session.hasEnded, !session.hasPlaintext, !hasInputEnded {
+            hasInputEnded = true
+            inner.shutdownSending()
+        }
+    }
+
+    /// Moves bytes from libmicrohttpd to the client.
+    func copyOutput(through buffer: inout [UInt8]) {
+        session.flush()
+        if !session.hasUnsent, !hasOutputEnded {
+            switch inner.receive(into: &buffer) {
+            case .nothingYet: break
+            case .bytes(0), .failed:
+                hasOutputEnded = true
+                session.finish()
+            case .bytes(let count): session.send(buffer[..<count])
+            }
+        }
+        if hasOutputEnded, !session.hasUnsent, !isFlushed {
+            isFlushed = true
+            outer.shutdownSending()
+            if outer.hasUnreadBytes { lingers = true }
+        }
+    }
+}
+
+extension Connection {
+    /// Whether the client has sent bytes that libmicrohttpd has not read.
+    var hasUnreadBytes: Bool { socket.hasUnreadBytes || tunnel?.hasUnreadBytes == true }
+
+    /// Whether the client would accept more bytes.
+    var isWritable: Bool { socket.isWritable || tunnel.map { !$0.isClosed && $0.outer.isWritable } == true }
+}
