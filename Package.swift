@@ -78,8 +78,8 @@ let package = Package(
         .target(
             name: "Node",
             dependencies: [
-                "CClock", "Coding", "HTTPClient", "MessageIndex", "Messaging", "Raft", "Replica", "Storage", "Threads",
-                collections, httpTypes, logging,
+                "CClock", "Coding", "HTTPClient", "MessageIndex", "Messaging", "Raft", "Replica", "Security", "Storage",
+                "Threads", collections, httpTypes, logging,
             ],
             swiftSettings: rules
         ),
@@ -134,7 +134,6 @@ let package = Package(
             dependencies: ["MessageIndex", "Raft", "SimulatedDisk", "Storage", grdb],
             swiftSettings: rules
         ),
-        .testTarget(name: "SecurityTests", dependencies: ["Security"], swiftSettings: rules),
         .systemLibrary(name: "CGnuTLSClient", path: "Tests/Support/CGnuTLSClient"),
         .testTarget(
             name: "HTTPServerTests",

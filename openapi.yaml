@@ -930,6 +930,7 @@ paths:
                 lastId: 1050
                 messages: 1046
                 idempotencyKeys: { known: 1046, limit: 1000000 }
+                security: { mode: 'off', generations: [] }
                 degraded: false
                 members:
                   - id: a
@@ -1740,6 +1741,20 @@ components:
           format: int64
           minimum: 0
           description: The number of messages that this node stores. Always 0 on a witness.
+        security:
+          type: object
+          description: Absent on nodes whose version has no TLS.
+          additionalProperties: false
+          required: [mode, generations]
+          properties:
+            mode:
+              type: string
+              enum: ['off', mixed, 'on']
+              description: '`off` without `--secret`; `mixed` with both `--secret` and `--insecure`.'
+            generations:
+              type: array
+              items: { type: string }
+              description: The fingerprints of the secret's generations, the signing one first.
         idempotencyKeys:
           type: object
           description: The number of keys that this node remembers, and the number of recent keys that it must retain.
@@ -1860,7 +1875,9 @@ components:
           type: string
           description: See `/problems/{name}` for an explanation.
           enum:
+            - certificate-expiring
             - clock-off
+            - credentials-unreadable
             - degraded
             - different-members
             - disk-filling
@@ -1877,6 +1894,7 @@ components:
             - overloaded
             - promoted-apart
             - repairing
+            - secret-differs
         detail: { type: string }
     Version:
       type: object

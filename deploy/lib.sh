@@ -34,8 +34,8 @@ program_settings=("${build_settings[@]}" --package-path "$root" --scratch-path "
 
 # What Swift needs to build and link Tandem on bare Debian 12.
 build_packages=(
-    binutils curl gcc git libc6-dev libcurl4-gnutls-dev libmicrohttpd-dev libsqlite3-dev libstdc++-12-dev pkg-config
-    zlib1g-dev
+    binutils curl gcc git libc6-dev libcurl4-gnutls-dev libgnutls28-dev libmicrohttpd-dev libsqlite3-dev
+    libstdc++-12-dev pkg-config zlib1g-dev
 )
 
 has_apt() { hash dpkg-query apt-get 2>/dev/null; }

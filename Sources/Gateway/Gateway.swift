@@ -22,7 +22,8 @@ package final class Gateway: Sendable {
         client = HTTPClient(
             name: "forward",
             connectionsPerHostMax: configuration.forwardConnectionsMax,
-            pendingMax: configuration.forwardsMax
+            pendingMax: configuration.forwardsMax,
+            tls: configuration.server.credentials.peerTLS
         )
         // The primary needs most of its connections for others. Who finds no place is told so at once.
         let waitsMax = max(1, min(HTTPServer.waitingConnectionsMax, configuration.server.connectionsMax / 4))
@@ -30,7 +31,8 @@ package final class Gateway: Sendable {
             name: "waits",
             connectionsPerHostMax: waitsMax,
             keptConnectionsMax: waitsMax,
-            pendingMax: waitsMax
+            pendingMax: waitsMax,
+            tls: configuration.server.credentials.peerTLS
         )
         let peers = PeerHandler(replica: service, limit: configuration.peerTimeout)
         let watch = HTTPServerReference()
@@ -134,7 +136,7 @@ package final class Gateway: Sendable {
                 relay: relay,
                 lifecycle: lifecycle
             ),
-            status: StatusHandler(replica: replica, lifecycle: lifecycle, version: configuration.version),
+            status: StatusHandler(configuration: configuration, replica: replica, lifecycle: lifecycle),
             health: health,
             documents: DocumentHandler(version: configuration.version),
             home: HomeHandler(

@@ -1,14 +1,21 @@
-/// The address of a node: `http://HOST:PORT`, without a path.
+/// The address of a node: `http://HOST:PORT` or `https://HOST:PORT`, without a path.
 package struct BaseURL: Hashable, Sendable {
     private let authority: Authority
+    package let isHTTPS: Bool
+
+    package var host: String { authority.host }
 
     /// The URL without a trailing slash.
-    package var text: String { "http://\(authority.text)" }
+    package var text: String { "\(isHTTPS ? "https" : "http")://\(authority.text)" }
 
-    /// Parses `http://HOST`, `http://HOST:PORT` or `HOST:PORT`.
+    /// The form that memberships store. It is always `http`, because a node's secret decides whether it uses TLS.
+    package var memberURL: String { "http://\(authority.text)\(isHTTPS && authority.port == nil ? ":443" : "")" }
+
+    /// Parses `http[s]://HOST[:PORT]` or `HOST:PORT`.
     package init(parsing argument: String) throws {
         guard !argument.contains(",") else { throw AddressError("For several nodes, repeat the option.") }
         let (scheme, address) = try Self.split(argument)
+        isHTTPS = scheme == "https"
         authority = try Authority(parsing: address)
         guard scheme != nil || authority.port != nil else {
             throw AddressError("The port is missing: use http://\(address):12345.")
@@ -39,10 +46,11 @@ package struct BaseURL: Hashable, Sendable {
             return rest[..<range.lowerBound].lowercased()
         }
         let address = rest.prefix { !"/?#".contains($0) }
-        guard scheme != "https" else { throw AddressError("Nodes don't support https: use http://\(address).") }
-        guard scheme == nil || scheme == "http" else { throw AddressError("The URL must start with http://.") }
+        guard [nil, "http", "https"].contains(scheme) else {
+            throw AddressError("The URL must start with http:// or https://.")
+        }
         guard ["", "/"].contains(rest.dropFirst(address.count)) else {
-            throw AddressError("The URL must not have a path or query: use http://\(address).")
+            throw AddressError("The URL must not have a path or query: use \(scheme ?? "http")://\(address).")
         }
         guard !address.contains("@") else { throw AddressError("URLs can't contain user names: use http://HOST:PORT.") }
         return (scheme, address)

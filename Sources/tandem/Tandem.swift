@@ -1,6 +1,7 @@
 import ArgumentParser
 import Glibc
 import HTTPClient
+import Security
 
 /// The `tandem` command: a node, and the tools to use and observe a cluster.
 @main
@@ -19,7 +20,7 @@ struct Tandem: AsyncParsableCommand {
         version: TandemVersion.text,
         subcommands: [
             Serve.self, Send.self, Receive.self, Status.self, Member.self, Transfer.self, Promote.self, Salvage.self,
-            Retention.self, TokenCommand.self, Bench.self, Version.self,
+            Retention.self, SecretCommand.self, TokenCommand.self, Bench.self, Version.self,
         ]
     )
 
@@ -39,6 +40,8 @@ struct Tandem: AsyncParsableCommand {
                 try command.run()
             }
             try StandardOutput.close()
+        } catch let error as SecurityError {
+            end(with: CommandFailure(status: .refused, message: error.description), variables: variables)
         } catch {
             end(with: error, variables: variables)
         }

@@ -5,6 +5,12 @@ import XCTest
 @testable import HTTPServer
 
 class LimitTests: XCTestCase {
+    func assertIsTurnedAway(by server: ServerUnderTest) throws {
+        let surplus = try server.connect()
+        XCTAssertEqual(try surplus.reply().body, "too_many_connections")
+        XCTAssertTrue(try surplus.isAtEnd())
+    }
+
     func testHeadersTooLarge() throws {
         let server = try ServerUnderTest(self, configure: { $0.headerBytesMax = 1000 })
         for (length, status) in [(900, 200), (1000, 431), (10_000, 431)] {
@@ -164,9 +170,7 @@ class LimitTests: XCTestCase {
         )
         let kept = try server.connect()
         server.wait(for: 1, of: "connections", \.connections)
-        let surplus = try server.connect()
-        XCTAssertEqual(try surplus.reply().body, "too_many_connections")
-        XCTAssertTrue(try surplus.isAtEnd())
+        try assertIsTurnedAway(by: server)
         try kept.send("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
         XCTAssertEqual(try kept.reply().status, 200)
     }
@@ -208,8 +212,7 @@ class LimitTests: XCTestCase {
             setrlimit(__rlimit_resource_t(UInt32(RLIMIT_NOFILE.rawValue)), &limit)
         }
         // Takes the last descriptor, so that accepting finds none.
-        let client = try server.connect()
-        XCTAssertEqual(try client.reply().body, "too_many_connections")
+        try assertIsTurnedAway(by: server)
         XCTAssertEqual(server.server.metrics.descriptorShortagesTotal, 1)
         limit = usual
         setrlimit(__rlimit_resource_t(UInt32(RLIMIT_NOFILE.rawValue)), &limit)

@@ -88,7 +88,9 @@ final class SecretTests: XCTestCase {
         let body: [UInt8] = [3, 3] + [UInt8](repeating: 0, count: 32) + [0, 0, 2, 0x13, 1, 1, 0] + name
         let message = [1, 0, 0, UInt8(body.count)] + body
         for cut in 1..<message.count {
-            let records = [message[..<cut], message[cut...]].flatMap { [22, 3, 1, 0, UInt8($0.count)] + Array($0) }
+            let records = [message[..<cut], message[cut...]].flatMap { part -> [UInt8] in
+                [22, 3, 1, 0, UInt8(part.count)] + part
+            }
             XCTAssertEqual(TLSSession.serverName(inHello: records[...]), "h")
             XCTAssertNil(TLSSession.serverName(inHello: records.dropLast(cut)))
         }

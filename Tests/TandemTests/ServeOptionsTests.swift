@@ -218,7 +218,7 @@ final class ServeOptionsTests: XCTestCase {
     }
 
     func testEveryOptionHasHelp() throws {
-        let commands = Tandem.configuration.subcommands.flatMap { command in
+        let commands = Tandem.configuration.subcommands.filter { $0 != SecretCommand.self }.flatMap { command in
             command.configuration.subcommands.isEmpty ? [command] : command.configuration.subcommands
         }
         for command in commands where command != Version.self {

@@ -90,7 +90,7 @@ final class ValueTests: XCTestCase {
 
     func testSaysWhatIsWrongWithAURL() {
         for (text, words) in [
-            ("", "host is missing"), ("http://", "host is missing"), ("https://h:1", "use http://h:1"),
+            ("", "host is missing"), ("http://", "host is missing"), ("https://h:1/x", "use https://h:1"),
             ("ftp://h:1", "start with http://"), ("tandem", "use http://tandem:12345"),
             ("http://h:1/status", "use http://h:1."), ("http://h:1?x", "use http://h:1."),
             ("http://u@h:1", "user names"), ("http://h:99999", "1 to 65535"), ("http://h:0", "1 to 65535"),
@@ -123,7 +123,7 @@ final class ValueTests: XCTestCase {
     }
 
     func testRefusesMembersThatAreNotNameAndURL() {
-        for text in ["", "b", "=http://h:1", "b=h", "b=https://h:1", "b b=http://h:1", "b=http://h:1/path"] {
+        for text in ["", "b", "=http://h:1", "b=h", "b=ftp://h:1", "b b=http://h:1", "b=http://h:1/path"] {
             assertRefused(text, by: MemberArgument.init(parsing:))
         }
     }

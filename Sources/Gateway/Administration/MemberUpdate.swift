@@ -22,9 +22,10 @@ struct MemberUpdate: Equatable, Sendable {
             }
             self.kind = kind
         }
-        if let url = fields["url"] {
+        if var url = fields["url"] {
+            if let parsed = try? BaseURL(parsing: url), parsed.isHTTPS { url = parsed.memberURL }
             guard BaseURL.isValidMemberURL(url) else {
-                throw .invalidField("url", "must be http://HOST:PORT, without a path")
+                throw .invalidField("url", "must be http://HOST:PORT or https://HOST:PORT, without a path")
             }
             self.url = url
         }

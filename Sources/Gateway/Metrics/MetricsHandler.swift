@@ -201,6 +201,16 @@ struct MetricsHandler: Sendable {
             "Connections dropped because the process ran out of file descriptors.",
             Double(server.descriptorShortagesTotal)
         )
+        for (name, help, count) in [
+            ("tls_handshakes_total", "Completed TLS handshakes.", server.handshakesTotal),
+            ("tls_handshake_failures_total", "TLS handshakes that failed or timed out.", server.failedHandshakesTotal),
+            (
+                "http_address_limited_total", "Connections closed because their address had too many.",
+                server.addressLimitedTotal
+            ),
+        ] {
+            metrics.add(name, .counter, help, Double(count))
+        }
         metrics.begin("http_refusals_total", .counter, "Requests and connections rejected before routing.")
         for (reason, count) in server.refusalsTotal.sorted(by: { $0.key < $1.key }) {
             metrics.add("http_refusals_total", ["reason": reason], Double(count))

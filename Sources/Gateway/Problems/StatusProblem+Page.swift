@@ -73,6 +73,27 @@ extension ReplicaStatus.Problem.Name {
                     + "disk. The node has used this reserve, or had no space to create it.",
                 remedy: "Free disk space on the node, then restart it."
             )
+        case .certificateExpiring:
+            ProblemPage(
+                title: "The TLS certificate is about to expire",
+                meaning: "The certificate of `--tls-cert` expires within 14 days or has expired. Clients reject an "
+                    + "expired certificate, and a node does not start with one. Replication does not use it.",
+                remedy: "Renew the certificate and replace its files. The node reloads them within 2 seconds."
+            )
+        case .credentialsUnreadable:
+            ProblemPage(
+                title: "A secret or certificate file is unusable",
+                meaning: "The file of `--secret`, `--tls-cert` or `--tls-key` is missing, unreadable or invalid. The "
+                    + "node uses the previous contents, but would fail to restart.",
+                remedy: "Fix the file that `detail` names, and check that the node's user can read it."
+            )
+        case .secretDiffers:
+            ProblemPage(
+                title: "A peer has a different secret",
+                meaning: "This node and a peer do not accept each other's certificates, so they can't replicate or "
+                    + "vote. They have different secrets, or one missed a step of a rotation.",
+                remedy: "Compare `security.generations` in `/status`, and copy the current secret file to every node."
+            )
         case .diskFull, .forming, .historyDiffers, .indexing, .noPrimary, .notAMember, .overloaded, .promotedApart,
             .repairing:
             preconditionFailure("\(rawValue) is an error with a page of its own")

@@ -1,3 +1,6 @@
+import HTTPServer
+import HTTPTypes
+
 /// The host names under which a node answers. A malicious web page can make its own name point to any address that its
 /// reader can reach (DNS rebinding), but can't change `Host`. So addresses in `Host` are always allowed.
 package struct HostPolicy: Sendable {
@@ -6,6 +9,12 @@ package struct HostPolicy: Sendable {
     /// - Parameter names: names in addition to `localhost`; `*` allows every one. A port beside a name does not count.
     package init(names: [String]) {
         self.names = Set(names.map(Self.name(ofAuthority:)) + ["localhost"])
+    }
+
+    /// TLS needs no check: a browser rejects the node's certificate for an attacker's name.
+    func check(_ request: Request) throws(Problem) {
+        guard request.transport == .plain || request.transport == .proxy else { return }
+        try check(request.targetAuthority ?? request.header(.hostField))
     }
 
     /// - Parameter host: the header field; nil or empty if the client has no name for the node. A browser always sends

@@ -54,7 +54,7 @@ package struct Router: Sendable {
         var exchange = exchange
         if request.usesHTTPS { exchange = exchange.showingHTTPS(hasMessages: request.path.hasPrefix("/messages")) }
         if found?.routes.first?.audience != .peers {
-            try hosts.check(request.targetAuthority ?? request.header(.hostField))
+            try hosts.check(request)
             if !caller.isAnonymous { exchange = try clusters.check(exchange) }
         }
         guard let (candidates, pathValues) = found else {

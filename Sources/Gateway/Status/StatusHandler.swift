@@ -2,16 +2,17 @@ import HTTPServer
 
 /// `/status`, which every node answers at once, always.
 struct StatusHandler: Sendable {
+    let configuration: GatewayConfiguration
     let replica: any ReplicaService
     let lifecycle: Lifecycle
-    let version: String
 
     func report(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let uptime = (ContinuousClock.now - lifecycle.startedAt).components.seconds
+        let (credentials, version) = (configuration.server.credentials, configuration.version)
         call.exchange.respond(
             .json(
-                StatusReport(replica.measuredStatus(), version: version, uptimeSeconds: Int(uptime))
+                StatusReport(replica.measuredStatus(), credentials, version: version, uptimeSeconds: Int(uptime))
             )
         )
     }

@@ -2,6 +2,7 @@ package import Messaging
 import Node
 import Raft
 import Replica
+import Security
 
 /// The body of `/status`. Every member is always there; unknown values are null.
 package struct StatusReport: Encodable, Sendable {
@@ -25,6 +26,7 @@ package struct StatusReport: Encodable, Sendable {
     package var members: [Member]
     package var clock: Clock
     package var storage: StorageSummary
+    package var security: SecuritySummary
     package var problems: [ReportedProblem]
 
     package struct Node: Encodable, Sendable {
@@ -53,6 +55,12 @@ package struct StatusReport: Encodable, Sendable {
         @OrNull package var lastContactMs: Int?
         @OrNull package var clockOffsetMs: Double?
         @OrNull package var reachable: Bool?
+    }
+
+    package struct SecuritySummary: Encodable, Sendable {
+        package var mode: String
+        /// The fingerprints of the secret's generations, the signer first.
+        package var generations: [String]
     }
 
     package struct Keys: Encodable, Sendable {
@@ -89,7 +97,7 @@ package struct StatusReport: Encodable, Sendable {
 }
 
 extension StatusReport {
-    init(_ status: ReplicaStatus, version: String, uptimeSeconds: Int) {
+    init(_ status: ReplicaStatus, _ credentials: Credentials, version: String, uptimeSeconds: Int) {
         node = Node(
             id: status.nodeID.rawValue,
             incarnation: status.incarnation.rawValue.hexadecimal,
@@ -130,6 +138,10 @@ extension StatusReport {
             scrubs: status.health.scrubs,
             damagedEntries: status.health.lost.reduce(0) { $0 + UInt64($1.count) },
             repairedEntries: status.health.repaired
+        )
+        security = SecuritySummary(
+            mode: credentials.mode.rawValue,
+            generations: credentials.secret?.generations.map(\.fingerprint) ?? []
         )
         problems = status.problems.map { ReportedProblem(name: $0.name.rawValue, detail: $0.detail) }
     }

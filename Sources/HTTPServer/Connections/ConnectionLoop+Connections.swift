@@ -24,7 +24,6 @@ extension ConnectionLoop {
         }
         deadlines.remove(connection.id.slot)
         slots.release(connection.id)
-        if connection.endsAfterReply || connection.hasLastWords { connection.tunnel?.lingers = true }
         connection.permit = nil
         countClosed(tunnel: connection.tunnel.take())
         if let tag = connection.tag.close() { environment.connectionClosed(tag) }

@@ -4,6 +4,9 @@ import Security
 ///
 /// A direction is read only while its previous bytes have been delivered, so backpressure works as without TLS.
 final class Tunnel {
+    /// How many reads are discarded after libmicrohttpd has stopped reading, before the client is cut off.
+    private static let discardsMax = 32
+
     let session: TLSSession
     /// The client's TCP socket.
     let outer: Socket
@@ -14,9 +17,10 @@ final class Tunnel {
     /// Whether libmicrohttpd still has its side of the pair.
     var isAttached = true
     var isClosed = false
-    /// Whether the client may still be sending when the response ends. Closing then could reset the connection before
+    /// Whether the client was still sending when the response ended. Closing then could reset the connection before
     /// the client has read the response.
-    var lingers = false
+    private var lingers = false
+    private var discards = 0
     /// Whether the server gave up on the client, so that undelivered bytes no longer matter.
     var isAborted = false
     /// What the watcher currently reports.
@@ -42,7 +46,9 @@ final class Tunnel {
         )
     }
 
-    var isDone: Bool { session.hasFailed || (isFlushed && !isAttached && (!lingers || session.hasEnded)) }
+    var isDone: Bool {
+        session.hasFailed || discards > Self.discardsMax || (isFlushed && !isAttached && (!lingers || session.hasEnded))
+    }
 
     /// Whether bytes from the client have not reached the pair yet.
     var hasUnreadBytes: Bool { !isClosed && (session.hasPlaintext || outer.hasUnreadBytes) }
@@ -55,6 +61,7 @@ final class Tunnel {
         } else {
             session.consume(.max)
             lingers = true
+            discards += 1
         }
         if session.hasEnded, !session.hasPlaintext, !hasInputEnded {
             hasInputEnded = true

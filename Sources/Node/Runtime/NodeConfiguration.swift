@@ -1,6 +1,7 @@
 package import Messaging
 package import Raft
 import Replica
+package import Security
 
 /// A member as an operator lists it on the command line, before it has an incarnation.
 package struct ListedMember: Hashable, Sendable {
@@ -44,6 +45,7 @@ package struct NodeConfiguration: Sendable {
     package var scrubInterval: Duration?
     /// Whether the node must find all revocations in its log before it starts.
     package var checksTokens = false
+    package var credentials = Credentials.off
 
     package init(
         id: NodeID,

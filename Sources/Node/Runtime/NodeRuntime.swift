@@ -28,6 +28,7 @@ package final class NodeRuntime: Sendable {
     let published: PublishedStatus
     let feed: MessageFeed
     let throttle: WriteThrottle
+    private let tlsMaintenance = TLSMaintenance()
     private let thread = WorkerThread(name: "replica")
 
     /// Reads messages for clients.
@@ -113,6 +114,7 @@ package final class NodeRuntime: Sendable {
     package func start() {
         thread.start { [self] in run() }
         bootstrap.start()
+        tlsMaintenance.start(for: self, logger: logger)
     }
 
     /// Called when the node stops listening, so that peers can't reach it any more. From then on, clients that would
@@ -127,6 +129,7 @@ package final class NodeRuntime: Sendable {
     package func stop() {
         client.close()
         bootstrap.stop()
+        tlsMaintenance.stop()
         throttle.stop()
         inbox.send(.stop)
         thread.join()
@@ -221,5 +224,9 @@ package final class NodeRuntime: Sendable {
     package var status: ReplicaStatus { published.status() }
 
     /// The same with measured values, which take some ten microseconds: the kernel's clock, and the disk's speed.
-    package func measuredStatus() -> ReplicaStatus { published.measuredStatus(directory: directory) }
+    package func measuredStatus() -> ReplicaStatus {
+        var status = published.measuredStatus(directory: directory)
+        status.problems += configuration.credentials.problems
+        return status
+    }
 }

@@ -32,7 +32,9 @@ package struct ReplicaStatus: Sendable {
     package struct Problem: Hashable, Sendable {
         /// The name of the problem for operators and their tools. Each is explained under `/problems/`.
         package enum Name: String, CaseIterable, Sendable {
+            case certificateExpiring = "certificate-expiring"
             case clockOff = "clock-off"
+            case credentialsUnreadable = "credentials-unreadable"
             case degraded
             case differentMembers = "different-members"
             case diskFilling = "disk-filling"
@@ -49,6 +51,7 @@ package struct ReplicaStatus: Sendable {
             case overloaded
             case promotedApart = "promoted-apart"
             case repairing
+            case secretDiffers = "secret-differs"
         }
 
         package var name: Name

@@ -6,6 +6,7 @@ import HTTPServer
 import Logging
 import Node
 import Raft
+import Security
 import Storage
 
 /// `tandem serve`: one node, until it is told to stop.
@@ -38,12 +39,14 @@ struct Serve: AsyncParsableCommand {
     )
 
     @OptionGroup(title: "Node and cluster") var node: NodeOptions
+    @OptionGroup(title: "Security") var security: SecurityOptions
     @OptionGroup(title: "Behaviour") var behaviour: BehaviourOptions
     @OptionGroup(title: "Limits") var limits: LimitOptions
     @OptionGroup(title: "Retention") var retention: RetentionOptions
     @OptionGroup(title: "Log") var log: LogOptions
 
     func validate() throws {
+        try security.validate(for: node)
         // A node that is started again may leave the voters out. Its cluster then knows how many there are.
         if !node.voter.isEmpty, behaviour.minCopies > node.voter.count {
             throw ValidationError(
@@ -62,7 +65,14 @@ struct Serve: AsyncParsableCommand {
                 "--max-message is capped at 16MiB, because replicating larger messages could delay heartbeats"
             )
         }
-        try await Server(configuration: serverConfiguration).run()
+        let credentials = try security.loadCredentials(for: node)
+        if credentials.mode == .mixed {
+            logger.warning("--insecure allows requests without TLS or a token: remove it once all clients have both")
+        }
+        var configuration = serverConfiguration
+        configuration.replica.credentials = credentials
+        configuration.gateway.server.credentials = credentials
+        try await Server(configuration: configuration).run()
     }
 
     /// A misspelt variable would be passed over, and a node that is first started without its list of voters is a
@@ -86,7 +96,7 @@ struct Serve: AsyncParsableCommand {
             url: node.url,
             members: members,
             joining: node.join.map {
-                JoinRequest(url: $0.text, kind: node.requestedKind, replacesSameName: node.rejoin)
+                JoinRequest(url: $0.memberURL, kind: node.requestedKind, replacesSameName: node.rejoin)
             },
             settings: RaftSettings(
                 heartbeatInterval: behaviour.heartbeat,
@@ -120,7 +130,7 @@ struct Serve: AsyncParsableCommand {
             return [ListedMember(id: NodeID(node.id.text), kind: .voter, url: node.url)]
         }
         func list(_ members: [MemberArgument], as kind: Membership.Member.Kind) -> [ListedMember] {
-            members.map { ListedMember(id: NodeID($0.name.text), kind: kind, url: $0.url.text) }
+            members.map { ListedMember(id: NodeID($0.name.text), kind: kind, url: $0.url.memberURL) }
         }
         return list(node.voter, as: .voter) + list(node.witness, as: .witness)
     }
@@ -131,6 +141,8 @@ struct Serve: AsyncParsableCommand {
     private var gatewayConfiguration: GatewayConfiguration {
         var server = HTTPServerConfiguration(host: node.listen.host, port: node.listen.port)
         server.connectionsMax = limits.connectionsMax
+        server.connectionsPerAddressMax = security.connectionsPerAddressMax
+        server.proxies = security.proxy
         server.memory = MemoryBudget(limit: limits.memoryBudget(cgroupLimit: ControlGroup.memoryLimit()))
         var gateway = GatewayConfiguration(
             server: server,

@@ -13,7 +13,7 @@ struct NodeOptions: ParsableArguments {
         help: ArgumentHelp(
             """
             Listen address for clients and peers; localhost means 127.0.0.1 and ::1. A non-loopback address requires \
-            --insecure.
+            --secret or --insecure.
             """,
             valueName: "host:port",
             default: Self.usualAddress.text
@@ -112,9 +112,6 @@ struct NodeOptions: ParsableArguments {
     )
     var corsOrigin: [String] = []
 
-    @Flag(help: "Allow a non-loopback listen address without encryption or authentication.")
-    var insecure = false
-
     private static let usualAddress = SocketAddress(host: "localhost", port: 12345)
 
     /// The data directory.
@@ -130,26 +127,20 @@ struct NodeOptions: ParsableArguments {
     var requestedKind: Membership.Member.Kind { witness.isEmpty ? (learner ? .learner : .voter) : .witness }
 
     /// The URL that peers and clients are told.
-    var url: String { advertise?.text ?? own?.url.text ?? listen.url }
+    var url: String { advertise?.memberURL ?? own?.url.memberURL ?? listen.url }
 
     /// What is wrong if this node tells others a port of this address on which it does not listen.
     var addressMistake: String? {
         func host(of url: String) -> Substring { url[..<(url.lastIndex(of: ":") ?? url.endIndex)] }
-        guard advertise == nil, let own, own.url.text != listen.url, host(of: own.url.text) == host(of: listen.url)
+        guard advertise == nil, let own, own.url.memberURL != listen.url,
+            host(of: own.url.memberURL) == host(of: listen.url)
         else { return nil }
-        return "this node listens at \(listen.url) but advertises \(own.url.text): correct --listen, or its URL in "
+        return
+            "this node listens at \(listen.url) but advertises \(own.url.memberURL): correct --listen, or its URL in "
             + "--voter or --witness"
     }
 
     func validate() throws {
-        if !listen.isLoopback && !insecure {
-            throw ValidationError(
-                """
-                --listen \(listen.text) would expose this node to other machines without encryption or authentication. \
-                Listen on 127.0.0.1, or add --insecure if the network is trusted.
-                """
-            )
-        }
         try validateMembers()
         if listen.isWildcard && advertise == nil && listed.isEmpty {
             throw ValidationError(
@@ -183,7 +174,7 @@ struct NodeOptions: ParsableArguments {
         guard voter.isEmpty else {
             throw ValidationError("Use either --join for an existing cluster or --voter for a new one.")
         }
-        guard let join, join.text != url, join.text != listen.url else {
+        guard let join, join.memberURL != url, join.memberURL != listen.url else {
             throw ValidationError("--join points to this node. Use the URL of another member.")
         }
         guard witness.allSatisfy({ $0.name == id }), witness.count <= 1 else {
@@ -200,7 +191,7 @@ struct NodeOptions: ParsableArguments {
     private func requireEachOnce() throws {
         var seen: Set<String> = []
         for (flag, member) in voter.map({ ("--voter", $0) }) + witness.map({ ("--witness", $0) }) {
-            guard seen.insert(member.name.text).inserted, seen.insert(member.url.text).inserted else {
+            guard seen.insert(member.name.text).inserted, seen.insert(member.url.memberURL).inserted else {
                 throw ValidationError(
                     "\(flag) \(member.text): each name and URL must be listed only once."
                 )

@@ -75,7 +75,7 @@ struct Server {
             }
             let isWitness = configuration.replica.ownKind(in: directory) == .witness
             let view = isWitness ? nil : directory.openIndex(path: "\(configuration.directory)/view.db")
-            let client = HTTPClient(name: "peers")
+            let client = HTTPClient(name: "peers", tls: configuration.replica.credentials.peerTLS)
             var node = configuration.replica
             node.checksTokens = configuration.gateway.server.credentials.mode != .off
             let replica = NodeRuntime(
@@ -110,7 +110,9 @@ struct Server {
 
     /// Says on standard output when the node first serves.
     private func announce(_ replica: NodeRuntime) {
-        let (id, url, directory) = (configuration.replica.id, configuration.replica.url, configuration.directory)
+        let (id, directory) = (configuration.replica.id, configuration.directory)
+        let scheme = configuration.replica.credentials.mode == .off ? "http" : "https"
+        let url = scheme + configuration.replica.url.drop { $0 != ":" }
         // A node whose peers are missing waits for them as long as it takes.
         replica.awaitPrimary(otherThan: nil, within: .seconds(365 * 86_400)) { [logger] primary in
             guard let primary else { return }

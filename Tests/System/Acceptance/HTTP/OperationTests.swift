@@ -13,7 +13,7 @@ final class OperationTests: AcceptanceTestCase {
                 "node", "cluster", "role", "state", "term", "leader", "lastIndex", "lastTerm", "commitIndex",
                 "appliedIndex", "firstId", "lastId", "messages", "idempotencyKeys", "degraded", "members", "clock",
                 "storage",
-                "problems",
+                "problems", "security",
             ]
             XCTAssertEqual(Set(status.keys), members)
             XCTAssertTrue(["primary", "backup", "witness"].contains(status["role"] as? String ?? ""))

@@ -1,0 +1,64 @@
+import HTTPClient
+import Logging
+import Raft
+import Security
+import Threads
+
+/// The periodic work of a node with a secret: reloads its files, logs their problems, and keeps connections warm.
+final class TLSMaintenance: Sendable {
+    private static let interval = Duration.milliseconds(500)
+    private static let intervalsPerWarmUp = 4
+
+    private let thread = WorkerThread(name: "tls-maintenance")
+    private let stopping = Semaphore()
+
+    func start(for node: NodeRuntime, logger: Logger) {
+        let credentials = node.configuration.credentials
+        guard credentials.mode != .off else { return }
+        credentials.onChange { logger.notice("reloaded the secret file") }
+        thread.start { [stopping] in
+            var log = ProblemLog()
+            for count in 0... {
+                if stopping.wait(atMost: Self.interval) { return }
+                credentials.reload()
+                for line in log.note(credentials.problems, now: Clocks.monotonic()) { line.write(to: logger) }
+                guard count.isMultiple(of: Self.intervalsPerWarmUp) else { continue }
+                do {
+                    try node.warmConnections()
+                } catch {
+                    logger.error("cannot encode a request to peers", metadata: ["error": "\(error)"])
+                }
+            }
+        }
+    }
+
+    func stop() {
+        stopping.signal()
+        thread.join()
+    }
+}
+
+extension NodeRuntime {
+    /// Keeps a backup connected to the other members, so that an election does not wait for handshakes.
+    fileprivate func warmConnections() throws {
+        let status = status
+        guard status.role == .follower, status.kind == .voter else { return }
+        // A bootstrap request without a record has no effect, and puts its connection on the peers' loop.
+        let body = try WireJSON.encode(BootstrapRequest(from: status.nodeID.rawValue, list: []))
+        for member in status.members where member.id != status.nodeID {
+            let host = addresses[member.url]
+            let known = host.known
+            guard known != .notFound else { continue }
+            var request = HTTPClientRequest.toPeer(
+                at: member.url,
+                PeerPath.form,
+                body,
+                timeout: .seconds(1),
+                connectTimeout: .seconds(1)
+            )
+            if case .found(let address) = known { request.address = address }
+            // A new primary needs one connection for heartbeats and one for entries.
+            for _ in 0..<2 { client.send(request) { if case .failure = $0 { host.doubt() } } }
+        }
+    }
+}

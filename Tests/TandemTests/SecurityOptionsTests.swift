@@ -1,0 +1,40 @@
+import ArgumentParser
+import Gateway
+import HTTPServer
+import Node
+import XCTest
+
+@testable import tandem
+
+final class SecurityOptionsTests: XCTestCase {
+    private func configuration(_ line: String) throws -> ServerConfiguration {
+        try Serve.parse(line.split(separator: " ").map(String.init)).serverConfiguration
+    }
+
+    func testInvalidCombinationsNameTheRemedy() {
+        for (line, remedy) in [
+            ("--listen 10.0.0.1:1", "tandem secret new"), ("--proxy 10.0.0.0/8", "--secret"),
+            ("--tls-cert c --tls-key k", "--secret"), ("--secret s --tls-cert c", "--tls-key"),
+            ("--voter a=https://h:1", "--secret"), ("--secret s --proxy nginx", "10.0.0.0/24"),
+            ("--connections-per-address 0", "at least 1"),
+            ("--secret s --voter a=https://h:1 --voter b=http://h:1", "--voter"),
+        ] {
+            XCTAssertThrowsError(try configuration(line), line) {
+                XCTAssert(Serve.message(for: $0).contains(remedy), line)
+            }
+        }
+    }
+
+    func testMemberURLsAreStoredAsHTTP() throws {
+        let node = try configuration(
+            "--secret s --listen 0.0.0.0:1 --id a --voter a=https://h:1 --voter b=https://[::1]"
+        ).replica
+        XCTAssertEqual(node.url, "http://h:1")
+        XCTAssertEqual(node.members.map(\.url), ["http://h:1", "http://[::1]:443"])
+    }
+
+    func testAddressesAreLimitedByDefaultOnlyWithASecret() throws {
+        let lines = ["", "--secret s", "--connections-per-address 5"]
+        XCTAssertEqual(try lines.map { try configuration($0).gateway.server.connectionsPerAddressMax }, [nil, 2000, 5])
+    }
+}
