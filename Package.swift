@@ -248,3 +248,23 @@ let package = Package(
         .testTarget(name: "TidyTests", dependencies: ["ProcessTestSupport"], swiftSettings: rules),
     ]
 )
+
+// Only `deploy/test fuzz` sets this variable. Modules without a parser are not instrumented, to save build time.
+if Context.environment["TANDEM_BUILD_FUZZER"] != nil {
+    let optimized = ["Coding", "Messaging", "Security"]
+    let parsers = optimized + ["CGnuTLS", "Gateway", "HTTPServer", "Node", "Raft"]
+    for target in package.targets where parsers.contains(target.name) {
+        target.swiftSettings?.append(.unsafeFlags(["-sanitize=fuzzer,address"]))
+        if optimized.contains(target.name) { target.swiftSettings?.append(.unsafeFlags(["-O"])) }
+        if target.swiftSettings == nil { target.cSettings = [.unsafeFlags(["-fsanitize=fuzzer-no-link,address"])] }
+    }
+    package.targets.append(
+        .executableTarget(
+            name: "fuzz",
+            dependencies: (parsers + ["Replica", "Storage"]).map { .target(name: $0) } + [httpTypes],
+            path: "Tests/Fuzz",
+            swiftSettings: rules,
+            linkerSettings: [.unsafeFlags(["-sanitize=fuzzer,address"])]
+        )
+    )
+}

@@ -1,0 +1,52 @@
+import FoundationEssentials
+import Glibc
+
+/// A group of parsers that share a corpus.
+protocol FuzzTarget: Sendable {
+    /// Valid inputs, from which libFuzzer derives all others.
+    var seeds: [[UInt8]] { get throws }
+
+    /// Traps if a parser breaks an invariant, and throws if it rejects the input.
+    func parse(_ input: [UInt8]) throws
+}
+
+struct Rejected: Error {}
+
+@_silgen_name("LLVMFuzzerRunDriver")
+private func runLibFuzzer(
+    _ count: UnsafeMutablePointer<Int32>,
+    _ arguments: UnsafeMutablePointer<UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>>,
+    _ test: @convention(c) (UnsafePointer<UInt8>?, Int) -> Int32
+) -> Int32
+
+/// Takes libFuzzer's arguments. `FUZZ_TARGET` selects the parsers, and `FUZZ_SEEDS` is a directory for their seeds.
+@main
+enum Fuzzer {
+    static let target: any FuzzTarget = {
+        switch ProcessInfo.processInfo.environment["FUZZ_TARGET"] {
+        case "json": JSONTarget()
+        case "token": TokenTarget()
+        case "request": HTTPTarget()
+        case "peer": PeerTarget()
+        default: fatalError("set FUZZ_TARGET to json, token, request or peer")
+        }
+    }()
+
+    static func main() throws {
+        if let directory = ProcessInfo.processInfo.environment["FUZZ_SEEDS"] {
+            for (number, seed) in try target.seeds.enumerated() {
+                // An outdated seed would silently reduce the coverage.
+                do { try target.parse(seed) } catch { fatalError("seed \(number) is no longer valid: \(error)") }
+                try Data(seed).write(to: URL(filePath: "\(directory)/seed-\(number)"))
+            }
+        }
+        var (count, arguments) = (CommandLine.argc, CommandLine.unsafeArgv)
+        exit(runLibFuzzer(&count, &arguments) { testOneInput($0, $1) })
+    }
+}
+
+@_cdecl("LLVMFuzzerTestOneInput")
+func testOneInput(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
+    try? Fuzzer.target.parse(Array(UnsafeBufferPointer(start: bytes, count: count)))
+    return 0
+}

@@ -1,0 +1,30 @@
+import Coding
+import Messaging
+
+/// JSON texts and message files. An accepted message must survive being written and read again.
+struct JSONTarget: FuzzTarget {
+    let seeds = [
+        MessageFields.example,
+        #"[{"sender":"\u00e9","recipient":"ü","content":"\ud83d\ude00\n\"\u2028","expires":"10m"}]"#,
+        #"{"sender":"a","recipient":"b","content":"","expires":"2030-12-18T09:30:00.123+01:00"}"#,
+        #"{"sender":"a","recipient":"b","content":"","id":-1.5e+3,"more":[true,false,null,{"a":[]}]}"#,
+        "\u{FEFF}\(MessageFields.example)\r\n\n[\n \(MessageFields.example)\n]\n",
+    ]
+    .map { Array($0.utf8) }
+
+    func parse(_ input: [UInt8]) throws {
+        _ = try? MessageFields(JSONScanner.document(input, membersMax: 5))
+        var file = MessageFile(membersMax: 8, elementsMax: 4)
+        let records = LineSequence(input).enumerated().flatMap { file.read($1, number: $0 + 1) }
+        for record in records + file.finish() { try check(record.document.get()) }
+    }
+
+    private func check(_ document: JSONDocument) throws {
+        if case .array(let elements, _) = document { return try elements.forEach(check) }
+        let draft = try MessageFields(document, isPartial: true).draft()
+        var json: [UInt8] = []
+        json.append(json: draft)
+        let copy = try? MessageFields(JSONScanner.document(json, membersMax: 5)).draft()
+        precondition(copy == draft, "the message changed in a round trip")
+    }
+}
