@@ -1,4 +1,4 @@
-"""Measures Tandem on this machine, beside comparable systems (`peers`) or by itself (`growth`).
+"""Measures Tandem on this machine, beside comparable systems (`peers`) or by itself (`growth`, `security`).
 
 All servers and the load share this machine, so compare the figures of one run only. The tables are Markdown.
 """
@@ -15,6 +15,7 @@ import time
 from growth import Growth
 from loads import Programs
 from peers import Peers
+from security import comparison
 from servers import Failure, Tandem
 
 
@@ -45,7 +46,9 @@ def main():
     growth = kinds.add_parser("growth", help="with more clients, batches, bytes, nodes and stored messages, and idle")
     growth.add_argument("curve", nargs="*", help="clients, batch, size, nodes, stored, idle (all)")
     growth.add_argument("--stored-max", type=int, default=10_000_000, help="most messages stored (10000000)")
-    for kind in (peers, growth):
+    security = kinds.add_parser("security", help="throughput and failover with and without TLS and tokens")
+    security.add_argument("--rounds", type=int, default=5, help="rounds, each with three failovers per mode (5)")
+    for kind in (peers, growth, security):
         kind.add_argument("--seconds", type=int, default=5, help="how long each measurement takes (5)")
     options = parser.parse_args()
 
@@ -54,6 +57,8 @@ def main():
     with tempfile.TemporaryDirectory(prefix="tandem-benchmark-") as folder:
         if options.kind == "peers":
             lines = Peers(Programs(folder), options.seconds).table(options.row, options.rounds)
+        elif options.kind == "security":
+            lines = comparison(options.seconds, options.rounds)
         else:
             lines = Growth(options.seconds, options.stored_max).tables(options.curve)
         for line in lines:

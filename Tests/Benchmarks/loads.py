@@ -25,7 +25,7 @@ request = function()
     for i = 2, %(batch)d do all[i] = message() end
     body = "[" .. table.concat(all, ",") .. "]"
   end
-  return wrk.format("POST", "/messages", { ["Content-Type"] = "application/json" }, body)
+  return wrk.format("POST", "/messages", { ["Content-Type"] = "application/json", %(headers)s }, body)
 end
 """
 # A value of 150 bytes, like a message with its names.
@@ -67,8 +67,9 @@ def http(url, script, clients, seconds, batch=1):
     return Speed(float(rate.group(1)) * batch, milliseconds(50), milliseconds(99))
 
 
-def tandem(url, clients, seconds, size=100, batch=1):
-    return http(url, TANDEM % {"size": size, "batch": batch}, clients, seconds, batch)
+def tandem(url, clients, seconds, size=100, batch=1, token=None):
+    headers = f'Authorization = "Bearer {token}"' if token else ""
+    return http(url, TANDEM % {"size": size, "batch": batch, "headers": headers}, clients, seconds, batch)
 
 
 class Programs:

@@ -81,20 +81,25 @@ class Tandem(Servers):
         members = [f"--voter={name}={url}" for name, url in self.urls.items()] if voters > 1 else []
         self.members = members
 
+    def launch(self, name, *flags):
+        address = self.urls[name].split("//")[1]
+        options = [f"--id={name}", f"--listen={address}", f"--data={self.folder / name}", "--log-level=warning"]
+        self.run(name, self.binary, "serve", *options, *self.members, *flags)
+
+    def status(self, url):
+        return ask(url + "/status") or {}
+
     def start(self):
-        for name, url in self.urls.items():
-            address = url.removeprefix("http://")
-            data = self.folder / name
-            options = [f"--id={name}", f"--listen={address}", f"--data={data}", "--log-level=warning"]
-            self.run(name, self.binary, "serve", *options, *self.members)
+        for name in self.urls:
+            self.launch(name)
         self.primary = self.wait(self.find_primary)
         self.url = self.urls[self.primary]
         # The other nodes have begun to follow.
-        self.wait(lambda: all((ask(url + "/status") or {}).get("leader") for url in self.urls.values()))
+        self.wait(lambda: all(self.status(url).get("leader") for url in self.urls.values()))
 
     def find_primary(self):
         for name, url in self.urls.items():
-            if (ask(url + "/status") or {}).get("state") == "leader":
+            if self.status(url).get("state") == "leader":
                 return name
         return None
 
