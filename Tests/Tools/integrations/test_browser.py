@@ -1,10 +1,8 @@
 """Web pages in Chromium, served over plain HTTP from a host other than localhost."""
 
-import shutil
-
 import pytest
 import requests
-from harness import EXAMPLES, TIMEOUT, kill, wait_for_http
+from harness import TIMEOUT, kill, launch_chromium
 from playwright.sync_api import expect, sync_playwright
 
 expect.set_options(timeout=TIMEOUT * 1000)
@@ -12,9 +10,8 @@ expect.set_options(timeout=TIMEOUT * 1000)
 
 @pytest.fixture(scope="module")
 def browser():
-    rules = "--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
     with sync_playwright() as playwright:
-        yield playwright.chromium.launch(executable_path=shutil.which("chromium"), args=[rules, "--no-proxy-server"])
+        yield launch_chromium(playwright)
 
 
 @pytest.fixture
@@ -22,15 +19,6 @@ def page(browser):
     with browser.new_context() as context:
         context.set_default_timeout(TIMEOUT * 1000)
         yield context.new_page()
-
-
-@pytest.fixture
-def origin(sandbox):
-    port = sandbox.port()
-    shutil.copy(EXAMPLES / "messages.html", sandbox.directory)
-    sandbox.start("python", "-m", "http.server", "--bind", "127.0.0.1", str(port))
-    wait_for_http(f"http://127.0.0.1:{port}")
-    return f"http://app.test:{port}"
 
 
 @pytest.fixture

@@ -34,7 +34,7 @@ def test_alertmanager(sandbox, node):
     # Debian's build reads its templates from a fixed path.
     start_with_mounts(
         sandbox,
-        'mount -n --bind "$INTEGRATIONS_DEBIAN/usr/share" /usr/share',
+        f'mount -n --bind "{DEBIAN}/usr/share" /usr/share',
         "prometheus-alertmanager",
         f"--config.file={sandbox.write('alertmanager.yml', node.recipe('Alertmanager'))}",
         f"--web.listen-address={address}",

@@ -3,6 +3,7 @@
 import contextlib
 import os
 import re
+import shutil
 import signal
 import socket
 import subprocess
@@ -11,12 +12,15 @@ from pathlib import Path
 
 import requests
 
-ROOT = Path(__file__).resolve().parents[3]
+ROOT = Path(__file__).resolve().parents[2]
 EXAMPLES = ROOT / "deploy/examples"
-DEBIAN = Path(os.environ["INTEGRATIONS_DEBIAN"])
+DEBIAN = ROOT / ".build/tools/debian"
+TANDEM = os.environ["TESTED_TANDEM"]
 TIMEOUT = 60
 # An idle connection would count toward --connections-max.
 CLOSE = {"Connection": "close"}
+# For tests that are not about timing: less disk space, and no elections on a busy machine.
+RELAXED = ("--segment-size=16MiB", "--election-timeout=1s")
 
 
 def recipe(heading, replacements, index=0):
@@ -53,6 +57,16 @@ def kill(process):
         process.wait(TIMEOUT)
 
 
+def find_primary(nodes):
+    return wait_until("a primary", lambda: [node for node in nodes if node.status()["state"] == "leader"])[0]
+
+
+def launch_chromium(playwright, **options):
+    rules = "--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
+    program = shutil.which("chromium")
+    return playwright.chromium.launch(executable_path=program, args=[rules, "--no-proxy-server"], **options)
+
+
 class Sandbox(contextlib.ExitStack):
     """Owns the files, ports and processes of one test. pytest shows the processes' output if the test fails."""
 
@@ -82,16 +96,24 @@ class Sandbox(contextlib.ExitStack):
         self.callback(kill, process)
         return process
 
+    def run(self, *command):
+        process = self.start(*command, stdout=subprocess.PIPE)
+        output = process.communicate(timeout=TIMEOUT)[0]
+        assert process.returncode == 0, output
+        return output.strip()
+
     def daemon(self, *command):
         """Starts a program of the unpacked Debian packages."""
         libraries = [DEBIAN / "usr/lib/syslog-ng", *DEBIAN.glob("usr/lib/*-linux-*"), *DEBIAN.glob("lib/*-linux-*")]
         path = f"{DEBIAN}/usr/sbin:{DEBIAN}/usr/bin:{os.environ['PATH']}"
         return self.start(*command, env={"PATH": path, "LD_LIBRARY_PATH": ":".join(map(str, libraries))})
 
-    def cluster(self, size, *flags):
+    def cluster(self, size, *flags, tuning=RELAXED, program=TANDEM):
         addresses = {name: f"127.0.0.1:{self.port()}" for name in "abc"[:size]}
         voters = [f"--voter={name}=http://{address}" for name, address in addresses.items()]
-        nodes = [Node(self, address, "--id", name, *voters, *flags) for name, address in addresses.items()]
+        nodes = [
+            Node(self, program, address, "--id", name, *voters, *tuning, *flags) for name, address in addresses.items()
+        ]
         for node in nodes:
             wait_for_http(f"{node.url}/readyz")
         return nodes
@@ -112,38 +134,60 @@ class Sandbox(contextlib.ExitStack):
 
 
 class Node:
-    def __init__(self, sandbox, address, *flags):
+    def __init__(self, sandbox, program, address, *flags):
         self.sandbox = sandbox
+        self.program = program
         self.address = address
+        self.endpoint = ("127.0.0.1", int(address.split(":")[1]))
+        self.options = {}
         self.url = f"http://{address}"
-        self.flags = ["--listen", address, "--segment-size", "16MiB", "--election-timeout", "1s", *flags]
+        self.flags = ["--listen", address, *flags]
         self.launch()
 
     def launch(self):
-        self.process = self.sandbox.start(os.environ["INTEGRATIONS_TANDEM"], "serve", *self.flags)
+        self.process = self.sandbox.start(self.program, "serve", *self.flags)
 
     def restart(self):
         kill(self.process)
         self.launch()
-        wait_for_http(f"{self.url}/readyz")
+        wait_for_http(f"http://{self.address}/readyz")
+
+    def use_tls(self, ca, token):
+        """Makes the test's own requests to this node use HTTPS and a token."""
+        self.url = f"https://{self.address}"
+        self.options = {"verify": str(ca), "auth": ("", token)}
+
+    def request(self, method, path, **options):
+        return requests.request(method, self.url + path, timeout=TIMEOUT, **{"headers": CLOSE} | self.options | options)
+
+    def get(self, path):
+        response = self.request("GET", path)
+        assert response.ok, response.text
+        return response
+
+    def status(self):
+        return self.get("/status").json()
+
+    def metric(self, name):
+        return float(re.findall(rf"(?m)^{name} (.+)", self.get("/metrics").text)[0])
 
     def recipe(self, heading, index=0):
         return recipe(heading, {"127.0.0.1:12345": self.address}, index)
 
     def send(self, *contents):
         batch = [{"sender": "alice", "recipient": "bob", "content": content} for content in contents]
-        response = requests.post(f"{self.url}/messages", json=batch, headers=CLOSE, timeout=TIMEOUT)
+        response = self.request("POST", "/messages", json=batch)
         assert response.status_code == 201, response.text
 
-    def contents(self, recipient):
-        contents, path = [], f"/messages?recipient={recipient}&limit=1000"
+    def messages(self, recipient):
+        path = f"/messages?recipient={recipient}&limit=1000"
         while path:
-            response = requests.get(self.url + path, timeout=TIMEOUT)
-            assert response.ok, response.text
-            page = response.json()
-            contents += [message["content"] for message in page["messages"]]
+            page = self.get(path).json()
+            yield from page["messages"]
             path = page["next"] if page["more"] else ""
-        return contents
+
+    def contents(self, recipient):
+        return [message["content"] for message in self.messages(recipient)]
 
     def wait_for(self, count, recipient):
         wait_until(f"{count} messages for {recipient}", lambda: len(self.contents(recipient)) >= count)

@@ -1,0 +1,35 @@
+import shutil
+
+import pytest
+from harness import EXAMPLES, Sandbox, wait_for_http
+
+
+@pytest.fixture
+def sandbox(tmp_path):
+    with Sandbox(tmp_path) as sandbox:
+        yield sandbox
+
+
+@pytest.fixture
+def node(sandbox):
+    return sandbox.cluster(1)[0]
+
+
+@pytest.fixture
+def origin(sandbox):
+    port = sandbox.port()
+    shutil.copy(EXAMPLES / "messages.html", sandbox.directory)
+    sandbox.start("python", "-m", "http.server", "--bind", "127.0.0.1", str(port))
+    wait_for_http(f"http://127.0.0.1:{port}")
+    return f"http://app.test:{port}"
+
+
+@pytest.fixture
+def report(capfd):
+    """Prints a measurement even if the test passes."""
+
+    def show(text):
+        with capfd.disabled():
+            print(f"\n{text}")
+
+    return show
