@@ -32,6 +32,10 @@ package struct Authority: Hashable, Sendable {
         }
     }
 
+    package var isLoopback: Bool {
+        host == "localhost" || host == "::1" || host.hasPrefix("127.") && Self.isAddress(host, AF_INET)
+    }
+
     /// The text in a URL.
     package var text: String {
         let host = host.contains(":") ? "[\(host)]" : host

@@ -2,11 +2,16 @@
 package struct BaseURL: Hashable, Sendable {
     private let authority: Authority
     package let isHTTPS: Bool
+    package let hasScheme: Bool
 
     package var host: String { authority.host }
+    package var isLoopback: Bool { authority.isLoopback }
 
     /// The URL without a trailing slash.
     package var text: String { "\(isHTTPS ? "https" : "http")://\(authority.text)" }
+
+    /// The same host and port with TLS.
+    package var httpsText: String { "https://\(authority.text)\(!isHTTPS && authority.port == nil ? ":80" : "")" }
 
     /// The form that memberships store. It is always `http`, because a node's secret decides whether it uses TLS.
     package var memberURL: String { "http://\(authority.text)\(isHTTPS && authority.port == nil ? ":443" : "")" }
@@ -15,7 +20,7 @@ package struct BaseURL: Hashable, Sendable {
     package init(parsing argument: String) throws {
         guard !argument.contains(",") else { throw AddressError("For several nodes, repeat the option.") }
         let (scheme, address) = try Self.split(argument)
-        isHTTPS = scheme == "https"
+        (isHTTPS, hasScheme) = (scheme == "https", scheme != nil)
         authority = try Authority(parsing: address)
         guard scheme != nil || authority.port != nil else {
             throw AddressError("The port is missing: use http://\(address):12345.")

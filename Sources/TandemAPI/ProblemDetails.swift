@@ -36,6 +36,8 @@ public struct ProblemDetails: Hashable, Codable, Sendable {
     public let position: Int?
     /// The name of the invalid parameter.
     public let parameter: String?
+    /// The scope that the token lacks.
+    public let scope: String?
     /// The oldest retained id, if the requested messages were deleted.
     public let firstId: UInt64?
     /// The primary, if the request must be sent there.
@@ -60,6 +62,7 @@ extension ProblemDetails {
             field: nil,
             position: nil,
             parameter: nil,
+            scope: nil,
             firstId: firstKept,
             primary: nil
         )

@@ -1,4 +1,4 @@
-import HTTPClient
+package import HTTPClient
 
 extension TandemClient {
     /// A client's limits and credentials. The defaults suit a cluster with default settings.
@@ -11,26 +11,31 @@ extension TandemClient {
         public var connectTimeout: Duration = .seconds(2)
         /// The polling interval of `follow` if the server version does not support streams.
         public var pollInterval: Duration = .milliseconds(200)
-        /// The token sent with every call as `Authorization: Bearer …`, for a proxy that checks it. Nodes don't yet.
+        /// The token sent with every call as `Authorization: Bearer …`. Use it with `https://` URLs.
         public var token: String?
+        /// A source of short-lived tokens. It takes precedence over `token`.
+        public var tokenProvider: TokenProvider?
         /// The maximum response size. The default fits the largest page that a node returns.
         public var responseBytesMax: Int = 160 << 20
-        /// A PEM file of trusted CA certificates, or nil to use the system trust store.
+        /// A PEM file of the only trusted CAs, such as `tandem.secret.ca.pem`, or nil for the system trust store.
         public var authoritiesFile: String?
         /// A PEM file with this client's certificate, for a proxy that requires one.
         public var certificateFile: String?
         /// A PEM file with the private key of `certificateFile`.
         public var keyFile: String?
+        /// The name to verify instead of the URL's host.
+        package var serverName: String?
 
         /// A configuration with the defaults.
         public init() {}
 
-        var tls: HTTPClientTLS? {
+        package var tls: HTTPClientTLS? {
             guard authoritiesFile != nil || certificateFile != nil || keyFile != nil else { return nil }
             return HTTPClientTLS(
                 authoritiesFile: authoritiesFile,
                 certificateFile: certificateFile,
-                keyFile: keyFile
+                keyFile: keyFile,
+                serverName: serverName
             )
         }
     }

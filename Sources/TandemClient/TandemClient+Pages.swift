@@ -61,7 +61,7 @@ extension TandemClient {
         limit: Int? = nil
     ) async throws(TandemError) -> MessagePage {
         // For a future time, the node's link to the next page has no id.
-        let fallback = since.fixed == nil ? "latest" : String(try await latestID())
+        let fallback = since.fixed == nil ? "latest" : String(try await latestID(recipient: recipient, sender: sender))
         return try await firstNonemptyPage(
             ListCall(recipient: recipient, sender: sender, after: fallback, since: since, limit: limit)
         )
@@ -90,7 +90,12 @@ extension TandemClient {
     /// let news = try await client.messages(recipient: "bob", after: latest)
     /// ```
     public func latestID() async throws(TandemError) -> UInt64 {
-        try await page(ListCall(after: "latest", limit: 1)).next
+        try await latestID(recipient: nil, sender: nil)
+    }
+
+    /// Returns the same cursor as `latestID()`, for a token that may read only one recipient's or sender's messages.
+    public func latestID(recipient: String? = nil, sender: String? = nil) async throws(TandemError) -> UInt64 {
+        try await page(ListCall(recipient: recipient, sender: sender, after: "latest", limit: 1)).next
     }
 
     /// What comes after an id: a stream, or a page from a release that has none.

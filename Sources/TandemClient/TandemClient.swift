@@ -22,7 +22,7 @@ import Synchronization
 ///
 /// The client is safe for concurrent use. Share one instance to reuse connections.
 public final class TandemClient: Sendable {
-    let configuration: Configuration
+    package let configuration: Configuration
     private let http: HTTPClient
     let nodes: Nodes
     private let onProgress: (@Sendable (CallProgress) -> Void)?
@@ -64,7 +64,14 @@ public final class TandemClient: Sendable {
         var url = plan.firstURL
         onProgress?(.began(node: Nodes.base(of: url)))
         while true {
-            switch plan.step(after: await attempt(plan.call, at: url, before: deadline), from: url) {
+            let step: CallPlan.Step
+            do throws(TandemError) {
+                step = plan.step(after: try await attempt(plan.call, at: url, before: deadline), from: url)
+            } catch {
+                onProgress?(.waits(because: error))
+                throw plan.certain(error)
+            }
+            switch step {
             case .deliver(let response):
                 if call.idempotencyKey != nil, plan.call.idempotencyKey == nil { nodes.noteLackOfKeys() }
                 nodes.prefer(Nodes.base(of: url))
@@ -89,21 +96,46 @@ public final class TandemClient: Sendable {
     func performOnce(_ call: Call, at node: String) async throws(TandemError) -> HTTPClientResponse {
         let url = Nodes.withoutTrailingSlash(node) + call.target
         // The node may belong to another cluster than the client's.
-        switch await attempt(call, at: url, before: .now + configuration.timeout, isOfCluster: false) {
+        switch try await attempt(call, at: url, before: .now + configuration.timeout, isOfCluster: false) {
         case .success(let response) where response.status.kind == .successful: return response
         case .success(let response): throw TandemError(response, to: call, from: url)
         case .failure(let error): throw TandemError(error, of: call)
         }
     }
 
+    /// The token for a request. A URL that a node has named must not cause it to be sent unencrypted.
+    package func token(for url: String, before deadline: ContinuousClock.Instant) async throws(TandemError) -> String? {
+        if nodes.isDowngrade(url) { return nil }
+        guard let provider = configuration.tokenProvider else { return configuration.token }
+        return try await provider.token(before: deadline)
+    }
+
+    /// Sends a request, and repeats it with a new token after a 401. Throws if the token provider fails.
     private func attempt(
         _ call: Call,
         at url: String,
         before deadline: ContinuousClock.Instant,
         isOfCluster: Bool = true
+    ) async throws(TandemError) -> Result<HTTPClientResponse, HTTPClientError> {
+        let used = try await token(for: url, before: deadline)
+        let result = await exchange(call, at: url, token: used, before: deadline, isOfCluster: isOfCluster)
+        guard case .success(let response) = result, response.status == .unauthorized, let used,
+            let provider = configuration.tokenProvider
+        else { return result }
+        provider.discard(used)
+        let fresh = try await provider.token(before: deadline)
+        return await exchange(call, at: url, token: fresh, before: deadline, isOfCluster: isOfCluster)
+    }
+
+    private func exchange(
+        _ call: Call,
+        at url: String,
+        token: String?,
+        before deadline: ContinuousClock.Instant,
+        isOfCluster: Bool
     ) async -> Result<HTTPClientResponse, HTTPClientError> {
         let left = max(.zero, ContinuousClock.now.duration(to: deadline))
-        var headers = call.headers(token: configuration.token)
+        var headers = call.headers(token: token)
         if isOfCluster { headers[Nodes.clusterField] = nodes.cluster }
         let request = HTTPClientRequest(
             method: call.method,

@@ -14,9 +14,11 @@
 public struct TandemError: Error, Hashable, Sendable {
     /// The kinds of failure. Later versions may add more.
     public struct Code: Hashable, Sendable, CustomStringConvertible {
-        /// The cluster rejected the call, and a retry would fail too; see `problem`. Nothing was stored.
+        /// The cluster rejected the call (see `problem`), or its certificate is invalid. Nothing was stored, and a
+        /// retry would fail too.
         public static let rejected = Code("rejected")
-        /// No primary, quorum, connection or disk space was available in time. Nothing was stored; a retry is safe.
+        /// No primary, quorum, connection or disk space was available in time, or a rate limit was exceeded. Nothing
+        /// was stored; a retry is safe.
         public static let unavailable = Code("unavailable")
         /// The message may or may not be stored.
         public static let outcomeUnknown = Code("outcomeUnknown")
@@ -39,6 +41,10 @@ public struct TandemError: Error, Hashable, Sendable {
     public let message: String
     /// The server's error response, if there was one.
     public let problem: ProblemDetails?
+    var isTLSFailure = false
+
+    /// Whether the cause is the token or a certificate.
+    package var isAccessFailure: Bool { isTLSFailure || [401, 403].contains(problem?.status) }
 
     /// Creates an error, for tests and mock clients.
     public init(_ code: Code, _ message: String, problem: ProblemDetails? = nil) {

@@ -27,7 +27,9 @@ enum ExitStatus: Int32, Sendable {
 }
 
 /// A command that failed, with a message for people.
-struct CommandFailure: Error {
+struct CommandFailure: Error, CustomStringConvertible {
     var status: ExitStatus
     var message: String
+
+    var description: String { message }
 }

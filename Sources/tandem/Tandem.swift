@@ -151,7 +151,7 @@ struct Tandem: AsyncParsableCommand {
                 end(with: error, variables: [])
             }
         } else {
-            StandardError.write(text)
+            StandardError.write(TokenText.redacting(text))
             if status == .usage {
                 for warning in UnknownVariables.warnings() { StandardError.write("\(warning).") }
                 if !variables.isEmpty {

@@ -81,7 +81,10 @@ final class ReceiveTests: TandemClientTestCase {
         }
         XCTAssertEqual(
             node.lines,
-            ["GET /messages?after=latest&limit=1 HTTP/1.1", "GET /messages?recipient=bob&after=41 HTTP/1.1"]
+            [
+                "GET /messages?recipient=bob&after=latest&limit=1 HTTP/1.1",
+                "GET /messages?recipient=bob&after=41 HTTP/1.1",
+            ]
         )
     }
 

@@ -3,6 +3,7 @@ import Messaging
 import Node
 import Replica
 import Security
+import TandemAPI
 
 /// `GET` and `POST /revocations`.
 extension AdministrationHandler {
@@ -10,7 +11,7 @@ extension AdministrationHandler {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let now = replica.time.seconds
         let current = replica.revocations.list.entries.filter { !$0.isObsolete(at: now) }
-        call.exchange.respond(.json(["revocations": current.map(RevocationReport.init)]))
+        call.exchange.respond(.json(RevocationsReport(current)))
     }
 
     func revoke(_ call: RoutedRequest) throws(Problem) {
@@ -44,21 +45,9 @@ extension AdministrationHandler {
             // Tokens that are issued after the response must be valid, so it waits for the next second.
             let now = replica.time
             let wait = now.seconds > revocation.through ? 0 : 1000 - Int(now.millisecondsSinceEpoch % 1000)
-            let response = Response.json(RevocationReport(revocation))
+            let response = Response.json(TokenRevocation(revocation))
             guard wait > 0 else { return pending.exchange.respond(response) }
             pending.exchange.park(until: .milliseconds(wait)) { response }
         }
-    }
-}
-
-private struct RevocationReport: Encodable {
-    var issuer: String
-    @OrNull var subject: String?
-    var through: UInt64
-
-    init(_ revocation: Revocation) {
-        issuer = revocation.issuer
-        subject = revocation.subject?.text
-        through = revocation.through
     }
 }

@@ -31,6 +31,8 @@ struct CallPlan {
     private var silent: [String] = []
     /// An answer of this round. It explains more than a missing one.
     private var answer: TandemError?
+    /// A certificate error in this round. It ends the call unless another node responds.
+    private var tlsFailure: TandemError?
 
     init(_ call: Call, nodes: [String]) {
         precondition(!nodes.isEmpty, "a call needs a node")
@@ -70,6 +72,10 @@ struct CallPlan {
         let error = TandemError(failure, of: call)
         let isOver = failure.code == .cancelled || failure.code == .closed
         if error.code == .outcomeUnknown, call.isRepeatable, !isOver { return doubt(because: error) }
+        if error.isTLSFailure, error.code == .rejected {
+            tlsFailure = error
+            return next(because: answer ?? error)
+        }
         guard error.code == .unavailable else { return .fail(certain(error)) }
         guard failure.code == .refused else { return next(because: answer ?? error) }
         silent.append(Nodes.base(of: url))
@@ -97,12 +103,13 @@ struct CallPlan {
         guard place == nodes.count else {
             return .attempt(url: nodes[place] + call.target, after: .zero, because: error)
         }
+        if let tlsFailure, answer == nil { return .fail(certain(tlsFailure)) }
         let wait = max(pause, askedPause)
         place = 0
         pause = min(pause * 2, Self.lastPause)
         askedPause = .zero
         silent = []
-        answer = nil
+        (answer, tlsFailure) = (nil, nil)
         return .attempt(url: firstURL, after: wait, because: error)
     }
 
@@ -116,7 +123,7 @@ struct CallPlan {
         }
         guard let target, target.hasPrefix("http://") || target.hasPrefix("https://") else { return nil }
         // A token for an encrypted connection must not be sent over another one.
-        return url.hasPrefix("https://") && !target.hasPrefix("https://") ? nil : target
+        return Nodes.isHTTPS(url) && !Nodes.isHTTPS(target) ? nil : target
     }
 
     private static func retryAfter(_ response: HTTPClientResponse) -> Duration {

@@ -63,6 +63,11 @@ final class Nodes: Sendable {
         return withoutTrailingSlash(text.contains("://") ? String(text) : "http://\(text)")
     }
 
+    /// Whether `url` is unencrypted although the client was given only encrypted ones.
+    func isDowngrade(_ url: String) -> Bool { !Self.isHTTPS(url) && listed.allSatisfy(Self.isHTTPS) }
+
+    static func isHTTPS(_ url: String) -> Bool { url.prefix(8).lowercased() == "https://" }
+
     static func withoutTrailingSlash(_ url: String) -> String {
         url.hasSuffix("/") ? String(url.dropLast()) : url
     }

@@ -35,10 +35,12 @@ extension TandemError {
             case .closed where !(call.isWrite && failure.mayHaveBeenReceived): .closed
             case .cancelled where !(call.isWrite && failure.mayHaveBeenReceived): .cancelled
             case _ where call.isWrite && failure.mayHaveBeenReceived: .outcomeUnknown
+            case _ where failure.tlsFailure != nil: .rejected
             case .responseTooLarge: .invalidResponse
             default: .unavailable
             }
         self.init(code, failure.message)
+        isTLSFailure = failure.tlsFailure != nil
     }
 }
 

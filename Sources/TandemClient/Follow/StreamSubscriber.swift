@@ -8,6 +8,7 @@ actor StreamSubscriber {
     static let streaming = HTTPClientRequest.Streaming(mediaType: "text/event-stream", silenceMax: .seconds(20))
 
     private let client: TandemClient
+    private let decoder = JSONDecoder()
     private let recipient: String?
     private let sender: String?
     /// Messages up to here were fetched.
@@ -107,7 +108,6 @@ actor StreamSubscriber {
     }
 
     private func handle(_ events: [EventReader.Event]) throws {
-        let decoder = JSONDecoder()
         for event in events {
             if let id = event.id {
                 lastEvent = id
@@ -116,19 +116,26 @@ actor StreamSubscriber {
             guard !event.data.isEmpty else { continue }
             switch event.name {
             case "message":
-                do {
-                    fetched.append(try decoder.decode(Message.self, from: Data(event.data)))
-                } catch {
-                    throw TandemError(.invalidResponse, "failed to decode a stream event: \(error)")
-                }
+                fetched.append(try decode(event))
                 isFruitful = true
-            case "gap":
-                let problem = ProblemDetails(firstKept: after &+ 1)
-                failure = TandemError(.rejected, "\(problem.title): \(problem.detail ?? "")", problem: problem)
-                return
+            case "gap": return fail(with: ProblemDetails(firstKept: after &+ 1))
+            // With a provider, the reconnection gets a new token.
+            case "unauthorized" where client.configuration.tokenProvider == nil: return fail(with: try decode(event))
             // Later releases may send other events.
             default: break
             }
         }
+    }
+
+    private func decode<Value: Decodable>(_ event: EventReader.Event) throws -> Value {
+        do {
+            return try decoder.decode(Value.self, from: Data(event.data))
+        } catch {
+            throw TandemError(.invalidResponse, "failed to decode a stream event: \(error)")
+        }
+    }
+
+    private func fail(with problem: ProblemDetails) {
+        failure = TandemError(.rejected, "\(problem.title): \(problem.detail ?? "")", problem: problem)
     }
 }

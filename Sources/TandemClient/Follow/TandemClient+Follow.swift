@@ -13,6 +13,9 @@ extension TandemClient {
     /// resume, pass the last id received as `after`. If later messages were deleted, it throws `.rejected` with the
     /// oldest retained id in `problem.firstId`. Cancelling the task ends the sequence without an error.
     ///
+    /// If the token expires or is revoked, the sequence resumes with a new one from `Configuration.tokenProvider`.
+    /// Without a provider, it throws `.rejected`.
+    ///
     /// The stream applies backpressure, and skips messages that expire before the caller consumes them.
     ///
     /// - Parameters:
@@ -61,6 +64,6 @@ extension TandemClient {
         recipient: String? = nil,
         sender: String? = nil
     ) async throws(TandemError) -> AsyncThrowingStream<Message, any Error> {
-        follow(recipient: recipient, sender: sender, after: try await latestID())
+        follow(recipient: recipient, sender: sender, after: try await latestID(recipient: recipient, sender: sender))
     }
 }

@@ -36,6 +36,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public let clock: Clock
     /// The node's disk.
     public let storage: Storage
+    /// The state of TLS and tokens, or nil from older nodes.
+    public let security: Security?
     /// Problems that need an operator's attention. Empty if the node is healthy.
     public let problems: [Problem]
 
@@ -119,6 +121,14 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
         public let damagedEntries: UInt64
         /// The number of entries repaired from peers since startup.
         public let repairedEntries: UInt64
+    }
+
+    /// The state of TLS and tokens on a node.
+    public struct Security: Hashable, Codable, Sendable {
+        /// `off`, `on`, or `mixed` if the node has a secret but also accepts insecure requests.
+        public let mode: String
+        /// The fingerprints of the secret's generations, the signer first.
+        public let generations: [String]
     }
 
     /// A problem that needs an operator's attention.

@@ -32,7 +32,7 @@ struct BenchLoad: Sendable {
     func run(clients: Int, for duration: Duration) async -> BenchFigures {
         let threads = (clients + Self.clientsPerThread - 1) / Self.clientsPerThread
         let senders = (0..<threads).map { _ in
-            HTTPClient(name: "bench", connectionsPerHostMax: Self.clientsPerThread)
+            HTTPClient(name: "bench", connectionsPerHostMax: Self.clientsPerThread, tls: finder.configuration.tls)
         }
         defer { for sender in senders { sender.close() } }
         let start = ContinuousClock.now
@@ -51,22 +51,15 @@ struct BenchLoad: Sendable {
     private func send(_ number: Int, with sender: HTTPClient, until end: ContinuousClock.Instant) async -> BenchFigures
     {
         var figures = BenchFigures()
-        var url = await primary()
         let body = body(of: number)
+        var prepared = await primaryRequest(body)
         while ContinuousClock.now < end {
-            guard let target = url else {
+            guard let request = prepared else {
                 figures.fail("no primary was found")
                 try? await Task.sleep(for: Self.pauseAfterFailure)
-                url = await primary()
+                prepared = await primaryRequest(body)
                 continue
             }
-            let request = HTTPClientRequest(
-                method: .post,
-                url: target + "/messages",
-                headers: [.contentType: "application/json"],
-                body: body,
-                timeout: timeout
-            )
             let start = ContinuousClock.now
             do throws(HTTPClientError) {
                 let response = try await sender.send(request)
@@ -79,12 +72,20 @@ struct BenchLoad: Sendable {
                 figures.fail("\(error.code)")
             }
             try? await Task.sleep(for: Self.pauseAfterFailure)
-            url = await primary()
+            prepared = await primaryRequest(body)
         }
         return figures
     }
 
-    private func primary() async -> String? { try? await finder.status().leader?.url }
+    /// Nil if no primary is known. The status call also renews a rejected token.
+    private func primaryRequest(_ body: [UInt8]) async -> HTTPClientRequest? {
+        guard let url = try? await finder.status().leader?.url else { return nil }
+        var headers: HTTPFields = [.contentType: "application/json"]
+        if let token = try? await finder.token(for: url, before: .now + timeout) {
+            headers[.authorization] = "Bearer \(token)"
+        }
+        return HTTPClientRequest(method: .post, url: url + "/messages", headers: headers, body: body, timeout: timeout)
+    }
 
     /// Each client writes to a recipient of its own.
     private func body(of number: Int) -> [UInt8] {

@@ -53,7 +53,7 @@ extension Member {
 
         func run() async throws {
             try await cluster.withClient { client in
-                let status = try await client.status(of: node.text)
+                let status = try await client.status(of: cluster.credentials.url(for: node))
                 let isFounding = status.problems.contains {
                     ["forming", "different-members", "not-a-member"].contains($0.name)
                 }

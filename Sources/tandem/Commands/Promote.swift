@@ -30,6 +30,8 @@ struct Promote: AsyncParsableCommand {
     )
     var timeout = Duration.seconds(15)
 
+    @OptionGroup var credentials: CredentialOptions
+
     @Flag(help: "Promote the node even if acknowledged messages may be missing.")
     var acceptLoss = false
 
@@ -46,10 +48,11 @@ struct Promote: AsyncParsableCommand {
     }
 
     func run() async throws {
-        try await ClientOptions.withClient(urls: [url.text], timeout: timeout) { client in
+        let (node, configuration) = try (credentials.url(for: url), credentials.configuration(timeout: timeout))
+        try await ClientOptions.withClient(urls: [node], configuration: configuration) { client in
             let epoch = try await client.status().cluster.epoch
             let promotion = try await client.promote(in: epoch, acceptingLoss: acceptLoss)
-            try StandardOutput.print("Promoted the node at \(url.text) to sole voter, in epoch \(promotion.epoch).")
+            try StandardOutput.print("Promoted the node at \(node) to sole voter, in epoch \(promotion.epoch).")
             if let last = promotion.mayLackAfter {
                 try StandardOutput.print(
                     "Acknowledged messages with ids above \(last) may be missing. So may recent token revocations: "

@@ -120,7 +120,7 @@ struct Receive: AsyncParsableCommand {
                 // Whatever happens to the cluster meanwhile, this continues until it is interrupted.
                 try await Task.sleep(for: .milliseconds(200))
             } catch let error as TandemError {
-                place = try await Self.passGap(error, with: client)
+                place = try await passGap(error, with: client)
             }
         }
     }
@@ -138,7 +138,7 @@ struct Receive: AsyncParsableCommand {
         let start = try await startID(with: client)
         if after != .latest, last == nil { return start }
         do {
-            let latest = try await client.latestID()
+            let latest = try await client.latestID(recipient: to, sender: from)
             guard latest > start else { return start }
             var messages: [Message] = []
             var end = latest + 1
@@ -190,7 +190,7 @@ struct Receive: AsyncParsableCommand {
                     message: "\(error.message)\nPrinted up to id \(place). Resume with --after \(place)."
                 )
             } catch let error as TandemError {
-                place = try await Self.passGap(error, with: client)
+                place = try await passGap(error, with: client)
             }
         }
     }

@@ -18,7 +18,12 @@ struct Status: AsyncParsableCommand {
     var json = false
 
     func run() async throws {
-        let survey = ClusterSurvey(urls: cluster.urls, areGuesses: cluster.url.isEmpty)
+        let configuration = try cluster.credentials.configuration(timeout: cluster.timeout)
+        let survey = ClusterSurvey(
+            urls: try cluster.urls(),
+            areGuesses: cluster.url.isEmpty,
+            configuration: configuration
+        )
         guard watch else {
             let reports = await survey.reports(within: min(cluster.timeout, .seconds(2)))
             try StandardOutput.print(try text(of: reports))
@@ -43,6 +48,7 @@ struct Status: AsyncParsableCommand {
 
     private static func failure(in reports: [NodeReport]) -> CommandFailure? {
         let statuses = reports.compactMap(\.status)
+        if statuses.isEmpty, let denial = reports.compactMap(\.denial).first { return CommandFailure(denial) }
         if statuses.isEmpty { return CommandFailure(status: .tryAgain, message: "no node is reachable") }
         if statuses.allSatisfy({ $0.leader == nil }) {
             return CommandFailure(status: .tryAgain, message: "no node reports a primary")

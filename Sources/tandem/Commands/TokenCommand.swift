@@ -6,8 +6,8 @@ import Security
 struct TokenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "token",
-        abstract: "Create tokens and application keys.",
-        subcommands: [New.self, Key.self]
+        abstract: "Create or revoke tokens and application keys.",
+        subcommands: [New.self, Key.self, Revoke.self]
     )
 
     struct SecretOption: ParsableArguments {

@@ -25,8 +25,9 @@ struct EnvironmentArguments {
         var added: [String] = []
         for option in options {
             let variable = Self.variable(for: option.name)
+            let flags = ([option.name] + CredentialOptions.alternatives[option.name, default: []]).map { "--\($0)" }
             guard let value = try environment(variable), !value.isEmpty,
-                !given.contains(where: { $0 == option.flag || $0.hasPrefix(option.flag + "=") })
+                !given.contains(where: { word in flags.contains { word == $0 || word.hasPrefix($0 + "=") } })
             else { continue }
             switch option.kind {
             case .flag:

@@ -3,7 +3,8 @@ import TandemClient
 
 /// The cluster that a client command uses.
 struct ClientOptions: ParsableArguments {
-    private static let usualURLs = ["http://127.0.0.1:12345", "http://127.0.0.1:12346"]
+    private static let usualAddresses = ["127.0.0.1:12345", "127.0.0.1:12346"]
+    private static let usualURLs = usualAddresses.map { "http://\($0)" }
 
     @Option(
         help: ArgumentHelp(
@@ -26,8 +27,10 @@ struct ClientOptions: ParsableArguments {
     )
     var timeout = Duration.seconds(15)
 
-    var urls: [String] {
-        url.isEmpty ? Self.usualURLs : url.map(\.text)
+    @OptionGroup var credentials: CredentialOptions
+
+    func urls() throws -> [String] {
+        try (url.isEmpty ? Self.usualAddresses.map(BaseURL.init(parsing:)) : url).map(credentials.url(for:))
     }
 
     func validate() throws {
@@ -41,17 +44,16 @@ struct ClientOptions: ParsableArguments {
         look: String = CommandFailure.usualLook,
         _ body: (TandemClient) async throws -> Void
     ) async throws {
-        try await Self.withClient(urls: urls, timeout: timeout, look: look, body)
+        let configuration = try credentials.configuration(timeout: timeout)
+        try await Self.withClient(urls: urls(), configuration: configuration, look: look, body)
     }
 
     static func withClient(
         urls: [String],
-        timeout: Duration,
+        configuration: TandemClient.Configuration,
         look: String = CommandFailure.usualLook,
         _ body: (TandemClient) async throws -> Void
     ) async throws {
-        var configuration = TandemClient.Configuration()
-        configuration.timeout = timeout
         let notice = WaitNotice()
         let client = TandemClient(urls: urls, configuration: configuration) { notice.note($0) }
         let watch = Task { await notice.watch() }
@@ -80,6 +82,9 @@ extension CommandFailure {
         case .outcomeUnknown:
             let advice = "The operation may have succeeded. Before you retry, check with \(look)."
             self.init(status: .uncertain, message: "\(error.message)\n\(advice)")
+        case .rejected where ["token-missing", "tls-required"].contains(error.problem?.name):
+            let advice = "Pass --token or --token-file, and --ca. On a node, --secret FILE is enough."
+            self.init(status: .refused, message: "\(error.message)\n\(advice)")
         default: self.init(status: .refused, message: "\(error.message)")
         }
     }

@@ -5,6 +5,10 @@ struct NodeReport: Encodable, Sendable {
     var url: String
     var status: ClusterStatus?
     var error: String?
+    /// The error, if its cause is the token or a certificate.
+    var denial: TandemError?
+
+    private enum CodingKeys: CodingKey { case url, status, error }
 }
 
 /// Asks all nodes of a cluster at the same time, those given and those that they name, so that missing nodes cost their
@@ -13,6 +17,7 @@ struct ClusterSurvey {
     let urls: [String]
     /// Whether the URLs are defaults. A default that does not answer is not listed, if other nodes name the members.
     let areGuesses: Bool
+    let configuration: TandemClient.Configuration
 
     /// The reports in the order of the URLs, followed by nodes that only others named.
     ///
@@ -37,7 +42,7 @@ struct ClusterSurvey {
             var asked: Set<String> = []
             func ask(_ urls: [String]) {
                 for url in urls where asked.insert(url).inserted {
-                    group.addTask { await Self.ask(url, within: timeout) }
+                    group.addTask { await self.ask(url, within: timeout) }
                 }
             }
             ask(urls)
@@ -50,17 +55,18 @@ struct ClusterSurvey {
         }
     }
 
-    private static func ask(_ url: String, within timeout: Duration) async -> NodeReport {
-        var configuration = TandemClient.Configuration()
+    private func ask(_ url: String, within timeout: Duration) async -> NodeReport {
+        var configuration = configuration
         configuration.timeout = timeout
         configuration.connectTimeout = timeout
-        let client = TandemClient(urls: [url], configuration: configuration)
+        // The given URLs decide whether the token may be sent unencrypted.
+        let client = TandemClient(urls: urls, configuration: configuration)
         defer { client.close() }
         do {
             // Asks once, because the question is whether this node answers now.
             return NodeReport(url: url, status: try await client.status(of: url))
         } catch {
-            return NodeReport(url: url, error: error.message)
+            return NodeReport(url: url, error: error.message, denial: error.isAccessFailure ? error : nil)
         }
     }
 

@@ -13,7 +13,8 @@ struct StatusTable {
 
     private func row(_ report: NodeReport) -> [String] {
         guard let status = report.status else {
-            return [name(of: report.url) ?? "?", "no answer"] + Array(repeating: "-", count: 8) + [report.url]
+            let role = report.denial == nil ? "no answer" : "no access"
+            return [name(of: report.url) ?? "?", role] + Array(repeating: "-", count: 8) + [report.url]
         }
         return [
             status.node.id, status.role, status.state, "\(status.term)", "\(status.lastIndex)", "\(status.commitIndex)",

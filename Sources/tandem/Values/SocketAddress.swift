@@ -28,7 +28,7 @@ struct SocketAddress: Hashable, Sendable {
     }
 
     /// Whether only programs on this machine can reach it.
-    var isLoopback: Bool { host == "localhost" || host == "::1" || host.hasPrefix("127.") }
+    var isLoopback: Bool { authority.isLoopback }
 
     /// Whether it stands for every address of this machine, so that peers can't use it.
     var isWildcard: Bool { authority.isWildcard }

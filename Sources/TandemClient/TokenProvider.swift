@@ -1,0 +1,80 @@
+import Synchronization
+
+/// Supplies a client with short-lived tokens.
+///
+/// ```swift
+/// configuration.tokenProvider = TokenProvider { try await accounts.tandemToken() }
+/// ```
+///
+/// The client fetches a token before its first call, and again when a node rejects it with 401. It then repeats the
+/// request once. Concurrent calls share one fetch. All tokens must have the same issuer and subject, because
+/// idempotency keys are scoped to them.
+public final class TokenProvider: Hashable, Sendable {
+    private typealias Outcome = Result<String, TandemError>
+
+    private struct State {
+        var token: String?
+        /// Identifies the current fetch, so that the late result of an earlier one is ignored.
+        var round = 0
+        var tasks: [Task<Void, Never>] = []
+        var waiters: [AsyncStream<Outcome>.Continuation] = []
+    }
+
+    private let fetch: @Sendable () async throws -> String
+    private let state = Mutex(State())
+
+    /// Creates a provider. If `fetch` throws or exceeds the call's timeout, the call fails with `.unavailable`.
+    public init(_ fetch: @escaping @Sendable () async throws -> String) { self.fetch = fetch }
+
+    /// Providers compare by identity.
+    public static func == (left: TokenProvider, right: TokenProvider) -> Bool { left === right }
+
+    /// Hashes the provider's identity.
+    public func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
+
+    /// Discards a rejected token, unless another call has already replaced it.
+    func discard(_ token: String) {
+        state.withLock { if $0.token == token { $0.token = nil } }
+    }
+
+    func token(before deadline: ContinuousClock.Instant) async throws(TandemError) -> String {
+        if let token = state.withLock({ $0.token }) { return token }
+        let (outcomes, waiter) = AsyncStream.makeStream(of: Outcome.self)
+        state.withLock { state in
+            if let token = state.token {
+                waiter.yield(.success(token))
+            } else {
+                state.waiters.append(waiter)
+                if state.tasks.isEmpty { state.tasks = start(state.round, before: deadline) }
+            }
+        }
+        for await outcome in outcomes { return try outcome.get() }
+        throw TandemError(.cancelled, "the task was cancelled while waiting for a token")
+    }
+
+    /// The tasks are unstructured, so the deadline holds even if `fetch` ignores cancellation.
+    private func start(_ round: Int, before deadline: ContinuousClock.Instant) -> [Task<Void, Never>] {
+        let work = Task {
+            do {
+                finish(round, .success(try await fetch()))
+            } catch {
+                finish(round, .failure(TandemError(.unavailable, "failed to get a token: \(error)")))
+            }
+        }
+        let timer = Task {
+            try? await Task.sleep(until: deadline)
+            finish(round, .failure(TandemError(.unavailable, "timed out waiting for the token provider")))
+        }
+        return [work, timer]
+    }
+
+    private func finish(_ round: Int, _ outcome: Outcome) {
+        let finished = state.withLock { state in
+            guard state.round == round else { return State() }
+            defer { state = State(token: try? outcome.get(), round: round + 1) }
+            return state
+        }
+        for task in finished.tasks { task.cancel() }
+        for waiter in finished.waiters { waiter.yield(outcome) }
+    }
+}

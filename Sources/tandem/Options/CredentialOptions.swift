@@ -1,0 +1,87 @@
+import ArgumentParser
+import Security
+import Synchronization
+import TandemClient
+
+/// How a client command authenticates, and which certificates it trusts.
+struct CredentialOptions: ParsableArguments {
+    @Option(help: "The token. Other users can see arguments, so prefer TANDEM_TOKEN or --token-file.")
+    var token: String?
+
+    @Option(help: ArgumentHelp("A file that contains the token. Reread if the token is rejected.", valueName: "file"))
+    var tokenFile: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Trust only the CAs in this file, such as tandem.secret.ca.pem. (default: the system's CAs)",
+            valueName: "file"
+        )
+    )
+    var ca: String?
+
+    @Option(help: ArgumentHelp("The cluster's secret file, instead of an admin token and --ca.", valueName: "file"))
+    var secret: String?
+
+    /// For each option, the others that override its environment variable if they are on the command line.
+    static let alternatives = [
+        "token": ["token-file", "secret"], "token-file": ["token", "secret"], "ca": ["secret"],
+    ]
+
+    /// In seconds. Longer than any benchmark, so that none measures a renewal.
+    private static let mintedLifetime: UInt64 = 15 * 60
+    /// libcurl opens the CA file for each connection, so it must exist until the process exits.
+    private static let memoryFiles = Mutex<[MemoryFile]>([])
+
+    func validate() throws {
+        if token != nil, tokenFile != nil { throw ValidationError("--token can't be combined with --token-file.") }
+        if let token, TokenText.trimmed(token) == nil { throw ValidationError("--token \(TokenText.rule).") }
+    }
+
+    /// The URL to connect to. Credentials imply TLS, except for a token with an explicit `http://` on this machine.
+    func url(for node: BaseURL) throws -> String {
+        if ca != nil || secret != nil { return node.httpsText }
+        guard token != nil || tokenFile != nil else { return node.text }
+        if node.isHTTPS || !node.hasScheme { return node.httpsText }
+        guard node.isLoopback else {
+            let message = "\(node.text) would send the token unencrypted. Use \(node.httpsText)."
+            throw CommandFailure(status: .usage, message: message)
+        }
+        return node.text
+    }
+
+    func configuration(timeout: Duration) throws -> TandemClient.Configuration {
+        var configuration = TandemClient.Configuration()
+        configuration.timeout = timeout
+        configuration.authoritiesFile = ca
+        if let secret, ca == nil {
+            let file = try MemoryFile(SecretFile(path: secret).read().authorities)
+            Self.memoryFiles.withLock { $0.append(file) }
+            (configuration.authoritiesFile, configuration.serverName) = (file.path, TLSName.node)
+        }
+        // Files are also read here, so that an invalid one is a permanent failure.
+        if let token {
+            configuration.token = TokenText.trimmed(token)
+        } else if let tokenFile {
+            let contents = try TokenText.read(tokenFile)
+            configuration.token = contents.token
+            if contents.isRereadable {
+                configuration.tokenProvider = TokenProvider { try TokenText.read(tokenFile).token }
+            }
+        } else if let secret {
+            configuration.token = try Self.adminToken(secret)
+            configuration.tokenProvider = TokenProvider { try Self.adminToken(secret) }
+        }
+        return configuration
+    }
+
+    private static func adminToken(_ path: String) throws -> String {
+        let now = TokenClaims.now
+        let claims = TokenClaims(
+            subject: "tandem-cli",
+            scopes: [.admin],
+            issuedAt: now,
+            expiresAt: now + mintedLifetime
+        )
+        return try JWT.sign(claims, with: SecretFile(path: path).read())
+    }
+}

@@ -1,0 +1,35 @@
+import Glibc
+
+/// Reads tokens from options and files, and keeps them out of error messages.
+enum TokenText {
+    static let rule = "must contain only the token, as printed by tandem token new"
+    private static let bytesMax = 16 << 10
+
+    /// The token without surrounding whitespace, or nil if the text can't be a token.
+    static func trimmed(_ text: String) -> String? {
+        let words = text.split { $0.isWhitespace || $0 == "\u{FEFF}" }
+        return words.count == 1 && words[0].utf8.allSatisfy { 0x21...0x7E ~= $0 } ? String(words[0]) : nil
+    }
+
+    /// Reads a file or a pipe. Only a file can be read again.
+    static func read(_ path: String) throws(CommandFailure) -> (token: String, isRereadable: Bool) {
+        func unreadable() -> CommandFailure {
+            let cause = String(cString: strerror(errno))
+            return CommandFailure(status: .refused, message: "can't read \(path) (\(cause)): check --token-file")
+        }
+        guard let file = fopen(path, "re") else { throw unreadable() }
+        defer { fclose(file) }
+        var bytes = [UInt8](repeating: 0, count: bytesMax)
+        let count = Int(fread(&bytes, 1, numericCast(bytesMax), file))
+        guard ferror(file) == 0 else { throw unreadable() }
+        guard count < bytesMax, let token = trimmed(String(decoding: bytes[..<count], as: UTF8.self)) else {
+            throw CommandFailure(status: .refused, message: "the token file \(path) \(rule)")
+        }
+        return (token, ftell(file) >= 0)
+    }
+
+    /// Hides JWTs and PEM blocks. Errors quote invalid arguments, and users pass these in place of file names.
+    static func redacting(_ text: String) -> String {
+        text.replacing(/eyJ[\w-]{10,512}\.[\w-]+\.[\w-]+|-----BEGIN [\s\S]*-----END [\w ]+-----/, with: "[redacted]")
+    }
+}

@@ -1,0 +1,87 @@
+import HTTPClient
+import HTTPTypes
+import SocketTestSupport
+import Synchronization
+import XCTest
+
+@testable import TandemClient
+
+final class CredentialTests: TandemClientTestCase {
+    /// Supplies the tokens 1, 2, and so on.
+    private func countingProvider(limit: Int = .max) -> TokenProvider {
+        let count = Atomic(0)
+        return TokenProvider {
+            let number = count.add(1, ordering: .relaxed).newValue
+            guard number <= limit else { throw CancellationError() }
+            return "\(number)"
+        }
+    }
+
+    private func sendFailure(_ client: TandemClient) async throws -> TandemError {
+        try await failure { () throws(TandemError) in try await client.send(from: "a", to: "b", content: "c") }
+    }
+
+    func testConcurrentCallsShareOneRenewal() async throws {
+        let node = try node { _, request in
+            request.field("Authorization") == "Bearer 2" ? .json(#"{"version":"1"}"#) : .problem(401, "token-expired")
+        }
+        let client = client(node.url) { $0.tokenProvider = countingProvider(limit: 2) }
+        for call in (1...10).map({ _ in Task { try await client.version() } }) {
+            let version = try await call.value
+            XCTAssertEqual(version, "1")
+        }
+    }
+
+    func testOnlyA401IsRepeatedAndOnlyOnce() async throws {
+        for (status, requests) in [(401, 2), (403, 1)] {
+            let node = try node { _, _ in .problem(status, "denied", members: #","scope":"send:a""#) }
+            let error = try await sendFailure(client(node.url) { $0.tokenProvider = countingProvider() })
+            XCTAssertEqual(error.code, .rejected)
+            XCTAssertEqual(error.problem?.scope, "send:a")
+            XCTAssertEqual(node.lines.count, requests)
+        }
+    }
+
+    func testAFailedRenewalKeepsAnUnknownOutcome() async throws {
+        let node = try node { number, _ in
+            number == 1 ? .problem(504, "timed-out", outcome: "unknown") : .problem(401, "token-expired")
+        }
+        let client = client(node.url) { $0.tokenProvider = countingProvider(limit: 1) }
+        let codes = try await [sendFailure(client).code, sendFailure(client).code]
+        XCTAssertEqual(codes, [.outcomeUnknown, .unavailable])
+    }
+
+    func testAHungProviderTimesOut() async throws {
+        let client = client(try deadURL()) {
+            $0.timeout = .milliseconds(50)
+            $0.tokenProvider = TokenProvider {
+                try await Task.sleep(for: .seconds(60))
+                return "late"
+            }
+        }
+        let error = try await sendFailure(client)
+        XCTAssertEqual(error, TandemError(.unavailable, "timed out waiting for the token provider"))
+    }
+
+    func testAnHTTPSClientSendsNoTokenOverPlainHTTP() async throws {
+        let plain = try node { _, _ in .problem(403, "tls-required") }
+        let client = client(try deadURL().replacing("http:", with: "HTTPS:")) { $0.token = "token" }
+        _ = try await failure { () throws(TandemError) in try await client.status(of: plain.url) }
+        XCTAssertNil(try XCTUnwrap(plain.lastRequest).field("Authorization"))
+    }
+
+    func testATLSFailureEndsTheCallOnlyIfNoOtherNodeResponds() {
+        var untrusted = HTTPClientError(.couldNotConnect, "untrusted", mayHaveBeenReceived: false)
+        untrusted.tlsFailure = .untrusted
+        var plan = CallPlan(Call(.get, "/status", isWrite: false), nodes: ["https://a", "https://b"])
+        let busy = HTTPClientResponse(status: .serviceUnavailable, headers: [:], body: [])
+        for result in [Result.failure(untrusted), .success(busy), .failure(untrusted)] {
+            guard case .attempt = plan.step(after: result, from: "https://a") else { return XCTFail("no retry") }
+        }
+        let refused = HTTPClientError(.refused, "refused", mayHaveBeenReceived: false)
+        guard case .fail(let error) = plan.step(after: .failure(refused), from: "https://b") else {
+            return XCTFail("the call continues")
+        }
+        XCTAssertEqual(error.description, "rejected: untrusted")
+    }
+}
