@@ -218,7 +218,8 @@ let package = Package(
         .testTarget(
             name: "AcceptanceTests",
             dependencies: [
-                "HTTPClient", "OpenAPITestSupport", "ProcessTestSupport", "TandemClient", "TandemTesting", httpTypes,
+                "HTTPClient", "OpenAPITestSupport", "ProcessTestSupport", "Security", "TandemClient", "TandemTesting",
+                httpTypes,
             ],
             path: "Tests/System/Acceptance",
             swiftSettings: rules

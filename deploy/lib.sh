@@ -20,6 +20,8 @@ usage_error() {
 
 # Keeps the processes that a script starts away from a cluster that the caller's environment names.
 unset_cluster_variables() { unset TANDEM_URL TANDEM_JOIN TANDEM_VOTER TANDEM_WITNESS TANDEM_ADVERTISE; }
+# No script needs the credentials of the caller's cluster.
+unset TANDEM_SECRET TANDEM_TOKEN TANDEM_TOKEN_FILE TANDEM_CA TANDEM_TLS_CERT TANDEM_TLS_KEY TANDEM_PROXY
 
 # Asks a node on this machine: directly, also where http_proxy is set.
 ask() { curl --silent --noproxy '*' "$@"; }

@@ -98,7 +98,10 @@ package final class NodeProcess: Sendable {
         posix_spawnattr_setsigmask(&attributes, &noSignals)
 
         var pointers = words.map { strdup($0) } + [nil]
-        var environment = ProcessInfo.processInfo.environment.map { strdup("\($0.key)=\($0.value)") } + [nil]
+        // The security settings of the developer's own cluster would lock the test out.
+        let excluded = ["TANDEM_SECRET", "TANDEM_TLS_CERT", "TANDEM_TLS_KEY", "TANDEM_PROXY"]
+        let inherited = ProcessInfo.processInfo.environment.filter { !excluded.contains($0.key) }
+        var environment = inherited.map { strdup("\($0.key)=\($0.value)") } + [nil]
         defer { (pointers + environment).forEach { free($0) } }
         var processID: pid_t = 0
         let result = posix_spawnp(&processID, "setpriv", &actions, &attributes, &pointers, &environment)

@@ -9,11 +9,16 @@ struct StatusProbe: Sendable {
         var state: String
     }
 
-    private let client = HTTPClient(name: "testing")
+    private let client: HTTPClient
+
+    init(authoritiesFile: String?) {
+        client = HTTPClient(name: "testing", tls: authoritiesFile.map { HTTPClientTLS(authoritiesFile: $0) })
+    }
 
     /// A node's view of itself; nil if it does not answer.
-    func status(of url: String) async -> Status? {
-        guard let response = await get(url + "/status"), response.status == .ok else { return nil }
+    func status(of url: String, token: String?) async -> Status? {
+        let headers: HTTPFields = token.map { [.authorization: "Bearer \($0)"] } ?? [:]
+        guard let response = await get(url + "/status", headers: headers), response.status == .ok else { return nil }
         return try? JSONDecoder().decode(Status.self, from: Data(response.body))
     }
 
@@ -24,10 +29,10 @@ struct StatusProbe: Sendable {
 
     func close() { client.close() }
 
-    private func get(_ url: String) async -> HTTPClientResponse? {
+    private func get(_ url: String, headers: HTTPFields = [:]) async -> HTTPClientResponse? {
         // A missing answer is a result here: the node is down, paused or not listening yet.
         try? await client.send(
-            HTTPClientRequest(url: url, timeout: .seconds(1), connectTimeout: .milliseconds(500))
+            HTTPClientRequest(url: url, headers: headers, timeout: .seconds(1), connectTimeout: .milliseconds(500))
         )
     }
 }

@@ -1,4 +1,5 @@
 import Glibc
+import Synchronization
 
 /// Faults that a test can cause. Each call returns when it is done.
 extension ThrowawayCluster {
@@ -65,9 +66,10 @@ extension ThrowawayCluster {
     ///
     /// - Throws: `ThrowawayClusterError` if there is none within `time`.
     public func primary(within time: Duration = .seconds(30)) async throws -> String {
+        let token = adminToken.withLock { $0 }
         let primary = try await Deadline.poll(within: time) { () -> String? in
             for node in nodes where running(node) != nil {
-                if let status = await probe.status(of: url(of: node)), status.state == "leader",
+                if let status = await probe.status(of: url(of: node), token: token), status.state == "leader",
                     await probe.isReady(url(of: node))
                 {
                     return node

@@ -38,9 +38,14 @@ public final class ThrowawayCluster: Sendable {
     public var voters: [String] { nodes.filter { $0 != witness } }
     /// The directory with a folder for each node's data and log.
     public let directory: URL
+    /// The path of the secret file, or nil if the cluster is not secured.
+    public let secretFile: String?
+    /// The path of the CA file for clients, or nil if the cluster is not secured.
+    public let authoritiesFile: String?
 
-    let probe = StatusProbe()
-    private let binary: String
+    let probe: StatusProbe
+    let adminToken = Mutex<String?>(nil)
+    let binary: String
     /// The nodes that list each other.
     private let founders: [String]
     private let ports: PortReservation
@@ -84,6 +89,7 @@ public final class ThrowawayCluster: Sendable {
     package static func start(
         nodes: Int,
         witness: Bool,
+        secured: Bool = false,
         flags: [String] = [],
         places: [String: NodePlace],
         in directory: URL = FileManager.default.temporaryDirectory,
@@ -92,11 +98,16 @@ public final class ThrowawayCluster: Sendable {
         let cluster = try ThrowawayCluster(
             voters: nodes,
             witness: witness,
+            secured: secured,
             flags: flags,
             places: places,
             parent: directory
         )
         do {
+            if let file = cluster.secretFile {
+                let token = try await cluster.run(["secret", "new", file])
+                cluster.adminToken.withLock { $0 = token }
+            }
             for node in cluster.nodes { try await cluster.launch(node) }
             try await cluster.waitUntilServing(within: time)
         } catch {
@@ -109,6 +120,7 @@ public final class ThrowawayCluster: Sendable {
     private init(
         voters count: Int,
         witness hasWitness: Bool,
+        secured: Bool,
         flags: [String],
         places: [String: NodePlace],
         parent: URL
@@ -122,6 +134,9 @@ public final class ThrowawayCluster: Sendable {
         binary = try TandemBinary.locate()
         ports = try PortReservation(count: founders.count)
         directory = parent.appendingPathComponent("tandem-testing-\(UUID().uuidString)")
+        secretFile = secured ? directory.appendingPathComponent("tandem.secret").path : nil
+        authoritiesFile = secretFile.map { $0 + ".ca.pem" }
+        probe = StatusProbe(authoritiesFile: authoritiesFile)
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
     }
 
@@ -180,23 +195,32 @@ public final class ThrowawayCluster: Sendable {
 
     // MARK: Places
 
+    private var scheme: String { secretFile == nil ? "http://" : "https://" }
+
     /// The URL at which clients reach a node, such as `http://127.0.0.1:20123`.
     public func url(of node: String) -> String {
         if let late = joined.withLock({ $0.first { $0.name == node } }) {
-            return "http://127.0.0.1:\(late.ports.ports[0])"
+            return "\(scheme)127.0.0.1:\(late.ports.ports[0])"
         }
         guard let position = founders.firstIndex(of: node) else {
             preconditionFailure("no node \(node) in \(nodes)")
         }
-        return "http://\(places[node]?.host ?? "127.0.0.1"):\(ports.ports[position])"
+        return "\(scheme)\(places[node]?.host ?? "127.0.0.1"):\(ports.ports[position])"
     }
 
     /// The URLs at which clients reach the nodes, in the order of `nodes`.
     public var urls: [String] { nodes.map(url(of:)) }
 
-    /// Creates a client for one node, or for all nodes by default. `stop()` closes it.
+    /// Creates a client with all permissions, for one node or for all nodes by default. `stop()` closes it.
     public func client(for node: String? = nil) -> TandemClient {
-        let client = TandemClient(urls: node.map { [url(of: $0)] } ?? urls)
+        client(for: node, token: adminToken.withLock { $0 })
+    }
+
+    /// Creates a client that trusts the cluster's CA and sends the given token, if any. `stop()` closes it.
+    public func client(for node: String? = nil, token: String?) -> TandemClient {
+        var configuration = TandemClient.Configuration()
+        (configuration.token, configuration.authoritiesFile) = (token, authoritiesFile)
+        let client = TandemClient(urls: node.map { [url(of: $0)] } ?? urls, configuration: configuration)
         clients.withLock { $0.append(client) }
         return client
     }
@@ -250,6 +274,7 @@ public final class ThrowawayCluster: Sendable {
         var arguments = (places[node]?.launcher ?? []) + [binary]
         arguments += ["serve", "--id", node] + addressFlags(of: node)
         arguments += ["--data", dataDirectory(of: node).path]
+        if let secretFile { arguments += ["--secret", secretFile] }
         let joining = joinFlags.withLock { $0[node] }
         arguments += joining ?? []
         for other in founders where joining == nil {
@@ -261,7 +286,7 @@ public final class ThrowawayCluster: Sendable {
     private func addressFlags(of node: String) -> [String] {
         let url = url(of: node)
         guard let place = places[node], place.name != nil, let port = url.split(separator: ":").last else {
-            return ["--listen", String(url.dropFirst("http://".count))]
+            return ["--listen", String(url.dropFirst(scheme.count))]
         }
         return ["--listen", "0.0.0.0:\(port)", "--host", place.host]
     }

@@ -1,15 +1,27 @@
 // Sends and follows messages with TandemClient:
 //   messages-example send alice bob "hello"
 //   messages-example follow bob last-id.txt   prints new messages; resumes after the id saved in last-id.txt
-// TANDEM_URL is a comma-separated list of node URLs.
+// TANDEM_URL is a comma-separated list of node URLs. A secured cluster needs https URLs, TANDEM_TOKEN and TANDEM_CA.
 import Foundation
 import TandemClient
 
 @main
 enum Messages {
     static func main() async throws {
-        let nodes = ProcessInfo.processInfo.environment["TANDEM_URL"] ?? "http://127.0.0.1:12345,http://127.0.0.1:12346"
-        let client = TandemClient(urls: nodes.split(separator: ",").map(String.init))
+        do {
+            try await run(environment: ProcessInfo.processInfo.environment)
+        } catch {
+            try FileHandle.standardError.write(contentsOf: Data("\(error)\n".utf8))
+            exit(1)
+        }
+    }
+
+    static func run(environment: [String: String]) async throws {
+        var configuration = TandemClient.Configuration()
+        configuration.token = environment["TANDEM_TOKEN"]
+        configuration.authoritiesFile = environment["TANDEM_CA"]
+        let nodes = environment["TANDEM_URL"] ?? "http://127.0.0.1:12345,http://127.0.0.1:12346"
+        let client = TandemClient(urls: nodes.split(separator: ",").map(String.init), configuration: configuration)
         defer { client.close() }
         let words = Array(CommandLine.arguments.dropFirst())
         if words.first == "send", words.count == 4 {

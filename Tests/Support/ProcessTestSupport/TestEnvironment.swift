@@ -12,11 +12,14 @@ package struct TestEnvironment: Sendable {
     package static let skipReason = "system test: set TANDEM_SYSTEM_TESTS=1, or run deploy/test system"
 
     /// This process's settings. The first access removes the variables that would lead child processes to the
-    /// developer's own cluster.
+    /// developer's own cluster, or give them its credentials.
     package static let current: TestEnvironment = {
         let environment = TestEnvironment(ProcessInfo.processInfo.environment)
         for name in ["TANDEM_URL", "TANDEM_JOIN", "TANDEM_VOTER", "TANDEM_WITNESS", "TANDEM_ADVERTISE"] {
             unsetenv(name)
+        }
+        for name in ["SECRET", "TOKEN", "TOKEN_FILE", "CA", "TLS_CERT", "TLS_KEY", "PROXY"] {
+            unsetenv("TANDEM_\(name)")
         }
         if environment.ignoresURL {
             print("Ignoring TANDEM_URL, which is not a loopback URL. Set TANDEM_TEST_REMOTE=1 to write to it.")

@@ -27,11 +27,20 @@ class CommandTestCase: AcceptanceTestCase {
         input: String,
         environment: [String: String]
     ) throws -> Result {
+        let variables = ["TANDEM_URL": nodes.map(\.url).joined(separator: ",")].merging(environment) { $1 }
+        return try Self.run(program, arguments, input: input, environment: variables)
+    }
+
+    static func run(
+        _ program: String,
+        _ arguments: [String],
+        input: String = "",
+        environment: [String: String]
+    ) throws -> Result {
         let process = Process()
         process.executableURL = URL(fileURLWithPath: program)
         process.arguments = arguments
-        process.environment = ProcessInfo.processInfo.environment
-            .merging(["TANDEM_URL": nodes.map(\.url).joined(separator: ",")]) { $1 }.merging(environment) { $1 }
+        process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
         let (standardInput, output, errors) = (Pipe(), Pipe(), Pipe())
         (process.standardInput, process.standardOutput, process.standardError) = (standardInput, output, errors)
         try process.run()

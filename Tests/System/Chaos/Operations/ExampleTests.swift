@@ -9,6 +9,8 @@ final class ExampleTests: ChaosTestCase {
         .deletingLastPathComponent()
         .appendingPathComponent("../../deploy/examples").standardizedFileURL.path
 
+    private var token: String?
+
     func testTheShellExample() async throws { try await check(["bash", "\(Self.folder)/messages.sh"]) }
 
     func testThePythonExample() async throws { try await check(["python3", "\(Self.folder)/messages.py"]) }
@@ -24,11 +26,13 @@ final class ExampleTests: ChaosTestCase {
         guard FileManager.default.isExecutableFile(atPath: browser) else { throw XCTSkip("there is no \(browser)") }
         let port = 18_000 + Int(getpid()) % 1000
         let page = "http://127.0.0.1:\(port)"
-        let cluster = try await startCluster(nodes: 3, flags: ["--cors-origin", page])
+        // The browser does not trust the cluster's CA, so it connects as a proxy would.
+        let cluster = try await startSecuredCluster(flags: ["--cors-origin", page, "--proxy", "127.0.0.1"])
         let serve = ["python3", "-m", "http.server", "-b", "127.0.0.1", "-d", Self.folder, "\(port)"]
         let server = try start(serve, cluster)
         defer { server.end() }
-        let wish = "name=bob&nodes=\(cluster.urls.joined(separator: ","))"
+        let urls = cluster.urls.joined(separator: ",").replacing("https:", with: "http:")
+        let wish = "name=bob&nodes=\(urls)#token=\(try XCTUnwrap(token))"
         let profile = cluster.directory.appendingPathComponent("browser").path
         let tab = try start(
             [
@@ -107,7 +111,7 @@ final class ExampleTests: ChaosTestCase {
         var output: URL
 
         /// Not by SIGTERM: what is started by a test inherits that its thread blocks it.
-        func end() { kill(process.processIdentifier, SIGKILL) }
+        func end() { if process.isRunning { kill(process.processIdentifier, SIGKILL) } }
 
         /// The contents of the messages it printed, in their order.
         func contents() throws -> [String] {
@@ -118,8 +122,14 @@ final class ExampleTests: ChaosTestCase {
 
     private static let wanted = (1...20).map { "message \($0)" }
 
+    private func startSecuredCluster(flags: [String] = []) async throws -> ThrowawayCluster {
+        let cluster = try await startCluster(nodes: 3, secured: true, flags: flags)
+        token = try await cluster.token(for: "example", scopes: ["send:alice", "receive:bob"])
+        return cluster
+    }
+
     private func check(_ program: [String]) async throws {
-        let cluster = try await startCluster(nodes: 3)
+        let cluster = try await startSecuredCluster()
         let place = cluster.directory.appendingPathComponent("place").path
         let first = try start(program + ["follow", "bob", place], cluster)
         defer { first.end() }
@@ -132,6 +142,20 @@ final class ExampleTests: ChaosTestCase {
         try Shell.run(environment(cluster) + program + ["send", "alice", "bob", "message 21"])
         for _ in 1...200 where try second.contents().isEmpty { try await Task.sleep(for: .milliseconds(50)) }
         XCTAssertEqual(try second.contents(), ["message 21"])
+        try await cluster.client().revoke(subject: "example", issuer: "tandem")
+        try await assertFails(second, saying: "has been revoked")
+        for arguments in [["follow", "bob", place], ["send", "alice", "bob", "untrusted"]] {
+            let untrusting = try start(["env", "-u", "TANDEM_CA"] + program + arguments, cluster)
+            defer { untrusting.end() }
+            try await assertFails(untrusting, saying: "CA file")
+        }
+    }
+
+    private func assertFails(_ running: Running, saying text: String, line: UInt = #line) async throws {
+        for _ in 1...400 where running.process.isRunning { try await Task.sleep(for: .milliseconds(50)) }
+        let output = try String(contentsOf: running.output, encoding: .utf8)
+        XCTAssertEqual(running.process.isRunning ? nil : running.process.terminationStatus, 1, output, line: line)
+        XCTAssertTrue(output.contains(text), output, line: line)
     }
 
     /// The first node is the one that is asked first.
@@ -151,7 +175,10 @@ final class ExampleTests: ChaosTestCase {
     }
 
     private func environment(_ cluster: ThrowawayCluster) -> [String] {
-        ["env", "TANDEM_URL=\(cluster.urls.joined(separator: ","))"]
+        let variables: [String: String?] = [
+            "URL": cluster.urls.joined(separator: ","), "TOKEN": token, "CA": cluster.authoritiesFile,
+        ]
+        return ["env"] + variables.compactMap { name, value in value.map { "TANDEM_\(name)=\($0)" } }
     }
 
     private func start(_ arguments: [String], _ cluster: ThrowawayCluster) throws -> Running {

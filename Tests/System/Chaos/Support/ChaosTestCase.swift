@@ -25,11 +25,19 @@ class ChaosTestCase: XCTestCase {
     func startCluster(
         nodes: Int,
         witness: Bool = false,
+        secured: Bool = false,
         flags: [String] = [],
         in directory: URL = FileManager.default.temporaryDirectory
     ) async throws -> ThrowawayCluster {
         precondition(cluster == nil, "one cluster a test")
-        let started = try await ThrowawayCluster.start(nodes: nodes, witness: witness, flags: flags, in: directory)
+        let started = try await ThrowawayCluster.start(
+            nodes: nodes,
+            witness: witness,
+            secured: secured,
+            flags: flags,
+            places: [:],
+            in: directory
+        )
         cluster = started
         return started
     }

@@ -1,0 +1,78 @@
+import TandemTesting
+import XCTest
+
+final class SecuredCommandTests: SecuredClusterTestCase {
+    private let asBob = """
+        tandem token new bob --scope send:bob receive:bob --secret tandem.secret >bob.token
+        export TANDEM_CA=tandem.secret.ca.pem TANDEM_TOKEN=$(cat bob.token);
+        """
+
+    func testAdministrationWorksWithTheSecret() async throws {
+        let cluster = try await start(nodes: 2)
+        let table = try shell("tandem status --url ${TANDEM_URL%,*} --secret tandem.secret", says: "primary", "backup")
+        XCTAssertFalse(table.contains("http://"), table)
+        for (command, output) in [
+            ("member list", "b voter https://"), ("member add ${TANDEM_URL#*,}", "b voter"),
+            ("retention set --max-age 7d", "7d"), ("bench --clients 2 --duration 500ms --json", #""failed":0"#),
+        ] {
+            // The command line overrides the environment's token and CA.
+            try shell("TANDEM_TOKEN=wrong TANDEM_CA=missing tandem \(command) --secret tandem.secret", says: output)
+        }
+        try await cluster.kill("a")
+        let promote = "tandem promote --url ${TANDEM_URL#*,} --secret tandem.secret"
+        try shell("until \(promote); do sleep 0.1; done", says: "Promoted the node at https://")
+    }
+
+    func testAUsersTokenWorksOnlyWithinItsScopes() async throws {
+        _ = try await start(nodes: 1)
+        try shell("\(asBob) tandem send --from bob --to bob hello")
+        for options in ["--last 1", "--since 2020-01-01", "--follow --limit 1", "--token-file <(cat bob.token)"] {
+            try shell("\(asBob) tandem receive --to bob \(options)", says: "bob: hello")
+        }
+        for command in ["send --from alice --to bob x", "receive --follow", "status", "bench", "token revoke alice"] {
+            try shell("\(asBob) tandem \(command)", status: 1, says: "lacks the scope")
+        }
+    }
+
+    func testASubscriberRereadsItsTokenFile() async throws {
+        _ = try await start(nodes: 1)
+        let script = """
+            export TANDEM_SECRET=tandem.secret
+            tandem token new old --scope receive >token
+            exec 3< <(tandem receive --follow --limit 2 --token-file token)
+            tandem send --from alice --to bob first
+            read -r <&3
+            tandem token new new --scope receive >token
+            tandem token revoke old
+            tandem send --from alice --to bob second
+            cat <&3
+            """
+        try shell(script, says: "bob: second")
+    }
+
+    func testErrorsNameTheRemedyAndNoCredential() async throws {
+        _ = try await start(nodes: 1)
+        try shell("tandem secret new other >other.token; head -c 300 other >broken")
+        let serve = "tandem serve --listen $TANDEM_URL --data unused"
+        try shell("\(serve) --secret broken", status: 1, says: "not a valid secret file", "tandem secret new")
+        for (options, remedy) in [
+            ("", "--token"), ("--ca tandem.secret.ca.pem", "--token"), ("--secret broken", "tandem secret new"),
+            ("--ca other.ca.pem", "use the cluster's CA file"), ("--ca missing", "readable PEM file"),
+            ("--secret other", "different secret"), ("--token-file other", "only the token"),
+            ("--ca tandem.secret.ca.pem --token-file other.token", "tandem token new"),
+            ("--token-file $(cat other.token)", "check --token-file"), (#"--secret="$(cat other)""#, "secret file"),
+        ] {
+            for command in ["status", "send --from a --to b c"] {
+                try shell("tandem \(command) \(options)", status: 1, says: remedy)
+            }
+        }
+        try shell("tandem status --token Bearer $(cat other.token)", status: 2, says: "[redacted]")
+        try shell("tandem token revoke $(cat other.token)", status: 2, says: "not the token itself")
+
+        let request = "req -x509 -newkey ed25519 -nodes -subj /CN=localhost -days 1 -keyout key -out expired"
+        try shell("faketime -f -10d openssl \(request)")
+        try shell("\(serve) --secret other --tls-cert expired --tls-key key", status: 1, says: "has expired: renew it")
+        let later = "faketime -m --exclude-monotonic -f +400d"
+        try shell("\(asBob) \(later) tandem receive --to bob", status: 1, says: "has expired", "renew it")
+    }
+}
