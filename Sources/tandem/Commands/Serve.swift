@@ -47,6 +47,9 @@ struct Serve: AsyncParsableCommand {
 
     func validate() throws {
         try security.validate(for: node)
+        if node.listen.isWildcard, node.advertise == nil, node.own == nil {
+            throw ValidationError("A wildcard --listen address requires --advertise URL.")
+        }
         // A node that is started again may leave the voters out. Its cluster then knows how many there are.
         if !node.voter.isEmpty, behaviour.minCopies > node.voter.count {
             throw ValidationError(

@@ -141,15 +141,6 @@ struct NodeOptions: ParsableArguments {
     }
 
     func validate() throws {
-        try validateMembers()
-        if listen.isWildcard && advertise == nil && listed.isEmpty {
-            throw ValidationError(
-                "A wildcard --listen address requires --advertise URL."
-            )
-        }
-    }
-
-    private func validateMembers() throws {
         if rejoin, join == nil { throw ValidationError("--rejoin requires --join.") }
         if learner, join == nil { throw ValidationError("--learner requires --join.") }
         if join != nil { return try validateJoining() }
@@ -182,9 +173,6 @@ struct NodeOptions: ParsableArguments {
         }
         if learner, !witness.isEmpty {
             throw ValidationError("--learner can't be combined with --witness.")
-        }
-        if listen.isWildcard, advertise == nil, own == nil {
-            throw ValidationError("A wildcard --listen address requires --advertise URL.")
         }
     }
 
