@@ -24,6 +24,7 @@ struct ccurl_transfer {
   bool repeatable;
   /* libcurl was about to send again what must not be sent again. */
   bool repetition_refused;
+  bool was_resent;
   /* How often a request was begun; one more than redirects followed, unless libcurl repeats one. */
   long attempts;
   /* CURLINFO_REQUEST_SIZE when the current attempt began. */

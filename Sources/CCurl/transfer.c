@@ -95,11 +95,12 @@ static int request_begins(void *transfer_pointer, char *remote, char *local, int
   long redirects = 0;
   curl_easy_getinfo(transfer->easy, CURLINFO_REDIRECT_COUNT, &redirects);
   long sent = request_bytes_sent(transfer->easy);
-  bool repeats = transfer->attempts > redirects;
-  if (repeats && !transfer->repeatable && sent > transfer->sent_before_attempt) {
+  bool repeats = transfer->attempts > redirects && sent > transfer->sent_before_attempt;
+  if (repeats && !transfer->repeatable) {
     transfer->repetition_refused = true;
     return CURL_PREREQFUNC_ABORT;
   }
+  if (repeats) transfer->was_resent = true;
   transfer->attempts = redirects + 1;
   transfer->sent_before_attempt = sent;
   transfer->callbacks.will_send(transfer->owner);
@@ -209,6 +210,7 @@ bool ccurl_transfer_prepare(ccurl_transfer *transfer, const char *url, const cha
   CURL *easy = transfer->easy;
   transfer->repeatable = repeatable;
   transfer->repetition_refused = false;
+  transfer->was_resent = false;
   transfer->attempts = 0;
   transfer->sent_before_attempt = 0;
   transfer->error[0] = '\0';
@@ -227,6 +229,8 @@ bool ccurl_transfer_prepare(ccurl_transfer *transfer, const char *url, const cha
 void ccurl_transfer_resume(ccurl_transfer *transfer) { curl_easy_pause(transfer->easy, CURLPAUSE_CONT); }
 
 bool ccurl_transfer_has_sent(ccurl_transfer *transfer) { return request_bytes_sent(transfer->easy) > 0; }
+
+bool ccurl_transfer_was_resent(ccurl_transfer *transfer) { return transfer->was_resent; }
 
 const char *ccurl_transfer_error(ccurl_transfer *transfer) { return transfer->error; }
 

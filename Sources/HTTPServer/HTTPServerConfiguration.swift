@@ -68,11 +68,16 @@ package struct HTTPServerConfiguration: Sendable {
     package var proxies: [IPNetwork] = []
     /// The most open connections from one IPv4 address or IPv6 /64. Proxies and peers are exempt.
     package var connectionsPerAddressMax: Int?
+    /// Whether that limit is lowered to a quarter of `connectionsMax`, which depends on the open file limit.
+    package var scalesAddressLimit = false
     /// Called once for each request, with an empty body, before the body is read or memory is reserved for it. It runs
     /// on a loop thread and must not block.
     package var admit: (@Sendable (Request) -> Admission)?
 
     var usesTLS: Bool { credentials.mode != .off }
+    var addressLimit: Int? {
+        connectionsPerAddressMax.map { scalesAddressLimit ? min($0, max(1, connectionsMax / 4)) : $0 }
+    }
     var allConnectionsMax: Int { connectionsMax + connectionsReservedForPeers }
 
     /// A configuration with the default limits.

@@ -20,7 +20,7 @@ extension Broker {
     private static let revocationsTag: UInt64 = 2
 
     private var revocationsSection: [UInt8] {
-        guard !revocations.entries.isEmpty else { return [] }
+        guard !revocations.isEmpty else { return [] }
         let list = revocations.encoded
         var bytes = [UInt8(Self.revocationsTag)]
         bytes.append(littleEndian: UInt32(list.count))
@@ -30,7 +30,7 @@ extension Broker {
     /// The state from which a log continues after everything applied so far.
     package var encodedAsBase: [UInt8] {
         var bytes: [UInt8] = []
-        let hasSections = retention != nil || !revocations.entries.isEmpty
+        let hasSections = retention != nil || !revocations.isEmpty
         bytes.append(littleEndian: hasSections ? Self.versionWithSections : Self.version, bytes: 1)
         bytes.append(littleEndian: appliedIndex, bytes: 8)
         bytes.append(littleEndian: lastID ?? 0, bytes: 8)

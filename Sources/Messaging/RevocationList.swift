@@ -11,79 +11,119 @@ package struct Revocation: Hashable, Sendable {
         (self.issuer, self.subject, self.through) = (issuer, subject.map { ExactText($0) }, through)
     }
 
-    /// Whether all affected tokens expired more than an hour ago.
-    package func isObsolete(at now: UInt64) -> Bool {
-        subject != nil && issuer != Issuer.builtIn && now > through && now - through > Issuer.lifetimeMax + 3600
+    /// The hour since 1970 by which all affected tokens have been expired for an hour.
+    fileprivate var obsoleteHour: UInt64 {
+        subject != nil && issuer != Issuer.builtIn ? through / 3600 + Issuer.lifetimeMax / 3600 + 2 : .max
     }
+
+    package func isObsolete(at now: UInt64) -> Bool { obsoleteHour <= now / 3600 }
 }
 
 /// The revocations in force. Adding one twice has no effect.
+///
+/// Other threads hold copies of the list. It is sharded so that a change copies and scans only a small part.
 package struct RevocationList: Hashable, Sendable {
-    /// In a deterministic order, which the encoding needs.
-    package private(set) var entries: [Revocation] = []
-    /// Indexes into `entries`, by issuer and subject.
-    private var positions: [String: [ExactText?: Int]] = [:]
-    /// The hour since 1970 in which obsolete entries were last removed.
-    private var prunedHour: UInt64 = 0
+    struct Key: Hashable {
+        let issuer: String
+        let subject: ExactText?
+
+        /// FNV-1a. Unlike `Hasher`, it is the same on every node.
+        var shard: UInt64 {
+            let hash = (subject?.text ?? issuer).utf8.reduce(0xCBF2_9CE4_8422_2325 as UInt64) {
+                ($0 ^ UInt64($1)) &* 0x100_0000_01B3
+            }
+            return hash % 509
+        }
+    }
+
+    struct Times: Hashable {
+        let through: UInt64
+        let obsoleteHour: UInt64
+    }
+
+    private(set) var shards: [UInt64: [Key: Times]] = [:]
+    /// The number of entries, by issuer and by the hour in which they become obsolete.
+    private var counts: [String: [UInt64: Int]] = [:]
 
     package static let subjectsMax = 100_000
 
     package init() {}
 
+    var isEmpty: Bool { shards.isEmpty }
+
+    /// Oldest first, in a deterministic order. Too slow for the replica's thread.
+    package var entries: [Revocation] {
+        let all = shards.values.joined().map {
+            Revocation(issuer: $0.key.issuer, subject: $0.key.subject?.text, through: $0.value.through)
+        }
+        return all.sorted { left, right in
+            if left.through != right.through { return left.through < right.through }
+            if left.issuer != right.issuer { return left.issuer < right.issuer }
+            return (left.subject?.text ?? "").utf8.lexicographicallyPrecedes((right.subject?.text ?? "").utf8)
+        }
+    }
+
+    private subscript(key: Key) -> Times? {
+        get { shards[key.shard]?[key] }
+        set {
+            if let old = self[key] { count(-1, of: key.issuer, in: old.obsoleteHour) }
+            if let newValue { count(1, of: key.issuer, in: newValue.obsoleteHour) }
+            shards[key.shard, default: [:]][key] = newValue
+        }
+    }
+
+    private mutating func count(_ change: Int, of issuer: String, in hour: UInt64) {
+        let count = (counts[issuer]?[hour] ?? 0) + change
+        counts[issuer, default: [:]][hour] = count == 0 ? nil : count
+        if counts[issuer]?.isEmpty == true { counts[issuer] = nil }
+    }
+
     package func revokes(issuer: String, subject: String, issuedAt: UInt64) -> Bool {
-        guard let subjects = positions[issuer] else { return false }
-        if subjects[nil] != nil { return true }
-        return subjects[ExactText(subject)].map { issuedAt <= entries[$0].through } ?? false
+        if isEmpty { return false }
+        if self[Key(issuer: issuer, subject: nil)] != nil { return true }
+        return self[Key(issuer: issuer, subject: ExactText(subject))].map { issuedAt <= $0.through } ?? false
     }
 
     /// Whether the issuer stays within `limit` revoked subjects. Revoking the issuer itself is always possible.
     package func hasCapacity(for new: Revocation, limit: Int = subjectsMax) -> Bool {
-        guard new.subject != nil, let subjects = positions[new.issuer], subjects.count >= limit,
-            subjects[new.subject] == nil
-        else { return true }
-        return subjects.values.count { !entries[$0].isObsolete(at: new.through) } < limit
+        guard new.subject != nil, self[Key(issuer: new.issuer, subject: new.subject)] == nil else { return true }
+        let hour = new.through / 3600
+        return counts[new.issuer, default: [:]].reduce(0) { $1.key > hour ? $0 + $1.value : $0 } < limit
     }
 
-    /// The time in the revocation also drives pruning, so that every node prunes the same entries.
+    /// Also prunes the revocation's shard, by the revocation's time, so that every node prunes the same entries.
     package mutating func add(_ revocation: Revocation) {
-        if revocation.through / 3600 != prunedHour {
-            prunedHour = revocation.through / 3600
-            let current = entries.filter { !$0.isObsolete(at: revocation.through) }
-            if current.count < entries.count {
-                (entries, positions) = ([], [:])
-                for entry in current { insert(entry) }
-            }
+        let shard = Key(issuer: revocation.issuer, subject: revocation.subject).shard
+        let hour = revocation.through / 3600
+        if shards[shard]?.values.contains(where: { $0.obsoleteHour <= hour }) == true {
+            for (key, times) in shards[shard, default: [:]] where times.obsoleteHour <= hour { self[key] = nil }
         }
         insert(revocation)
     }
 
     private mutating func insert(_ revocation: Revocation) {
-        if let position = positions[revocation.issuer]?[revocation.subject] {
-            entries[position].through = max(entries[position].through, revocation.through)
-        } else {
-            positions[revocation.issuer, default: [:]][revocation.subject] = entries.count
-            entries.append(revocation)
-        }
+        let key = Key(issuer: revocation.issuer, subject: revocation.subject)
+        if let known = self[key], known.through >= revocation.through { return }
+        self[key] = Times(through: revocation.through, obsoleteHour: revocation.obsoleteHour)
     }
 }
 
 /// Part of the disk and wire formats, since format 3.
 ///
 /// ```
-/// list         hour of the last pruning (8 bytes) │ count (4) │ revocations
+/// list         count (4 bytes) │ revocations
 /// revocation   through (8) │ issuer: length (1), ASCII │ subject: length (2), UTF-8; empty for the entire issuer
 /// ```
 extension RevocationList {
     var encoded: [UInt8] {
         var bytes: [UInt8] = []
-        bytes.append(littleEndian: prunedHour)
+        let entries = entries
         bytes.append(littleEndian: UInt32(entries.count))
         for entry in entries { entry.encode(into: &bytes) }
         return bytes
     }
 
     init(from reader: inout ByteReader) throws(ByteCodingError) {
-        prunedHour = try reader.number(bytes: 8)
         for _ in 0..<(try reader.number(bytes: 4)) { insert(try Revocation(from: &reader)) }
     }
 }

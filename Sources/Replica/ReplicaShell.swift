@@ -27,6 +27,9 @@ package protocol ReplicaShell: AnyObject {
     /// Whether anybody wants the messages that are applied from now on.
     var wantsMessages: Bool { get }
 
+    /// Publishes the applied revocations.
+    func enforce(_ revocations: RevocationList)
+
     /// Says how far entries are applied.
     ///
     /// - Parameter messages: the messages since the last call; nil if nobody wanted them.

@@ -23,20 +23,30 @@ extension TandemClient {
         public var certificateFile: String?
         /// A PEM file with the private key of `certificateFile`.
         public var keyFile: String?
-        /// The name to verify instead of the URL's host.
-        package var serverName: String?
+        /// Replaces the three files with settings that can change.
+        package var tlsSource: TLSSourceReference?
 
         /// A configuration with the defaults.
         public init() {}
 
-        package var tls: HTTPClientTLS? {
+        package var tls: (any HTTPClientTLSSource)? {
+            if let tlsSource { return tlsSource.source }
             guard authoritiesFile != nil || certificateFile != nil || keyFile != nil else { return nil }
             return HTTPClientTLS(
                 authoritiesFile: authoritiesFile,
                 certificateFile: certificateFile,
-                keyFile: keyFile,
-                serverName: serverName
+                keyFile: keyFile
             )
         }
     }
+}
+
+/// Compares a source by identity, so that a configuration stays `Hashable`.
+package struct TLSSourceReference: Hashable, Sendable {
+    let source: any HTTPClientTLSSource & AnyObject
+
+    package init(_ source: any HTTPClientTLSSource & AnyObject) { self.source = source }
+
+    package static func == (left: Self, right: Self) -> Bool { left.source === right.source }
+    package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(source)) }
 }

@@ -66,7 +66,8 @@ public final class TandemClient: Sendable {
         while true {
             let step: CallPlan.Step
             do throws(TandemError) {
-                step = plan.step(after: try await attempt(plan.call, at: url, before: deadline), from: url)
+                let result = try await attempt(plan.call, at: url, before: deadline) { plan.record($0) }
+                step = plan.step(after: result, from: url)
             } catch {
                 onProgress?(.waits(because: error))
                 throw plan.certain(error)
@@ -115,13 +116,15 @@ public final class TandemClient: Sendable {
         _ call: Call,
         at url: String,
         before deadline: ContinuousClock.Instant,
-        isOfCluster: Bool = true
+        isOfCluster: Bool = true,
+        onUnauthorized: (HTTPClientResponse) -> Void = { _ in }
     ) async throws(TandemError) -> Result<HTTPClientResponse, HTTPClientError> {
         let used = try await token(for: url, before: deadline)
         let result = await exchange(call, at: url, token: used, before: deadline, isOfCluster: isOfCluster)
         guard case .success(let response) = result, response.status == .unauthorized, let used,
             let provider = configuration.tokenProvider
         else { return result }
+        onUnauthorized(response)
         provider.discard(used)
         let fresh = try await provider.token(before: deadline)
         return await exchange(call, at: url, token: fresh, before: deadline, isOfCluster: isOfCluster)

@@ -75,11 +75,12 @@ struct Tandem: AsyncParsableCommand {
         }
         try requireSubcommand(in: arguments, words: words)
         let description = try CommandDescription(of: command)
+        let excluded = command == TokenCommand.Revoke.self ? TokenCommand.Revoke.commandLineOnly : []
         do {
             return try EnvironmentArguments(
                 try TextArguments(arguments, words: words, command: description).arguments,
                 words: words,
-                options: description.options,
+                options: description.options.filter { !excluded.contains($0.name) },
                 environment: RawArguments.variable
             )
         } catch let error as EnvironmentError {

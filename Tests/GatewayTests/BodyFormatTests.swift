@@ -11,7 +11,7 @@ import XCTest
 
 private let named = "/messages?sender=a&recipient=b"
 
-private enum Gzip {
+enum Gzip {
     /// `{"sender":"a","recipient":"b","content":"c"}`
     static let message = bytes("H4sIAAAAAAACA6tWKk7NS0ktUrJSSlTSUSpKTc4syEzNKwHyk4D85Py8EggvWakWADyim1ssAAAA")
     /// 20,000 times "x".

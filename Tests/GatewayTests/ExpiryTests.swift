@@ -79,7 +79,7 @@ final class ExpiryTests: GatewayTestCase {
 
     func testAMessageThatHasExpiredIsGone() async throws {
         replica.store("one")
-        replica.update { $0.readFailure = .expired }
+        replica.update { $0.readFailure = .expired(sender: "alice", recipient: "bob") }
         try assertProblem(try await ask(.get, "/messages/1"), 410, "no-longer-kept")
     }
 

@@ -71,4 +71,15 @@ final class RequestLogTests: GatewayTestCase {
         let lines = try await lines(at: .info)
         XCTAssertTrue(lines.isEmpty, "\(lines)")
     }
+
+    func testATokenInAMistypedURLIsRedacted() throws {
+        let lines = Lines()
+        logger = Logger(label: "requests") { _ in Handler(lines: lines, logLevel: .debug) }
+        for start in ["/messages/", "/messages&access_token=", "/messages?", "/messages?after=1?access_token="] {
+            let text = try exchange(.get, start + "eyJhbGciOiJ9.e30.SIGNATURE", [:]).text
+            XCTAssertTrue(text.contains("redacted") && !text.contains("SIGNATURE"), text)
+        }
+        let log = lines.all.withLock { "\($0)" }
+        XCTAssertTrue(log.contains("/messages/[redacted]") && !log.contains("SIGNATURE"), log)
+    }
 }

@@ -78,9 +78,8 @@ final class ConnectionReuseTests: HTTPClientTestCase {
                 let (server, requests) = try serveDroppingSecondRequest(byReset: byReset)
                 let body = [UInt8](repeating: 1, count: size)
                 let request = HTTPClientRequest(method: .post, url: server.url, body: body, isRepeatable: true)
-                XCTAssertEqual(try send(request).text, "ok")
-                XCTAssertEqual(try send(request).text, "ok")
-                XCTAssertEqual(requests.total, 3)
+                XCTAssertEqual(try (1...3).map { _ in try send(request).get().wasResent }, [false, true, false])
+                XCTAssertEqual(requests.total, 4)
             }
         }
     }

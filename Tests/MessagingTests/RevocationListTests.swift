@@ -23,8 +23,11 @@ final class RevocationListTests: XCTestCase {
         let permanent = [revocation("ops", of: "tandem"), revocation(nil, of: "blog")]
         for entry in [revocation("bob")] + permanent + [revocation("eve", at: 25 * 3600)] { list.add(entry) }
         XCTAssertEqual(list.entries.count, 4)
-        list.add(revocation("eve", at: 26 * 3600))
-        XCTAssertEqual(list.entries, permanent + [revocation("eve", at: 26 * 3600)])
+        for number in 0..<5000 { list.add(revocation("user\(number)", at: 26 * 3600)) }
+        XCTAssertEqual(Set(list.entries.filter { $0.through == 100 }), Set(permanent))
+        XCTAssertEqual(list.entries.count, 5003)
+        let new = revocation("new", at: 26 * 3600)
+        XCTAssertEqual([5001, 5002].map { list.hasCapacity(for: new, limit: $0) }, [false, true])
     }
 
     func testCapacityIsPerIssuerAndIgnoresObsoleteEntries() {
@@ -49,5 +52,14 @@ final class RevocationListTests: XCTestCase {
         var restored = try Broker(base: broker.state(at: 1, lastID: nil, stamp: .zero).encodedAsBase)
         restored.apply(.revoke(revocation(nil)), at: 2)
         XCTAssertEqual(restored.revocations, broker.revocations)
+    }
+
+    func testARevocationChangesOnlyOneSmallShard() {
+        var list = RevocationList()
+        for number in 0..<5000 { list.add(revocation("user\(number)")) }
+        let before = list.shards
+        XCTAssertTrue(before.values.allSatisfy { $0.count < 40 })
+        list.add(revocation("bob", at: 1_000_000))
+        XCTAssertEqual(list.shards.count { before[$0.key] != $0.value }, 1)
     }
 }

@@ -42,6 +42,7 @@ final class MembershipTests: XCTestCase {
         let detail = try cluster.eventually("it knows") {
             removed.status.problems.first { $0.name == .notAMember }?.detail
         }
+        XCTAssertEqual([removed, primary].map(\.revocations.isRemoved), [true, false])
         XCTAssertTrue(detail.contains("while it was unreachable, according to"), detail)
         let outcome = try cluster.send("hello", to: away)
         guard case .notAccepted(.removed) = outcome else { return XCTFail("\(outcome)") }

@@ -47,7 +47,7 @@ final class NewcomerTests: XCTestCase {
         let entries = entries(kinds)
         try directory.begin(HardState(term: 1, vote: nil), entries)
         if isApplied, let last = entries.last {
-            directory.keep(Checkpoint(entry: last.id, chain: last.chain, state: []))
+            directory.keepCheckpoint(at: last.id, chain: last.chain) { [] }
         }
         var configuration = NodeConfiguration(id: "d", url: "http://d", members: [], seed: 1)
         configuration.joining = JoinRequest(url: server.url, kind: .voter)

@@ -31,7 +31,7 @@ final class RevocationTests: XCTestCase {
             XCTAssertFalse(replica.revocations.isComplete)
             replica.start()
             try cluster.eventually("the log is read") { replica.revocations.isComplete ? true : nil }
-            XCTAssertEqual(replica.revocations.list.entries, [.bob], "\(node.id)")
+            XCTAssertTrue(replica.revocations.revokes(issuer: "shop", subject: "bob", issuedAt: 100), "\(node.id)")
             try cluster.stop(node)
         }
     }

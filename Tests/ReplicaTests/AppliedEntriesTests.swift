@@ -140,4 +140,15 @@ final class AppliedEntriesTests: XCTestCase {
         for case .trim(let index, _, _, _) in replica.shell.work { return index }
         return nil
     }
+
+    func testARevocationIsEnforcedBeforeReadersAdvance() throws {
+        var replica = try ReplicaOnPaper(["a"], format: .third)
+        replica.core.campaign()
+        replica.turn()
+        try replica.writeAll()
+        let revocation = Revocation(issuer: "shop", subject: "bob", through: 1)
+        replica.turn(.revoke(revocation, completion: { _ in }), write(drafts(1), replica, Told()))
+        try replica.writeAll()
+        XCTAssertEqual(replica.shell.revokedAtAdvance.entries, [revocation])
+    }
 }

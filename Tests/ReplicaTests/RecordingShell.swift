@@ -11,6 +11,9 @@ final class RecordingShell: ReplicaShell {
     var sent: [OutboundRPC] = []
     var written: [Persist] = []
     var work: [DiskWork] = []
+    private var revocations = RevocationList()
+    /// What was enforced when readers were last told of applied entries.
+    var revokedAtAdvance = RevocationList()
     var warnings: [String] = []
 
     func send(_ message: OutboundRPC) { sent.append(message) }
@@ -19,7 +22,8 @@ final class RecordingShell: ReplicaShell {
     func reportCorruption() {}
     func ask(whoIsAt url: String) {}
     var wantsMessages: Bool { false }
-    func advance(to index: UInt64, _ messages: [Message]?) {}
+    func advance(to index: UInt64, _ messages: [Message]?) { revokedAtAdvance = revocations }
+    func enforce(_ revocations: RevocationList) { self.revocations = revocations }
     func forget(through id: UInt64, upTo entry: LogIndex) {}
     var isClockSynchronized: Bool { true }
     func setTime(_ microseconds: Int64, at now: Instant) {}

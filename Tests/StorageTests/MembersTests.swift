@@ -89,7 +89,7 @@ final class MembersTests: StorageTestCase {
         let part = membership([a, b], token: 1, after: other)
         try other.persist([part])
         let entry = try XCTUnwrap(part.entries.first)
-        other.keep(Checkpoint(entry: entry.id, chain: entry.chain, state: []))
+        other.keepCheckpoint(at: entry.id, chain: entry.chain) { [] }
         XCTAssertTrue(try other.hasHad(b.identity))
         XCTAssertFalse(try other.hasHad(MemberIdentity(id: "b", incarnation: 22)))
     }

@@ -69,7 +69,7 @@ final class SegmentSummaryTests: CorruptionTestCase {
         let (disk, model) = try makeLog(sealed: true)
         let directory = try open(disk)
         let early = try XCTUnwrap(model.entries.first)
-        directory.keep(Checkpoint(entry: early.id, chain: early.chain, state: []))
+        directory.keepCheckpoint(at: early.id, chain: early.chain) { [] }
         try directory.close()
         let copy = flipped(disk.copy(), bit: 3, ofByte: 64 + 40 + 40 + 200, in: first)
         XCTAssertEqual(try open(copy.copy()).recovered.corruption.map(\.file), [first])
@@ -232,7 +232,7 @@ final class SegmentSummaryTests: CorruptionTestCase {
             model.apply(part)
             if disk.bytes(of: "log/0000000003.log") == nil { applied = model }
         }
-        directory.keep(Checkpoint(entry: applied.last, chain: applied.lastChain, state: []))
+        directory.keepCheckpoint(at: applied.last, chain: applied.lastChain) { [] }
         try directory.close()
         let copy = flipped(disk.copy(), bit: 3, ofByte: 64 + 40 + 40, in: first)
         XCTAssertEqual(try open(copy.copy()).recovered.corruption, [])

@@ -71,7 +71,7 @@ class StorageTestCase: XCTestCase {
     /// Everything in the log counts as applied, for the next start.
     func keepCheckpoint(in directory: DataDirectory) {
         let summary = directory.log.summary
-        directory.keep(Checkpoint(entry: summary.last, chain: summary.lastChain, state: [1, 2]))
+        directory.keepCheckpoint(at: summary.last, chain: summary.lastChain) { [1, 2] }
     }
 
     func runs(of entries: [Entry]) -> [TermRun] {

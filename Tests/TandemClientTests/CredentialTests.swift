@@ -84,4 +84,16 @@ final class CredentialTests: TandemClientTestCase {
         }
         XCTAssertEqual(error.description, "rejected: untrusted")
     }
+
+    func testTheRejectionOfAResentWriteLeavesItsOutcomeUnknown() async throws {
+        for provider in [nil, countingProvider(), countingProvider(limit: 1)] {
+            let node = try node { number, _ in
+                number == 1 ? .json(#"{"version":"1"}"#) : number == 2 ? .hangUp : .problem(401, "token-expired")
+            }
+            let client = client(node.url) { $0.tokenProvider = provider }
+            _ = try await client.version()
+            let error = try await sendFailure(client)
+            XCTAssertEqual(error.code, .outcomeUnknown)
+        }
+    }
 }

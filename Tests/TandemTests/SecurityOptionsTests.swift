@@ -36,5 +36,6 @@ final class SecurityOptionsTests: XCTestCase {
     func testAddressesAreLimitedByDefaultOnlyWithASecret() throws {
         let lines = ["", "--secret s", "--connections-per-address 5"]
         XCTAssertEqual(try lines.map { try configuration($0).gateway.server.connectionsPerAddressMax }, [nil, 2000, 5])
+        XCTAssertEqual(try lines.map { try configuration($0).gateway.server.scalesAddressLimit }, [true, true, false])
     }
 }

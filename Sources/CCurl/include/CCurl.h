@@ -120,6 +120,8 @@ bool ccurl_transfer_prepare(ccurl_transfer *transfer, const char *url, const cha
                             bool alone);
 /* Goes on with a body whose last piece was to come later. Not from a callback. */
 void ccurl_transfer_resume(ccurl_transfer *transfer);
+/* Whether libcurl sent the request again after a reused connection ended. */
+bool ccurl_transfer_was_resent(ccurl_transfer *transfer);
 /* Whether any byte of the request went to a socket. */
 bool ccurl_transfer_has_sent(ccurl_transfer *transfer);
 /* libcurl's own words about what went wrong; empty if it has none. Valid until the transfer is prepared again. */

@@ -95,17 +95,25 @@ final class Authorizer: Sendable {
     }
 
     private func revocation(of token: VerifiedToken) -> Problem? {
-        let (list, claims) = (replica.revocations.list, token.claims)
-        guard list.revokes(issuer: claims.issuer, subject: claims.subject, issuedAt: claims.issuedAt) else {
+        let (known, claims) = (replica.revocations, token.claims)
+        guard known.revokes(issuer: claims.issuer, subject: claims.subject, issuedAt: claims.issuedAt) else {
             return nil
         }
         return Problem(.tokenRevoked, "The token has been revoked. Get a new one.")
     }
 
+    /// A removed node can't tell which tokens are revoked. A node that forwarded to it must look for the new primary.
+    private func removal(for request: Request) -> Problem? {
+        guard replica.revocations.isRemoved else { return nil }
+        let problem = Problem(NotAccepted.removed)
+        return request.isForwarded ? Problem(.notPrimary, problem.detail) : problem
+    }
+
     /// Whether the request must wait, because this node can't tell yet if its token is revoked. Monitoring is exempt:
     /// operators need it to find out why a node does not start.
     func mustWait(_ caller: Caller, for requirement: Requirement) -> Bool {
-        caller.token != nil && !replica.revocations.isComplete
+        let known = replica.revocations
+        return caller.token != nil && (!known.isComplete || known.isRemoved)
             && ![.nothing, .scope(.status), .peerOr(.status)].contains(requirement)
     }
 
@@ -115,31 +123,48 @@ final class Authorizer: Sendable {
         since start: ContinuousClock.Instant = .now,
         retry: @escaping @Sendable () -> Void
     ) {
-        if replica.revocations.isComplete { return retry() }
-        guard ContinuousClock.now >= start + hold else {
+        let removal = removal(for: exchange.request)
+        if removal == nil, replica.revocations.isComplete { return retry() }
+        guard removal != nil || ContinuousClock.now >= start + hold else {
             return DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(50)) { [self] in
                 awaitRevocations(for: exchange, since: start, retry: retry)
             }
         }
-        if exchange.request.header(.accept) == MediaType.events { return exchange.respond(StreamFormat.retryLater) }
+        if exchange.request.header(.accept) == MediaType.events, !exchange.request.isForwarded {
+            return exchange.respond(StreamFormat.retryLater)
+        }
         let detail = "This node can't check tokens until it has started and joined its cluster. Use another node."
-        exchange.refuse(Problem(.forming, detail))
+        exchange.refuse(removal ?? Problem(.forming, detail))
     }
 
-    /// Charges the rest of a write, whose cost is known only after it is decompressed and parsed.
+    /// Charges for decompressing a body. That work is already done, so a rejected request pays for it too.
+    func charge(_ call: RoutedRequest, inflatedBytes: Int) throws(Problem) {
+        let request = call.exchange.request
+        let paid = RateLimiter.cost(bodyBytes: request.body.count)
+        try charge(RateLimiter.cost(bodyBytes: inflatedBytes), paid: paid, isSpent: true, request, call.caller)
+    }
+
+    /// Charges the rest of a write, whose cost is known only after it is parsed.
     func charge(_ call: RoutedRequest, messages: Int, bodyBytes: Int) throws(Problem) {
         let request = call.exchange.request
-        let cost = RateLimiter.cost(bodyBytes: bodyBytes, messages: messages)
-        try charge(cost, paid: RateLimiter.cost(bodyBytes: request.body.count), request, call.caller)
+        try charge(
+            messages,
+            paid: RateLimiter.cost(bodyBytes: max(bodyBytes, request.body.count)),
+            request,
+            call.caller
+        )
     }
 
-    private func charge(_ cost: Int, paid: Int, _ request: Request, _ caller: Caller) throws(Problem) {
+    private func charge(_ cost: Int, paid: Int, isSpent: Bool = false, _ request: Request, _ caller: Caller)
+        throws(Problem)
+    {
         guard cost > paid, let token = caller.token else { return }
         let rate = token.claims.rate ?? (token.claims.isFromApplication ? limits.rate : 0)
         guard rate > 0, !request.isForwardedByPeer else { return }
         do throws(Problem) {
             try limiter.withLock { limiter throws(Problem) in
-                try limiter.charge(cost, paid: paid, to: token.owner, rate: rate, now: ContinuousClock.now - startedAt)
+                let now = ContinuousClock.now - startedAt
+                try limiter.charge(cost, paid: paid, isSpent: isSpent, to: token.owner, rate: rate, now: now)
             }
         } catch {
             rateRejections.add(1, ordering: .relaxed)
@@ -152,7 +177,9 @@ final class Authorizer: Sendable {
     /// - Parameter staysOpen: whether the request is a stream or a long poll.
     func guardRead(_ call: RoutedRequest, staysOpen: Bool) throws(Problem) -> any Responder {
         guard let token = call.caller.token else { return call.exchange }
-        let read = GuardedRead(call.exchange, registry: staysOpen ? openReads : nil) { [self] in denial(of: token) }
+        let read = GuardedRead(call.exchange, registry: staysOpen ? openReads : nil) { [self] in
+            denial(of: token) ?? removal(for: call.exchange.request)
+        }
         let limit = limits.streams
         let isLimited = limit > 0 && token.claims.isFromApplication && !call.exchange.request.isForwardedByPeer
         guard !staysOpen || openReads.add(read, owner: isLimited ? token.owner : nil, limit: limit) else {

@@ -24,11 +24,18 @@ final class GuardedRead: Responder, StreamWriting {
         (self.exchange, self.registry, self.denial) = (exchange, registry, denial)
     }
 
-    func recheck() {
-        guard let response = denial()?.response(to: request) else { return }
-        guard claimResponse() else { return finish(with: state.withLock { $0.format }.unauthorized(response)) }
-        close(notifying: true)
-        exchange.respond(response)
+    /// Ends the read and returns false if its token is no longer valid.
+    @discardableResult
+    func recheck() -> Bool {
+        guard let response = denial()?.response(to: request) else { return true }
+        if claimResponse() {
+            close(notifying: true)
+            exchange.respond(response)
+        } else {
+            // After any other problem, the client resumes on another node with the same token.
+            finish(with: response.status == .unauthorized ? state.withLock { $0.format }.unauthorized(response) : [])
+        }
+        return false
     }
 
     func close(notifying: Bool) {
@@ -64,7 +71,8 @@ final class GuardedRead: Responder, StreamWriting {
     func park(until limit: Duration, otherwise: @escaping @Sendable () -> Response) {
         exchange.park(until: limit) { [self] in
             close(notifying: false)
-            return otherwise()
+            let response = otherwise()
+            return denial()?.response(to: request) ?? response
         }
     }
 
@@ -84,7 +92,7 @@ final class GuardedRead: Responder, StreamWriting {
     // MARK: StreamWriting
 
     func write(_ bytes: [UInt8], holding reservation: MemoryReservation?) -> Bool {
-        state.withLock { $0.stream?.write(bytes, holding: reservation) ?? false }
+        recheck() && state.withLock { $0.stream?.write(bytes, holding: reservation) ?? false }
     }
 
     func finish() { finish(with: []) }

@@ -18,24 +18,34 @@ struct RateLimiter {
     /// A bucket holds this much time at its rate.
     private static let burst = Duration.seconds(10)
 
-    /// What a request costs.
-    static func cost(bodyBytes: Int, messages: Int = 1) -> Int { max(1, messages, bodyBytes / (16 << 10)) }
+    /// What a request costs, unless it has more messages than that.
+    static func cost(bodyBytes: Int) -> Int { max(1, bodyBytes / (16 << 10)) }
 
     /// Takes `cost` from a bucket. A request that costs more than the burst needs a full bucket, and leaves a debt.
     ///
     /// - Parameters:
     ///   - paid: the part of `cost` that was charged before the body was parsed.
+    ///   - isSpent: whether the cost is taken even if the request is rejected.
     ///   - now: a monotonic time.
-    mutating func charge(_ cost: Int, paid: Int = 0, to owner: String, rate: UInt64, now: Duration) throws(Problem) {
+    mutating func charge(
+        _ cost: Int,
+        paid: Int = 0,
+        isSpent: Bool = false,
+        to owner: String,
+        rate: UInt64,
+        now: Duration
+    ) throws(Problem) {
         let unit = Duration.nanoseconds(1_000_000_000 / rate)
         let used = max(.zero, (fullAt[owner] ?? now) - now)
         let wait = used + min(unit * cost, Self.burst) - Self.burst
         guard wait <= unit * paid else {
+            let debt = isSpent ? unit * (cost - paid) : .zero
+            fullAt[owner] = now + used + debt
             throw .rateLimited(
                 "The token's subject has exceeded its rate limit of \(rate) per second on this node.",
                 policy: "rate",
                 limit: Int(rate),
-                retryAfter: Int((wait / .seconds(1)).rounded(.up))
+                retryAfter: Int(((wait + debt) / .seconds(1)).rounded(.up))
             )
         }
         fullAt[owner] = now + used + unit * (cost - paid)

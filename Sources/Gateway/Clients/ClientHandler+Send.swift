@@ -17,7 +17,7 @@ extension ClientHandler {
         let format = try BodyFormat(request, call.query)
         // Browsers send JSON only after a preflight request, which a foreign origin fails.
         if !format.isJSON { try origins.requireOwnPage(request) }
-        let inflated = try request.inflatedBody(limit: configuration.bodyBytesMax)
+        let inflated = try inflate(call, chargingTo: granted == nil ? authorizer : nil)
         let body = try MessageBody(inflated ?? request.body, format: format, configuration)
         try MediaType.requireAcceptsJSON(request)
         try call.caller.requireSend(body)
@@ -46,6 +46,15 @@ extension ClientHandler {
         guard !lifecycle.isStopping else { return relay.settle(pending, after: .stopping) }
         park(exchange)
         pending.attempt(pending)
+    }
+
+    private func inflate(_ call: RoutedRequest, chargingTo authorizer: Authorizer?) throws(Problem) -> [UInt8]? {
+        var size = 0
+        let result = Result { () throws(Problem) in
+            try call.exchange.request.inflatedBody(limit: configuration.bodyBytesMax, size: &size)
+        }
+        if size > 0 { try authorizer?.charge(call, inflatedBytes: size) }
+        return try result.get()
     }
 
     /// The server reserved memory by the size of the request. Compressed or many short messages need more.

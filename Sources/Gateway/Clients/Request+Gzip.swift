@@ -13,8 +13,9 @@ extension Request {
 
     /// Decompresses the body, and stops as soon as the result exceeds `limit` bytes.
     ///
+    /// - Parameter size: the number of decompressed bytes, also after an error.
     /// - Returns: nil if the body is not compressed.
-    func inflatedBody(limit: Int) throws(Problem) -> [UInt8]? {
+    func inflatedBody(limit: Int, size: inout Int) throws(Problem) -> [UInt8]? {
         guard let coding = contentCoding else { return nil }
         guard coding == "gzip" || coding == "x-gzip" else {
             throw Problem(
@@ -23,10 +24,14 @@ extension Request {
                 headers: [.acceptEncoding: "gzip, identity"]
             )
         }
-        return try body.withUnsafeBufferPointer { input throws(Problem) in try Self.gunzip(input, limit: limit) }
+        return try body.withUnsafeBufferPointer { input throws(Problem) in
+            try Self.gunzip(input, limit: limit, size: &size)
+        }
     }
 
-    private static func gunzip(_ input: UnsafeBufferPointer<UInt8>, limit: Int) throws(Problem) -> [UInt8] {
+    private static func gunzip(_ input: UnsafeBufferPointer<UInt8>, limit: Int, size: inout Int) throws(Problem)
+        -> [UInt8]
+    {
         // zlib requires the stream to keep its address.
         let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
         defer { stream.deallocate() }
@@ -46,7 +51,8 @@ extension Request {
             stream.pointee.avail_out = UInt32(chunk.count)
             var status = inflate(stream, Z_NO_FLUSH)
             let count = chunk.count - Int(stream.pointee.avail_out)
-            guard output.count + count <= limit else {
+            size = output.count + count
+            guard size <= limit else {
                 throw Problem(.bodyTooLarge, "The decompressed body exceeds \(limit) bytes.", .init(limit: limit))
             }
             output += UnsafeBufferPointer(rebasing: chunk[..<count])

@@ -34,8 +34,12 @@ extension ClientHandler {
         from primary: Primary,
         to stream: any StreamWriting
     ) {
-        relay.forwarder.send(request, after: place, isPiece: true, to: primary, within: Self.pieceTimeout) {
-            [self] result in
+        // Registered first, because the next chunk may be requested before `send` returns.
+        let forwarded = ForwardedRequest(to: primary.id)
+        stream.onEnd { forwarded.abort() }
+        let cancel = relay.forwarder.send(request, after: place, isPiece: true, to: primary, within: Self.pieceTimeout)
+        {
+            [self] result, _ in
             // This node had no memory for the piece. The stream waits, as it does on other nodes.
             if case .success(let response) = result, response.headers[.primary] == nil {
                 return DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(1)) { [self] in
@@ -59,6 +63,7 @@ extension ClientHandler {
                 forwardChunk(of: request, after: next, as: form, from: primary, to: stream)
             }
         }
+        forwarded.begun(cancel)
     }
 
     // MARK: The primary

@@ -38,14 +38,13 @@ struct Forwarder: Sendable {
     ///   - isPiece: whether a piece of a stream is wanted.
     ///   - limit: the most time until the answer is back.
     /// - Returns: what gives the request up.
-    @discardableResult
     func send(
         _ request: Request,
         after place: String? = nil,
         isPiece: Bool = false,
         to primary: Primary,
         within limit: Duration,
-        completion: @escaping @Sendable (Result<Response, HTTPClientError>) -> Void
+        completion: @escaping @Sendable (Result<Response, HTTPClientError>, _ isResentWrite: Bool) -> Void
     ) -> @Sendable () -> Void {
         var headers = headers(of: request)
         if let place { headers[.lastEventID] = place }
@@ -65,14 +64,17 @@ struct Forwarder: Sendable {
         let sender = request.waitsForMessages ? waitingSender : sender
         // The response to a write is never refused, because the write may be committed.
         guard outgoing.method == .get else {
-            return sender.start(outgoing) { completion($0.map { Self.response(from: $0, of: primary) }) }
+            return sender.start(outgoing) { result in
+                let wasResent = if case .success(let response) = result { response.wasResent } else { false }
+                completion(result.map { Self.response(from: $0, of: primary) }, wasResent)
+            }
         }
         let memory = ResponseMemory(budget: configuration.server.memory, use: isPiece ? .streams : .responses)
         outgoing.admitsResponse = memory.admits
         return sender.start(outgoing) { result in
             let (isRefused, reservation) = memory.state.withLock { ($0.isRefused, $0.reservation.take()) }
-            if isRefused { return completion(.success(Problem(Refusal.overloaded).response(to: request))) }
-            completion(result.map { Self.response(from: $0, of: primary, holding: reservation) })
+            if isRefused { return completion(.success(Problem(Refusal.overloaded).response(to: request)), false) }
+            completion(result.map { Self.response(from: $0, of: primary, holding: reservation) }, false)
         }
     }
 

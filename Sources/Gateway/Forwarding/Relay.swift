@@ -55,7 +55,9 @@ struct Relay: Sendable {
         guard left > .zero else { return pending.refuse(.timedOut) }
         let request = pending.rewritten?() ?? pending.exchange.request
         let forwardedRequest = request.isRepeatable ? forwardingTracker.begin(to: primary.id, within: left) : nil
-        let cancel = forwarder.send(request, to: primary, within: left) { result in
+        let cancel = forwarder.send(request, to: primary, within: left) { result, isResentWrite in
+            var pending = pending
+            if isResentWrite { pending.isInDoubt = true }
             if let forwardedRequest { forwardingTracker.end(forwardedRequest) }
             switch result {
             case .success(let response) where response.saysNotPrimary:

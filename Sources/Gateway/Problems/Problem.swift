@@ -1,6 +1,7 @@
 import HTTPClient
 package import HTTPServer
 package import HTTPTypes
+import Security
 @_exported public import TandemAPI
 
 /// An error as clients see it: RFC 9457 "problem details", `application/problem+json`.
@@ -84,12 +85,15 @@ extension Problem {
         headers[.cacheControl] = "no-store"
         if let seconds = type.retryAfterSeconds { headers[.retryAfter] = String(seconds) }
         if type.status == .unauthorized { headers[.wwwAuthenticate] = "Bearer" }
+        var members = members
+        members.parameter = members.parameter.map(JWT.redacting)
         let body = Body(
             type: type.path,
             title: type.title,
             status: type.status.code,
-            detail: detail,
-            instance: instance,
+            // A mistyped URL can have a token in its path.
+            detail: JWT.redacting(detail),
+            instance: instance.map { JWT.redacting($0).percentEncoded(keeping: "/%") },
             outcome: outcome,
             members: members
         )

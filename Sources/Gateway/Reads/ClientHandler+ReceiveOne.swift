@@ -75,6 +75,8 @@ extension ClientHandler {
                 }
             // Another user's message is reported exactly like a missing one.
             case .success: absent()
+            case .failure(.expired(let sender, let recipient))
+            where !caller.mayRead(to: ExactText(recipient), from: ExactText(sender)): absent()
             case .failure(let failure): refuse(exchange, failure)
             }
         }

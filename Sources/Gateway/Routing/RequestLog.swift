@@ -3,6 +3,7 @@ import HTTPServer
 import HTTPTypes
 import Logging
 import Messaging
+import Security
 
 /// Logs each answered request, for nodes with `--log-level debug`.
 struct RequestLog: Sendable {
@@ -20,7 +21,7 @@ struct RequestLog: Sendable {
         var metadata = Self.cause(of: response, path: request.path)
         metadata["method"] = "\(request.method)"
         // In a mistyped URL, access_token=... can be part of the path.
-        metadata["path"] = "\(request.path.prefix { $0 != "=" })"
+        metadata["path"] = "\(JWT.redacting(request.path).prefix { $0 != "=" })"
         metadata["status"] = "\(response.status.code)"
         metadata["milliseconds"] = "\((duration / .milliseconds(1) * 100).rounded() / 100)"
         logger.debug("answered", metadata: metadata)

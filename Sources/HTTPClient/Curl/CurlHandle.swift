@@ -72,7 +72,9 @@ final class CurlHandle {
     func resume() { ccurl_transfer_resume(pointer) }
 
     /// Whether any byte of the request went to a socket.
-    var hasSent: Bool { ccurl_transfer_has_sent(pointer) }
+    var hasSent: Bool { ccurl_transfer_has_sent(pointer) || transfer?.wasResent == true }
+
+    var wasResent: Bool { ccurl_transfer_was_resent(pointer) }
 
     /// libcurl's own words about what went wrong.
     var errorText: String { String(cString: ccurl_transfer_error(pointer)) }

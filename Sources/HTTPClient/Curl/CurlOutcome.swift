@@ -5,9 +5,10 @@ import HTTPTypes
 extension HTTPTransfer {
     /// Translates libcurl's outcome of this transfer.
     func outcome(_ result: ccurl_result, of handle: CurlHandle) -> Result<HTTPClientResponse, HTTPClientError> {
+        if handle.wasResent { wasResent = true }
         guard result.outcome != CCURL_DONE else {
             let status = HTTPResponse.Status(code: Int(result.status))
-            return .success(HTTPClientResponse(status: status, headers: head.fields, body: body))
+            return .success(HTTPClientResponse(status: status, headers: head.fields, body: body, wasResent: wasResent))
         }
         let (code, reason) = explanation(result, handle)
         let tlsFailure = Self.tlsFailure(result)

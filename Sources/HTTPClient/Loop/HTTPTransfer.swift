@@ -26,6 +26,8 @@ final class HTTPTransfer {
     var phase = Phase.waiting
     /// Nil if the client has no TLS settings.
     var destination: Destination?
+    /// Whether libcurl resent the request in any attempt so far.
+    var wasResent = false
     private var protocolChangesLeft = 2
     private(set) var head = ResponseHead()
     private(set) var body: [UInt8] = []

@@ -44,6 +44,7 @@ final class Acceptor {
     /// Nil if addresses do not matter.
     private let limiter: AddressLimiter?
     private var pending: [Int32: Pending] = [:]
+    private var unproven = EvictionQueue()
     private var lingeringCount = 0
     private var deadlines = DeadlineHeap()
     private var peekRoom: [UInt8]
@@ -57,7 +58,7 @@ final class Acceptor {
         watcher = try Watcher()
         let configuration = environment.configuration
         dispatcher = environment.dispatcher
-        let limit = configuration.connectionsPerAddressMax
+        let limit = configuration.addressLimit
         let needsAddresses = limit != nil || configuration.usesTLS || !configuration.proxies.isEmpty
         limiter = needsAddresses ? AddressLimiter(limit: limit ?? .max) : nil
         lingeringMax = min(max(configuration.connectionsMax / 4, 16), 1024)
@@ -157,7 +158,8 @@ final class Acceptor {
                 guard incoming.permit != nil else { return dispatcher.closeForAddressLimit(incoming) }
             }
         }
-        guard open > environment.configuration.allConnectionsMax else {
+        guard open > environment.configuration.allConnectionsMax, !evictOldest(open: open) else {
+            if environment.configuration.usesTLS { incoming.ticket = unproven.add(socket) }
             return examine(Pending(incoming: incoming), isNew: true)
         }
         dispatcher.forgetWaiting()
@@ -165,6 +167,24 @@ final class Acceptor {
         // A plain response would make the client conclude that this server does not support TLS.
         environment.counters.refused(.tooManyConnections)
         socket.close()
+    }
+
+    /// Returns false if no connection can be evicted.
+    private func evictOldest(open: Int) -> Bool {
+        // The handshake threads close their connections a moment later, so the excess needs a bound.
+        let excess = open - environment.configuration.allConnectionsMax
+        guard excess <= environment.configuration.connectionsReservedForPeers, let ticket = unproven.popOldest() else {
+            return false
+        }
+        environment.counters.refused(.tooManyConnections)
+        if let entry = pending[ticket.descriptor], entry.incoming.ticket === ticket {
+            drop(entry)
+            dispatcher.forgetWaiting()
+        } else {
+            environment.handshakers?.peers.post(.evict(ticket))
+            environment.handshakers?.clients.post(.evict(ticket))
+        }
+        return true
     }
 
     /// Without a free descriptor, the spare one is used to tell the next client so.

@@ -54,6 +54,10 @@ extension ConnectionLoop {
             if inspected.announcedBytes == nil, !inspected.isChunked, [.post, .put, .patch].contains(head.method) {
                 throw .lengthRequired
             }
+            // A health check that withholds a body would occupy the peers' reserve.
+            if connection.isServedOnce, inspected.isChunked || inspected.announcedBytes ?? 0 > 0 {
+                throw .tooManyConnections
+            }
             guard admitsBody(of: head, inspected, on: connection) else { return true }
             var intake = RequestIntake(
                 announcedBytes: inspected.announcedBytes,

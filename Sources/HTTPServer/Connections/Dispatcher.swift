@@ -11,6 +11,7 @@ struct IncomingConnection: Sendable {
     var transport = Transport.plain
     var session: TLSSession?
     var permit: AddressLimiter.Permit?
+    var ticket: EvictionQueue.Ticket?
     /// Whether the connection exceeds the server's limit, so that only a peer or a health check may use it.
     var isSurplus = false
     /// Whether the connection closes after its first response.
@@ -40,13 +41,19 @@ struct Dispatcher: Sendable {
                 .requests
             }
         var incoming = incoming
+        incoming.ticket = nil
         if kind == .peers { incoming.permit = nil }
         if incoming.isOverAddressLimit {
             closeForAddressLimit(incoming)
             return true
         }
         incoming.isServedOnce = incoming.isSurplus && configuration.probePaths.contains { $0 == path }
-        if incoming.isSurplus, kind != .peers, !incoming.isServedOnce { return false }
+        if incoming.isSurplus, kind != .peers, !incoming.isServedOnce {
+            // Forwarded requests may use half of the peers' reserve. Replication needs the rest.
+            let served = counters.connections.value - counters.waiting.value
+            let limit = configuration.connectionsMax + configuration.connectionsReservedForPeers / 2
+            guard incoming.transport == .peer, served < limit else { return false }
+        }
         counters.waiting.subtract(1)
         let candidates = loops.lazy.filter { $0.kind == kind }
         guard let loop = candidates.min(by: { $0.counters.connections.value < $1.counters.connections.value }) else {

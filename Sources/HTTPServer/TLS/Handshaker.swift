@@ -6,6 +6,8 @@ final class Handshaker {
     enum Message: Sendable {
         /// A complete ClientHello for this host name or address is waiting in the socket.
         case begin(IncomingConnection, host: String)
+        /// Closes the connection, if this thread has it and it is still unproven.
+        case evict(EvictionQueue.Ticket)
         case drain
         case stop
     }
@@ -88,6 +90,10 @@ final class Handshaker {
                     deadlines.lower(handshake.slot, to: .now + IncomingConnection.proofTimeout)
                 }
                 ready.add(handshake, from: incoming.address)
+            case .evict(let ticket):
+                if let handshake = handshakes[Int(ticket.descriptor)], handshake.incoming.ticket === ticket {
+                    close(handshake)
+                }
             case .drain:
                 isDraining = true
                 for slot in handshakes.keys { deadlines.lower(slot, to: .now + configuration.drainIdleTimeout) }
@@ -115,7 +121,7 @@ final class Handshaker {
         if wasHandshaking {
             dispatcher.counters.handshakes.add(1)
             handshake.incoming.transport = session.requiresPeer ? .peer : .tls
-            if session.requiresPeer { handshake.incoming.permit = nil }
+            if session.requiresPeer { (handshake.incoming.permit, handshake.incoming.ticket) = (nil, nil) }
         }
         let head = session.withPlaintext { ArraySlice($0.prefix(RequestPeek.bytesMax(configuration))) }
         switch RequestPeek(head, limits: configuration) {
@@ -169,6 +175,6 @@ final class Handshaker {
         handshakes[handshake.slot] = nil
         deadlines.remove(handshake.slot)
         // The queue may hold the handshake for a while longer.
-        (handshake.incoming.session, handshake.incoming.permit) = (nil, nil)
+        (handshake.incoming.session, handshake.incoming.permit, handshake.incoming.ticket) = (nil, nil, nil)
     }
 }

@@ -73,7 +73,7 @@ package enum ReadFailure: Error, Sendable {
     /// The index of recipients and senders is being made, and much of the log is still to be read for it.
     case indexing
     /// The message has expired.
-    case expired
+    case expired(sender: String, recipient: String)
     /// The reason that the storage gave.
     case storage(String)
 }

@@ -64,7 +64,9 @@ package final class MessageReader: Sendable {
         read(completion) { [self] in
             guard id > floor, id <= log.summary.last.index.rawValue else { return nil }
             let message = try entry(at: id).flatMap(Self.message)
-            if message?.hasExpired(at: time.now) == true { throw ReadFailure.expired }
+            if let message, message.hasExpired(at: time.now) {
+                throw ReadFailure.expired(sender: message.sender, recipient: message.recipient)
+            }
             return message
         }
     }

@@ -194,6 +194,7 @@ package final class NodeRuntime: Sendable {
             scrubber: scrubber,
             view: view,
             feed: feed,
+            revocations: published.revocations,
             reader: reader,
             ownAddress: AddressProbe(own: bootstrap.own, start: directory.recovered.boots.latest, client: client),
             inbox: inbox,

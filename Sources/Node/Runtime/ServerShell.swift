@@ -14,6 +14,7 @@ final class ServerShell: ReplicaShell {
     /// Nil if there is no index of recipients and senders.
     private let view: BackgroundIndexer?
     private let feed: MessageFeed
+    private let revocations: PublishedRevocations
     let reader: MessageReader
     private let ownAddress: AddressProbe
     private let inbox: Inbox<ThreadInput>
@@ -31,6 +32,7 @@ final class ServerShell: ReplicaShell {
         scrubber: LogScrubber,
         view: BackgroundIndexer?,
         feed: MessageFeed,
+        revocations: PublishedRevocations,
         reader: MessageReader,
         ownAddress: AddressProbe,
         inbox: Inbox<ThreadInput>,
@@ -41,6 +43,7 @@ final class ServerShell: ReplicaShell {
         self.scrubber = scrubber
         self.view = view
         self.feed = feed
+        self.revocations = revocations
         self.reader = reader
         self.ownAddress = ownAddress
         self.inbox = inbox
@@ -89,6 +92,8 @@ final class ServerShell: ReplicaShell {
 
     /// Has clients go on elsewhere, or here again, with ids of the new epoch.
     func restartStreams() { feed.cutOff() }
+
+    func enforce(_ list: RevocationList) { revocations.publish(list) }
 
     func advance(to index: UInt64, _ messages: [Message]?) {
         feed.advance(to: index, messages)

@@ -25,7 +25,7 @@ package final class LogApplier: ReplicaComponent {
         (applicable, logStart) = (LogIndex(broker.appliedIndex), context.directory.log.summary.base.index)
         checkpoints = CheckpointSchedule(entriesMax: context.settings.tuning.checkpointEntriesMax)
         enforceRetention()
-        shell.advance(to: broker.appliedIndex, nil)
+        publish(nil)
     }
 
     package var isInstallingSnapshot: Bool { installing != nil }
@@ -36,7 +36,13 @@ package final class LogApplier: ReplicaComponent {
     func resumeAfterRepair() {
         awaitsRepair = false
         // The message index may have waited for the same entries.
-        shell.advance(to: broker.appliedIndex, nil)
+        publish(nil)
+    }
+
+    /// Revocations go first, so that no reader gets a message that was sent after its token was revoked.
+    private func publish(_ messages: [Message]?) {
+        shell.enforce(broker.revocations)
+        shell.advance(to: broker.appliedIndex, messages)
     }
 
     /// Applies one turn's share, and reports writes that waited for an applied key. Returns false on a fatal error.
@@ -53,7 +59,7 @@ package final class LogApplier: ReplicaComponent {
         var news: [Message]? = shell.wantsMessages ? [] : nil
         do {
             // If an entry can't be applied, those before it still count.
-            defer { shell.advance(to: broker.appliedIndex, news) }
+            defer { publish(news) }
             let entries =
                 try node.entries(in: first...last)
                 ?? log.entries(from: first, through: last, bytesMax: settings.tuning.appliedBytesPerTurnMax)
@@ -121,7 +127,7 @@ package final class LogApplier: ReplicaComponent {
         guard installing == nil, let (id, chain) = checkpoints.last,
             id.index.rawValue == broker.appliedIndex
         else { return }
-        context.directory.keep(Checkpoint(entry: id, chain: chain, state: broker.encodedAsCheckpoint))
+        context.directory.keepCheckpoint(at: id, chain: chain) { [broker] in broker.encodedAsCheckpoint }
         checkpoints.begin()
     }
 
@@ -161,7 +167,7 @@ package final class LogApplier: ReplicaComponent {
         checkpoints.restart()
         clock.merge(broker.latestStamp)
         enforceRetention()
-        shell.advance(to: broker.appliedIndex, nil)
+        publish(nil)
         context.observer?.restoredSnapshot()
     }
 

@@ -39,6 +39,7 @@ final class SimulatedShell: ReplicaShell {
     var wantsMessages: Bool { false }
 
     func advance(to index: UInt64, _ messages: [Message]?) {}
+    func enforce(_ revocations: RevocationList) {}
 
     func forget(through id: UInt64, upTo entry: LogIndex) {}
 

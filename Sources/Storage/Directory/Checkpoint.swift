@@ -19,14 +19,15 @@ package struct Checkpoint: Hashable, Sendable {
 
 extension DataDirectory {
     /// Saves a checkpoint later: the next start continues from it, or from an earlier one. Never waits for the disk.
-    package func keep(_ checkpoint: Checkpoint) {
-        let file = CheckpointFile(
-            cluster: requiredCluster,
-            incarnation: identity.incarnation,
-            base: log.summary.base,
-            checkpoint: checkpoint
-        )
-        published.withLock { $0.applied = checkpoint.entry.index }
-        log.derived.replace(CheckpointFile.path) { file.encoded() }
+    ///
+    /// - Parameter state: encodes the state machine, in the background.
+    package func keepCheckpoint(at entry: EntryID, chain: ChainValue, state: @escaping @Sendable () -> [UInt8]) {
+        let (cluster, incarnation, base) = (requiredCluster, identity.incarnation, log.summary.base)
+        published.withLock { $0.applied = entry.index }
+        log.derived.replace(CheckpointFile.path) {
+            let checkpoint = Checkpoint(entry: entry, chain: chain, state: state())
+            return CheckpointFile(cluster: cluster, incarnation: incarnation, base: base, checkpoint: checkpoint)
+                .encoded()
+        }
     }
 }

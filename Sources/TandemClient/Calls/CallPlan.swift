@@ -49,8 +49,14 @@ struct CallPlan {
         }
     }
 
+    /// The response to a resent write says nothing about its first copy.
+    mutating func record(_ response: HTTPClientResponse) {
+        if response.wasResent, call.isWrite { isInDoubt = true }
+    }
+
     private mutating func step(after response: HTTPClientResponse, from url: String) -> Step {
         if response.status.kind == .successful { return .deliver(response) }
+        record(response)
         let error = TandemError(response, to: call, from: url)
         if error.code == .outcomeUnknown, call.isRepeatable { return doubt(because: error) }
         if call.isKeyOptional, call.idempotencyKey != nil, !isInDoubt, error.problem?.name == "not-supported-yet" {

@@ -145,6 +145,7 @@ struct Serve: AsyncParsableCommand {
         var server = HTTPServerConfiguration(host: node.listen.host, port: node.listen.port)
         server.connectionsMax = limits.connectionsMax
         server.connectionsPerAddressMax = security.connectionsPerAddressMax
+        server.scalesAddressLimit = security.connectionsPerAddress == nil
         server.proxies = security.proxy
         server.memory = MemoryBudget(limit: limits.memoryBudget(cgroupLimit: ControlGroup.memoryLimit()))
         var gateway = GatewayConfiguration(

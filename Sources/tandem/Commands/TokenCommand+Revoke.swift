@@ -8,24 +8,36 @@ extension TokenCommand {
             discussion: """
                   tandem token revoke cron                 tokens from tandem token new
                   tandem token revoke bob --issuer shop    one user of an application
-                  tandem token revoke --issuer shop        the application, permanently
+                  tandem token revoke --issuer shop --all  the application, permanently
 
                 Open streams end within a second. A subject's later tokens are valid.
+                --issuer and --all are never read from the environment.
                 """
         )
 
+        /// A leftover variable must not change what is revoked.
+        static let commandLineOnly = ["issuer", "all"]
+
         @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
-        @Argument(help: "The user or service. If omitted, the issuer is revoked permanently.")
+        @Argument(help: "The user or service.")
         var subject: String?
 
         @Option(help: ArgumentHelp("The application that signed the tokens.", valueName: "name"))
         var issuer = Issuer.builtIn
 
+        @Flag(help: "Revoke the issuer permanently, with all its present and future tokens.")
+        var all = false
+
         func validate() throws {
             guard Issuer.isValid(issuer) else { throw ValidationError("--issuer \(Issuer.rule).") }
-            if subject == nil, issuer == Issuer.builtIn {
-                throw ValidationError("Specify a subject or --issuer. To revoke all tokens, rotate the secret.")
+            guard all == (subject == nil), subject != "" else {
+                throw ValidationError("Specify either a subject, or --all to revoke the issuer permanently.")
+            }
+            if all, issuer == Issuer.builtIn {
+                throw ValidationError(
+                    "--all requires an application's --issuer. To revoke all tokens, rotate the secret."
+                )
             }
             // A token is also a valid subject, so the command would succeed without revoking anything.
             if let subject, TokenText.redacting(subject) != subject {

@@ -1,6 +1,5 @@
 import ArgumentParser
 import Security
-import Synchronization
 import TandemClient
 
 /// How a client command authenticates, and which certificates it trusts.
@@ -29,8 +28,6 @@ struct CredentialOptions: ParsableArguments {
 
     /// In seconds. Longer than any benchmark, so that none measures a renewal.
     private static let mintedLifetime: UInt64 = 15 * 60
-    /// libcurl opens the CA file for each connection, so it must exist until the process exits.
-    private static let memoryFiles = Mutex<[MemoryFile]>([])
 
     func validate() throws {
         if token != nil, tokenFile != nil { throw ValidationError("--token can't be combined with --token-file.") }
@@ -54,9 +51,7 @@ struct CredentialOptions: ParsableArguments {
         configuration.timeout = timeout
         configuration.authoritiesFile = ca
         if let secret, ca == nil {
-            let file = try MemoryFile(SecretFile(path: secret).read().authorities)
-            Self.memoryFiles.withLock { $0.append(file) }
-            (configuration.authoritiesFile, configuration.serverName) = (file.path, TLSName.node)
+            configuration.tlsSource = TLSSourceReference(try SecretTrust(SecretFile(path: secret)))
         }
         // Files are also read here, so that an invalid one is a permanent failure.
         if let token {

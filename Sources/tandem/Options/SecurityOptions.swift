@@ -51,7 +51,8 @@ struct SecurityOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            Maximum open connections from one IPv4 address or IPv6 /64. Proxies and peers are exempt. (default: \
+            Maximum open connections from one IPv4 address or IPv6 /64. Proxies and peers are exempt. The default is \
+            capped at a quarter of the node's connection limit. (default: \
             \(Self.defaultConnectionsPerAddress) with --secret, otherwise unlimited)
             """,
             valueName: "count"

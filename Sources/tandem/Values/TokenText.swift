@@ -1,4 +1,5 @@
 import Glibc
+import Security
 
 /// Reads tokens from options and files, and keeps them out of error messages.
 enum TokenText {
@@ -30,6 +31,6 @@ enum TokenText {
 
     /// Hides JWTs and PEM blocks. Errors quote invalid arguments, and users pass these in place of file names.
     static func redacting(_ text: String) -> String {
-        text.replacing(/eyJ[\w-]{10,512}\.[\w-]+\.[\w-]+|-----BEGIN [\s\S]*-----END [\w ]+-----/, with: "[redacted]")
+        JWT.redacting(text).replacing(/-----BEGIN [\s\S]*-----END [\w ]+-----/, with: "[redacted]")
     }
 }

@@ -183,4 +183,10 @@ final class AuthorizationTests: SecuredTestCase {
         XCTAssertEqual(try post("/messages", user("bob")).outcome, "scope-missing")
         try assertMetric("insecure_requests_total 4")
     }
+
+    func testAnotherUsersExpiredMessageDoesNotExist() throws {
+        replica.store("hello")
+        replica.update { $0.readFailure = .expired(sender: "alice", recipient: "bob") }
+        XCTAssertEqual(try ["bob", "eve"].map { try get("/messages/1", user($0)).response?.status.code }, [410, 404])
+    }
 }

@@ -73,4 +73,29 @@ final class SubjectLimitTests: SecuredTestCase {
         XCTAssertEqual(polls.map(\.outcome), ["waiting", "waiting"])
         for poll in polls { poll.hangUp() }
     }
+
+    func testARejectedCompressedBodyIsChargedByItsInflatedSize() throws {
+        configuration.subjectLimits.rate = 1
+        let filler = Array(repeatElement(Gzip.filler, count: 100).joined())
+        for (problem, body) in [
+            ("malformed-json", filler), ("bad-request", filler + [1, 2]),
+            ("body-too-large", Array(repeatElement(filler, count: 10).joined())),
+            ("rate-limited", filler),
+        ] {
+            let headers = try user(problem) + Self.json + [.contentEncoding: "gzip"]
+            if problem == "rate-limited" { for _ in 1...8 { _ = try get("/messages/1", headers) } }
+            XCTAssertEqual(try exchange(.post, "/messages", headers, bytes: body).outcome, problem)
+            let wait = try get("/messages/1", headers).response?.headers[.retryAfter].flatMap { Int($0) }
+            XCTAssertGreaterThan(wait ?? 0, 60, problem)
+        }
+    }
+
+    func testAWitnessCancelsItsRequestWhenTheStreamEnds() throws {
+        replica.update { ($0.status.kind, $0.primaries) = (.witness, [.b]) }
+        sender.hang()
+        let read = try get("/messages?recipient=bob&follow=true", user("bob"))
+        XCTAssertEqual(sender.cancelled, 0)
+        read.stream?.end()
+        XCTAssertEqual(sender.cancelled, 1)
+    }
 }

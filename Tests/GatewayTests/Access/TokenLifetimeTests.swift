@@ -107,4 +107,38 @@ final class TokenLifetimeTests: SecuredTestCase {
         try assertProblem(await ask(.get, "/messages?consistency=stale", staff(.admin)), 503, "forming")
         XCTAssertTrue(try get("/messages", staff(.admin) + [.accept: "text/event-stream"]).text.contains("retry:"))
     }
+
+    func testAStreamIsRecheckedBeforeEachWrite() throws {
+        let read = try get("/messages?recipient=bob&follow=true", user("bob"))
+        revoke("bob")
+        replica.store("confidential")
+        waitUntil { read.text.contains("token-revoked") }
+        XCTAssertFalse(read.text.contains("confidential"))
+    }
+
+    func testALongPollIsRecheckedAtItsTimeout() throws {
+        let poll = try get("/messages?recipient=bob&wait=20s", user("bob"))
+        revoke("bob")
+        poll.expire()
+        XCTAssertEqual(poll.outcome, "token-revoked")
+    }
+
+    func testARemovedNodeServesOnlyItsStatus() throws {
+        replica.store("hello")
+        let read = try get("/messages?recipient=bob&follow=true", user("bob"))
+        replica.update { $0.revocations.isRemoved = true }
+        XCTAssertEqual(try get("/messages/1", user("bob")).outcome, "not-a-member")
+        XCTAssertEqual(try post("/messages", user("alice") + [.forwardedBy: "b"]).outcome, "not-primary")
+        XCTAssertEqual(try get("/status", staff(.status)).outcome, "200")
+        waitUntil { read.stream?.isFinished == true }
+        XCTAssertFalse(read.text.contains("unauthorized"))
+    }
+
+    func testTheRejectionOfAResentWriteLeavesItsOutcomeUnknown() throws {
+        for (status, expected) in [(401, "timed-out"), (429, "timed-out"), (503, "timed-out"), (201, "201")] {
+            replica.update { $0.writeOutcomes = [.notAccepted(.notPrimary(.b))] }
+            sender.answer(.success(HTTPClientResponse(status: .init(code: status), wasResent: true)))
+            XCTAssertEqual(try post("/messages", user("alice") + [.idempotencyKey: "key"]).outcome, expected)
+        }
+    }
 }

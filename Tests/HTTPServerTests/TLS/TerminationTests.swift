@@ -119,4 +119,46 @@ final class TerminationTests: XCTestCase {
         XCTAssertThrowsError(try post(connectPeer(to: server, old)))
         XCTAssertEqual(try [newPeer, client].map { try post($0) }, ["peer", "tls"])
     }
+
+    func testTheDefaultAddressLimitIsAQuarterOfTheTotal() throws {
+        let server = try makeServer(.generate()) {
+            ($0.connectionsMax, $0.connectionsPerAddressMax, $0.scalesAddressLimit) = (8, 2000, true)
+        }
+        let clients = try [server.connect(), server.connect()]
+        XCTAssertThrowsError(try post(server.connect()))
+        XCTAssertEqual(try clients.map { try post($0) }, ["plain", "plain"])
+    }
+
+    func testForwardedRequestsGetHalfOfTheReserve() throws {
+        let secret = try Secret.generate()
+        let server = try makeServer(secret) { ($0.connectionsMax, $0.connectionsReservedForPeers) = (1, 3) }
+        var peers: [RawClient] = []
+        for (path, expected) in [
+            ("/a", "peer"), ("/a", "peer"), ("/a", "too_many_connections"), ("/replicate", "peer"),
+        ] {
+            peers.append(try connectPeer(to: server, secret))
+            XCTAssertEqual(try peers.last.map { try post($0, path) }, expected)
+        }
+    }
+
+    func testAFullServerEvictsTheOldestUnprovenConnection() throws {
+        let secret = try Secret.generate()
+        for tls in [nil, RawTLS.Options()] {
+            let server = try makeServer(secret) { ($0.connectionsMax, $0.connectionsReservedForPeers) = (3, 1) }
+            let served = try server.connect()
+            XCTAssertEqual(try post(served), "plain")
+            let silent = try [RawClient(port: server.port, tls: tls), server.connect(), server.connect()]
+            XCTAssertEqual(try post(connectPeer(to: server, secret)), "peer")
+            XCTAssertTrue(try silent[0].isAtEnd())
+            XCTAssertEqual(try [served, silent[1]].map { try post($0) }, ["plain", "plain"])
+        }
+    }
+
+    func testAHealthCheckCannotHoldTheReserveWithABody() throws {
+        let server = try makeServer(.generate()) { ($0.connectionsMax, $0.probePaths) = (1, ["/livez"]) }
+        let (first, probe) = (try server.connect(), try server.connect())
+        try probe.send("GET /livez HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\n\r\n")
+        XCTAssertEqual(try probe.reply().body, "too_many_connections")
+        XCTAssertEqual(try post(first), "plain")
+    }
 }

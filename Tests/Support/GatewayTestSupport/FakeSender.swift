@@ -11,6 +11,7 @@ package final class FakeSender: RequestSending {
         var sent: [HTTPClientRequest] = []
         /// How many of the next requests get no answer until they are given up.
         var silent = 0
+        var cancelled = 0
     }
 
     private let state = Mutex(State())
@@ -22,6 +23,8 @@ package final class FakeSender: RequestSending {
 
     /// Leaves the next request without an answer until it is given up.
     package func hang() { state.withLock { $0.silent += 1 } }
+
+    package var cancelled: Int { state.withLock { $0.cancelled } }
 
     package var sent: [HTTPClientRequest] { state.withLock { $0.sent } }
 
@@ -38,7 +41,10 @@ package final class FakeSender: RequestSending {
             return state.results.removeFirst()
         }
         if let result { completion(result) }
-        return { if result == nil { completion(.failed(.cancelled, mayHaveBeenReceived: true)) } }
+        return { [self] in
+            state.withLock { $0.cancelled += 1 }
+            if result == nil { completion(.failed(.cancelled, mayHaveBeenReceived: true)) }
+        }
     }
 }
 

@@ -75,4 +75,49 @@ final class SecuredCommandTests: SecuredClusterTestCase {
         let later = "faketime -m --exclude-monotonic -f +400d"
         try shell("\(asBob) \(later) tandem receive --to bob", status: 1, says: "has expired", "renew it")
     }
+
+    func testRevokingAnIssuerMustBeExplicit() async throws {
+        _ = try await start(nodes: 1)
+        let revoke = "TANDEM_ALL=1 TANDEM_ISSUER=shop tandem token revoke --secret tandem.secret"
+        for arguments in ["", "--issuer shop", "--issuer shop ''", "--all", "bob --issuer shop --all"] {
+            try shell("\(revoke) \(arguments)", status: 2, says: "--all")
+        }
+        try shell("\(revoke) bob", says: "that tandem issued")
+        try shell("\(revoke) --issuer shop --all", says: "shop permanently")
+    }
+
+    func testASubscriberFollowsTheRotationOfItsSecret() async throws {
+        _ = try await start(nodes: 1)
+        let script = """
+            cp tandem.secret old.secret
+            export TANDEM_SECRET=tandem.secret
+            exec 3< <(tandem receive --follow --limit 2)
+            tandem send --from alice --to bob first
+            read -r <&3
+            for step in add switch drop; do tandem secret $step tandem.secret; done
+            until tandem status &&
+                ! tandem status --secret old.secret --ca tandem.secret.ca.pem; do sleep 0.1; done &>/dev/null
+            tandem send --from alice --to bob second
+            cat <&3
+            """
+        try shell(script, says: "bob: second")
+    }
+
+    /// The cluster's CA is a system CA only inside a private mount namespace.
+    func testACAFileReplacesTheSystemCAs() async throws {
+        _ = try await start(nodes: 1)
+        let unshare = "unshare --map-root-user --mount"
+        let mount = "mount --bind store /etc/ssl/certs"
+        try shell(
+            "tandem secret new other >other.token; mkdir store; cp tandem.secret.ca.pem store/ca-certificates.crt"
+        )
+        let probe = try shell("\(unshare) \(mount) || echo unavailable")
+        try XCTSkipIf(probe.contains("unavailable"), "mount namespaces are not available")
+        for (option, status, text) in [
+            ("", 0 as Int32, "trusted"), ("--ca other.ca.pem", 1, "use the cluster's CA file"),
+        ] {
+            let command = "\(mount); tandem receive --to bob \(option); echo trusted"
+            try shell("\(asBob) unset TANDEM_CA; \(unshare) sh -ec '\(command)'", status: status, says: text)
+        }
+    }
 }
