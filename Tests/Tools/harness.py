@@ -90,8 +90,9 @@ class Sandbox(contextlib.ExitStack):
         # An inherited TANDEM_ variable could point at a real cluster.
         environment = {name: value for name, value in os.environ.items() if not name.startswith(("TANDEM_", "XDG_"))}
         environment |= {"HOME": str(self.directory)} | (env or {})
+        # A new session would also get its own CPU share (autogroup), which starves an overloaded primary.
         process = self.enter_context(
-            subprocess.Popen(command, cwd=self.directory, env=environment, start_new_session=True, text=True, **options)
+            subprocess.Popen(command, cwd=self.directory, env=environment, process_group=0, text=True, **options)
         )
         self.callback(kill, process)
         return process
