@@ -38,7 +38,7 @@ package struct IndexQuery {
     }
 
     /// Appends the matches in one file. This is a leapfrog join: each list skips to the other's next id.
-    func run(in database: Database, into result: inout ViewMatches) throws {
+    func run(in database: Database, into result: inout IndexMatches) throws {
         var cursors: [PartyCursor] = []
         for (table, name) in [(IndexTable.received, recipient), (.sent, sender)] {
             guard let name else { continue }
@@ -77,7 +77,7 @@ package struct IndexQuery {
 }
 
 /// The result of a search.
-package struct ViewMatches {
+package struct IndexMatches {
     /// In the order of the query.
     package var ids: [UInt64] = []
     /// The last id that was checked, if the search ran out of budget.

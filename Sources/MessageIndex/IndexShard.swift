@@ -47,7 +47,7 @@ final class IndexShard: Sendable {
         reached.withLock { $0 = messages.position }
     }
 
-    func search(_ query: IndexQuery, into result: inout ViewMatches) throws {
+    func search(_ query: IndexQuery, into result: inout IndexMatches) throws {
         try pool.read { try query.run(in: $0, into: &result) }
     }
 

@@ -187,13 +187,13 @@ package final class MessageIndexStore: Sendable {
     }
 
     /// Finds the ids of the messages that match a query.
-    package func search(_ query: IndexQuery) throws(StorageError) -> ViewMatches {
-        guard query.after < query.through, query.limit > 0 else { return ViewMatches() }
+    package func search(_ query: IndexQuery) throws(StorageError) -> IndexMatches {
+        guard query.after < query.through, query.limit > 0 else { return IndexMatches() }
         let (parts, start, end, recentIDs) = state.withLock { state in
             (state.parts, state.recent.start.index, state.recent.position.index, state.recent.ids(query))
         }
         guard !parts.isEmpty, end.rawValue >= query.through else { throw Self.beingMade }
-        var result = ViewMatches(ids: query.newestFirst ? recentIDs : [])
+        var result = IndexMatches(ids: query.newestFirst ? recentIDs : [])
         for part in query.newestFirst ? parts.reversed() : parts where result.ids.count < query.limit {
             var query = query
             query.after = max(query.after, part.start.rawValue)

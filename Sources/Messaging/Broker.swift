@@ -56,20 +56,20 @@ package struct Broker: Hashable, Sendable {
     package mutating func apply(_ command: Command, at index: UInt64) -> Message {
         switch command {
         case .message(let draft, let hlc):
-            takeMessage(at: index, stamp: hlc)
+            recordMessage(at: index, stamp: hlc)
             return Message(draft, id: index, hlc: hlc)
         }
     }
 
     /// Applies a message whose payload is on other nodes.
-    package mutating func takeMessage(at index: UInt64) {
+    package mutating func recordMessage(at index: UInt64) {
         take(index, isMessage: true)
         lastID = index
     }
 
     /// Applies a message whose content nobody wants on this node.
-    package mutating func takeMessage(at index: UInt64, stamp: HybridTimestamp) {
-        takeMessage(at: index)
+    package mutating func recordMessage(at index: UInt64, stamp: HybridTimestamp) {
+        recordMessage(at: index)
         latestStamp = max(latestStamp, stamp)
     }
 

@@ -1,5 +1,6 @@
 /// Encodings with two or four bytes for each character, as Windows writes them.
-package enum WideEncoding: String {
+@usableFromInline
+package enum WideEncoding: String, Sendable {
     case utf32Little = "UTF-32LE"
     case utf32Big = "UTF-32BE"
     case utf16Little = "UTF-16LE"
@@ -7,8 +8,14 @@ package enum WideEncoding: String {
 
     /// Recognises the encoding by its byte order mark, or by the zeros beside the first character. Text in UTF-8 begins
     /// with neither.
+    @inlinable
     package init?(startOf bytes: some Collection<UInt8>) {
-        let start = Array(bytes.prefix(4))
+        guard bytes.prefix(2).contains(where: { $0 == 0 || $0 >= 0xFE }) else { return nil }
+        self.init(start: Array(bytes.prefix(4)))
+    }
+
+    @usableFromInline
+    init?(start: [UInt8]) {
         if start.starts(with: [0xFF, 0xFE, 0, 0]) || start.count == 4 && start[0] != 0 && start[1...] == [0, 0, 0] {
             self = .utf32Little
         } else if start.starts(with: [0, 0, 0xFE, 0xFF])

@@ -49,7 +49,7 @@ package struct RestoredState: Hashable, Sendable {
         )
         precondition(
             (termRuns.first?.firstIndex ?? lastIndex.next) == base.index.next,
-            "the term runs do not start after the base"
+            "the term runs do not start after the snapshot"
         )
         let indexes = laterMemberships.map(\.index)
         precondition(

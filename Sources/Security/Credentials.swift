@@ -26,7 +26,7 @@ package final class Credentials: Sendable {
         var secretText: String?
         var certificate: CertifiedKey?
         /// libcurl may still open these, and it matches connections by path, so their numbers must not be reused soon.
-        var peerFiles: [PeerFiles] = []
+        var peerFiles: [PeerTLSFiles] = []
     }
 
     package static let off = Credentials()
@@ -59,7 +59,7 @@ package final class Credentials: Sendable {
     package var secret: Secret? { state.withLock { $0.minted?.secret } }
 
     /// Nil if the mode is `off`.
-    package var peerFiles: PeerFiles? { state.withLock { $0.minted?.peerFiles } }
+    package var peerFiles: PeerTLSFiles? { state.withLock { $0.minted?.peerFiles } }
 
     /// Calls `observer` on the reloading thread after each change of the secret.
     package func onChange(_ observer: @escaping @Sendable () -> Void) {

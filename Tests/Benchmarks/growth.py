@@ -31,21 +31,21 @@ class Growth:
                 yield ""
 
     def clients(self):
-        yield "| clients, three nodes | messages a second | median, ms | 99 %, ms |"
+        yield "| clients, three nodes | messages/s | p50, ms | p99, ms |"
         yield "|---|---|---|---|"
         with Tandem() as cluster:
             for clients in (1, 4, 16, 64, 256, 1000):
                 yield self.line(clients, loads.tandem(cluster.url, clients, self.seconds))
 
     def batches(self):
-        yield "| messages a request, 4 clients, three nodes | messages a second | median, ms | 99 %, ms |"
+        yield "| batch size, 4 clients, three nodes | messages/s | p50, ms | p99, ms |"
         yield "|---|---|---|---|"
         with Tandem() as cluster:
             for batch in (1, 10, 100, 1000):
                 yield self.line(batch, loads.tandem(cluster.url, 4, self.seconds, batch=batch))
 
     def sizes(self):
-        yield "| bytes a message, 16 clients, three nodes | messages a second | median, ms | 99 %, ms | MB a second |"
+        yield "| message size, 16 clients, three nodes | messages/s | p50, ms | p99, ms | MB/s |"
         yield "|---|---|---|---|---|"
         for size in (100, 1000, 10_000, 100_000, 1_000_000):
             with Tandem() as cluster:
@@ -53,7 +53,7 @@ class Growth:
                 yield f"{self.line(f'{size:,}', speed)} {speed.rate * size / 1e6:,.1f} |"
 
     def nodes(self):
-        yield "| nodes, 64 clients | messages a second | median, ms | 99 %, ms |"
+        yield "| nodes, 64 clients | messages/s | p50, ms | p99, ms |"
         yield "|---|---|---|---|"
         for voters in (1, 2, 3, 5):
             with Tandem(voters) as cluster:
@@ -61,7 +61,7 @@ class Growth:
 
     def stored(self):
         """One node, as all nodes here share one disk."""
-        yield "| messages stored, one node, 64 clients | messages a second | median, ms | 99 %, ms | a page, ms | MB |"
+        yield "| messages stored, one node, 64 clients | messages/s | p50, ms | p99, ms | a page, ms | MB |"
         yield "|---|---|---|---|---|---|"
         with Tandem(1) as node:
             wanted = 1000

@@ -74,7 +74,7 @@ class Peers:
 
     def table(self, wanted, rounds):
         """Yields the table line by line."""
-        yield "| work, beside | Tandem a second | the other | ratio | Tandem's times, ms | the other's |"
+        yield "| workload, peer | Tandem, per s | peer, per s | ratio | Tandem p50, p99 (ms) | peer p50, p99 (ms) |"
         yield "|---|---|---|---|---|---|"
         for row, (ours, other) in self.rows.items():
             if wanted and not any(part in row for part in wanted):

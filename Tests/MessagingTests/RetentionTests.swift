@@ -9,7 +9,7 @@ final class RetentionTests: XCTestCase {
     private func broker(messages: Int, after directives: [Directive] = []) -> Broker {
         var broker = Broker()
         for directive in directives { broker.apply(directive, at: broker.appliedIndex + 1) }
-        for _ in 0..<messages { broker.takeMessage(at: broker.appliedIndex + 1) }
+        for _ in 0..<messages { broker.recordMessage(at: broker.appliedIndex + 1) }
         return broker
     }
 
@@ -37,7 +37,7 @@ final class RetentionTests: XCTestCase {
         broker.apply(.forget(through: .max), at: 9)
         XCTAssertEqual([broker.forgottenThrough, broker.messageCount, broker.keptAfter], [6, 0, 8])
         XCTAssertNil(broker.firstID)
-        broker.takeMessage(at: 10)
+        broker.recordMessage(at: 10)
         XCTAssertEqual(broker.firstID, 10, "what comes later is kept")
     }
 

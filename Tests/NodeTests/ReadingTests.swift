@@ -17,7 +17,7 @@ final class ReadingTests: XCTestCase {
         let log = try XCTUnwrap(node.running?.directory.log)
         let reader = MessageReader(log: log, view: nil, threadsMax: 1, waitingMax: 9, onCorruption: {})
         var broker = Broker()
-        for id in 1...8 as ClosedRange<UInt64> { broker.takeMessage(at: id) }
+        for id in 1...8 as ClosedRange<UInt64> { broker.recordMessage(at: id) }
         func gap(after directives: Directive...) throws -> UInt64? {
             for directive in directives { broker.apply(directive, at: broker.appliedIndex + 1) }
             reader.forget(through: broker.forgottenThrough)

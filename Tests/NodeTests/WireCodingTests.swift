@@ -211,7 +211,7 @@ final class WireCodingTests: XCTestCase {
     private func assertSurvives(
         _ request: RPCRequest,
         _ path: String,
-        _ body: some WireRecord,
+        _ body: some WirePlaceholder,
         followedBy bytes: [UInt8] = [],
         line: UInt = #line
     ) throws {
@@ -223,7 +223,7 @@ final class WireCodingTests: XCTestCase {
     }
 
     private func encoded(
-        _ body: some WireRecord,
+        _ body: some WirePlaceholder,
         to receiver: MemberIdentity,
         _ epoch: EpochMetadata? = nil
     ) throws -> [UInt8] {

@@ -41,7 +41,7 @@ final class HistoryCheckerTests: XCTestCase {
     private func read(_ kind: ClientOperation.Kind, after: UInt64 = 0, through: UInt64, seeing ids: UInt64...) {
         let operation = history.begin(kind, client: 1)
         let messages = ids.compactMap { id in log.first { $0.id == id } }
-        history.end(operation, .read(ReadResult(after: after, through: through, messages: messages)))
+        history.end(operation, .read(RecordedRead(after: after, through: through, messages: messages)))
     }
 
     private func assertRules(_ rules: Violation.Rule..., file: StaticString = #filePath, line: UInt = #line) {
@@ -186,7 +186,7 @@ final class HistoryCheckerTests: XCTestCase {
         acknowledged(2...2)
         let operation = history.begin(.prefixRead(least: 0), client: 1)
         let invented = RecordedMessage(id: 3, operation: 77, place: 0, stamp: stamp(3))
-        history.end(operation, .read(ReadResult(after: 2, through: 3, messages: [invented])))
+        history.end(operation, .read(RecordedRead(after: 2, through: 3, messages: [invented])))
         assertRules(.readIsNoPrefix)
     }
 

@@ -24,7 +24,7 @@ struct RequestLog: Sendable {
         metadata["path"] = "\(JWT.redacting(request.path).prefix { $0 != "=" })"
         metadata["status"] = "\(response.status.code)"
         metadata["milliseconds"] = "\((duration / .milliseconds(1) * 100).rounded() / 100)"
-        logger.debug("answered", metadata: metadata)
+        logger.debug("request completed", metadata: metadata)
     }
 
     /// Why a request was refused. It is read from the response, which may come from the primary.

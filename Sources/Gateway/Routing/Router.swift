@@ -52,8 +52,8 @@ package struct Router: Sendable {
         let route = found?.routes.first { $0.method == method }
         let caller = try caller(of: request, route)
         var exchange = exchange
-        if request.usesHTTPS { exchange = exchange.showingHTTPS(hasMessages: request.path.hasPrefix("/messages")) }
         if found?.routes.first?.audience != .peers {
+            if request.usesHTTPS { exchange = exchange.showingHTTPS(hasMessages: request.path.hasPrefix("/messages")) }
             try hosts.check(request)
             if !caller.isAnonymous { exchange = try clusters.check(exchange) }
         }

@@ -42,7 +42,7 @@ struct MHDConnection {
             refusal: InspectedHead.refusal(forViolations: Int32(bitPattern: head.violations)),
             announcedBytes: head.has_length ? Int(clamping: head.content_length) : nil,
             isChunked: head.is_chunked,
-            packed: Array(scratch[..<head.packed_bytes])
+            packed: scratch.withUnsafeBufferPointer { Array($0.extracting(..<head.packed_bytes)) }
         )
     }
 

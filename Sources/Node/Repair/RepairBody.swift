@@ -3,7 +3,7 @@ import Raft
 import Storage
 
 /// The content of `POST /repair`: a node can't read these entries of its own log, and asks for copies.
-package struct RepairBody: CodableWireValue, WireRecord {
+package struct RepairBody: CodableWireValue, WirePlaceholder {
     package static var empty: Self { Self(LogIndex(0)...LogIndex(0)) }
 
     package var first: UInt64

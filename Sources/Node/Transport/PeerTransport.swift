@@ -156,7 +156,7 @@ final class PeerTransport: Sendable {
     private struct HostNotFound: Error {}
 
     private func encode(
-        _ body: some WireRecord,
+        _ body: some WirePlaceholder,
         _ message: OutboundRPC,
         _ clock: PeerClock?
     ) throws -> [UInt8] {

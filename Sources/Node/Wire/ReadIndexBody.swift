@@ -1,7 +1,7 @@
 import Raft
 
 /// The content of `POST /read-index`.
-package struct ReadIndexBody: CodableWireValue, WireRecord {
+package struct ReadIndexBody: CodableWireValue, WirePlaceholder {
     package static var empty: Self { Self(ReadIndex(term: 0, round: 0)) }
 
     package var term: UInt64

@@ -3,7 +3,7 @@ import Raft
 package import Replica
 
 /// The wire format of an RPC request: its body, sender, receiver and cluster.
-package struct RequestEnvelope<Body: WireRecord>: WireObject {
+package struct RequestEnvelope<Body: WirePlaceholder>: WireObject {
     package var cluster: String
     package var from: WireIdentity
     /// The intended receiver. A node that lost its disk and answers under the same name is another one.

@@ -2,7 +2,7 @@ package import FoundationEssentials
 import Raft
 
 /// The content of `POST /snapshot`: the state that the primary's log begins with.
-package struct SnapshotBody: CodableWireValue, WireRecord {
+package struct SnapshotBody: CodableWireValue, WirePlaceholder {
     package static var empty: Self {
         Self(term: 0, lastTerm: 0, lastIndex: 0, chain: 0, membership: Data(), state: Data())
     }

@@ -1,7 +1,7 @@
 import Raft
 
 /// The request and response body of `POST /take-over`.
-package struct TimeoutNowBody: CodableWireValue, WireRecord {
+package struct TimeoutNowBody: CodableWireValue, WirePlaceholder {
     package static var empty: Self { Self(TimeoutNow(term: 0)) }
 
     package var term: UInt64

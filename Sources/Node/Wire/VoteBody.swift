@@ -1,7 +1,7 @@
 import Raft
 
 /// The content of `POST /vote`.
-package struct VoteBody: CodableWireValue, WireRecord {
+package struct VoteBody: CodableWireValue, WirePlaceholder {
     package static var empty: Self { Self(RequestVote(term: 0, isPreVote: false, lastEntry: .zero)) }
 
     package var term: UInt64

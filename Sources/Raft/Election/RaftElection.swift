@@ -86,7 +86,7 @@ package struct RaftElection: Hashable, Sendable {
     // MARK: Following
 
     mutating func heard(_ leader: NodeID, pausing pause: Duration, now: Instant) {
-        precondition(role == .follower, "a \(role.rawValue) follows nobody")
+        precondition(role == .follower, "a \(role.rawValue) has no leader")
         self.leader = leader
         leaderHeard = now
         leaderPause = pause

@@ -86,11 +86,11 @@ package final class LogApplier: ReplicaComponent {
         checkpoints.add(entry)
         switch entry.kind {
         // A witness has no messages, so it skips what they would change.
-        case .command where entry.payloadElsewhere: broker.takeMessage(at: entry.index.rawValue)
+        case .command where entry.payloadElsewhere: broker.recordMessage(at: entry.index.rawValue)
         case .command:
             unblocked(try keys.apply(entry))
             guard isWanted else {
-                broker.takeMessage(at: entry.index.rawValue, stamp: try Command.messageStamp(of: entry.payload))
+                broker.recordMessage(at: entry.index.rawValue, stamp: try Command.messageStamp(of: entry.payload))
                 return nil
             }
             return broker.apply(try Command(payload: entry.payload), at: entry.index.rawValue)

@@ -1,7 +1,7 @@
 import Glibc
 
 /// The files with which a node connects to its peers.
-package struct PeerFiles: Sendable {
+package struct PeerTLSFiles: Sendable {
     package let authorities: MemoryFile
     package let certificateAndKey: MemoryFile
 }
@@ -12,7 +12,7 @@ struct NodeCertificates: Sendable {
 
     let secret: Secret
     let peer: TLSIdentity
-    let peerFiles: PeerFiles
+    let peerFiles: PeerTLSFiles
     private(set) var server: TLSIdentity
     private let names: [String]
     private var issued: Int64
@@ -22,7 +22,7 @@ struct NodeCertificates: Sendable {
         self.names = names
         let own = try secret.signer.authority.issuePeer()
         peer = try TLSIdentity(own, trusting: secret.authorities)
-        peerFiles = PeerFiles(
+        peerFiles = PeerTLSFiles(
             authorities: try MemoryFile(secret.authorities),
             certificateAndKey: try MemoryFile(own.certificate + own.key)
         )

@@ -60,7 +60,7 @@ package struct ClientOperation: Hashable, Sendable {
         case acknowledged(ids: ClosedRange<UInt64>, stamps: [HybridTimestamp])
         /// Nothing was stored.
         case notAccepted
-        case read(ReadResult)
+        case read(RecordedRead)
         /// The message may have been stored.
         case unknown
     }
@@ -81,7 +81,7 @@ package struct ClientOperation: Hashable, Sendable {
 }
 
 /// The result of a read: every message with `after < id ≤ through`.
-package struct ReadResult: Hashable, Sendable {
+package struct RecordedRead: Hashable, Sendable {
     package var after: UInt64
     package var through: UInt64
     package var messages: [RecordedMessage]

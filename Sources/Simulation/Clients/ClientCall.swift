@@ -43,7 +43,7 @@ enum CallOutcome {
     case acknowledged(ids: ClosedRange<UInt64>, stamps: [HybridTimestamp], copies: Int)
     /// The request had no effect; `primary` is the machine to ask instead.
     case notAccepted(primary: Int?)
-    case read(ReadResult)
+    case read(RecordedRead)
     /// The connection ended before an answer.
     case unknown
 }

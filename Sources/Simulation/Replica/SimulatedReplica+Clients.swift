@@ -90,7 +90,7 @@ extension SimulatedReplica {
             }
             oracle.readBack(entries, by: self)
             let messages = entries.compactMap(RecordedMessage.init)
-            answer(call, .read(ReadResult(after: after, through: through, messages: messages)))
+            answer(call, .read(RecordedRead(after: after, through: through, messages: messages)))
         } catch  where error.isCorruption {
             shell.reportCorruption()
             answer(call, .notAccepted(primary: nil))

@@ -28,7 +28,7 @@ extension ProblemType {
         means: "The node was removed, or it has a new data directory while its peers already form a cluster. A node "
             + "that has lost its log and votes can't safely resume its membership.",
         remedy: "Nothing was stored. Retry on another node. Operators: stop a removed node. If the data directory was "
-            + "lost, restore it or start the node with `--rejoin`."
+            + "lost, remount the original, or start with an empty one and `--join URL --rejoin`."
     )
 
     static let noQuorum = ProblemType(

@@ -5,7 +5,7 @@ extension ProblemType {
     static let badRequest = ProblemType(
         "bad-request",
         .badRequest,
-        "The request is not valid HTTP",
+        "The request is malformed",
         means: "The request line or a header is malformed, or a gzip body is corrupt.",
         remedy: "Fix the error in `detail`. After a malformed request line or header, the server closes the connection."
     )
