@@ -809,7 +809,7 @@ paths:
       description: |
         Scope: `admin`.
 
-        Returns this node's view, even without a primary. An application's subjects are listed for 25 hours.
+        Returns this node's view, even without a primary. An application's subjects are listed for 25 to 26 hours.
 
         ```
         curl -s --cacert tandem.secret.ca.pem --oauth2-bearer "$TANDEM_TOKEN" https://localhost:12345/revocations
