@@ -68,7 +68,7 @@ extension Problem {
             let url = status.members.first { $0.id == leader }?.url ?? ""
             self.init(
                 .primaryKnown,
-                "The cluster has a primary, \(leader) at \(url). To change it, use tandem transfer.",
+                "The primary is \(leader) at \(url). To change it, use tandem transfer.",
                 Members(primary: NodeAddress(id: leader.rawValue, url: url))
             )
         case .tooSoon:
