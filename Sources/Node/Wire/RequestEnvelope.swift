@@ -42,7 +42,7 @@ package struct ReplyEnvelope<Body: WireValue>: WireObject {
     package var knownBoot: UInt64?
     package var boots: BootMetadata?
     package var hlc: HybridTimestamp
-    /// Whether the sender's disk has no room for client writes.
+    /// Whether the sender's disk has no space for client writes.
     package var diskFull: Bool
     /// How many bytes of entries may be on their way to the sender; absent from releases that don't say.
     package var roomBytes: Int?

@@ -84,7 +84,7 @@ package final class RequestCoordinator: ReplicaComponent {
         return false
     }
 
-    /// Handles a write that finds no room: holds it while room is being made, and refuses it otherwise.
+    /// Holds a write that lacks disk space while retention frees some, and refuses it otherwise.
     private func waitForSpace(_ write: ClientWrite) {
         let isFreeingSpace = applier.broker.retention?.maxBytes != nil && retention.schedule.isRemoving(now: now)
         guard isFreeingSpace, disk.diskSpace.lacking == nil, now < write.holdUntil, waiting.heldCount < settings.heldMax

@@ -28,7 +28,7 @@ package final class DiskSpaceMonitor: ReplicaComponent {
     /// Whether this node and enough other voters have room on their disks for a write to be committed.
     package var hasSpaceForClients: Bool { hasSpace(for: 0) }
 
-    /// Counts what is already on its way: a write that finds no room would hold up the entries that free some.
+    /// Includes writes in flight: one that lacks disk space would block the entries that free it.
     func hasSpace(for write: ClientWrite) -> Bool {
         hasSpace(for: write.payloads.reduce(node.uncommittedBytes) { $0 + $1.count + Entry.overhead })
     }

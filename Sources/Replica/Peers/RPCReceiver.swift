@@ -24,7 +24,7 @@ package final class RPCReceiver: ReplicaComponent {
         if let url = request.url {
             if isMember { peers.learnAddress(url, of: sender.id) }
             peers.learnAddresses(request.addresses)
-            // Two removed nodes that list each other would go on for ever.
+            // Two removed nodes that list each other would continue indefinitely.
             if request.addresses == nil || !isMember { members.forwardAddresses() }
         }
         if isMember, context.isOutdated(request.recordedBoot, asNotedBy: sender.id) {
