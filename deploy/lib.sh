@@ -89,14 +89,14 @@ need_build_tools() {
 need_libraries() {
     local header missing=()
     # Package names differ between distributions, so a system that has the tools and headers is left alone.
-    for header in microhttpd.h curl/curl.h sqlite3.h zlib.h; do
+    for header in microhttpd.h curl/curl.h gnutls/gnutls.h sqlite3.h zlib.h; do
         gcc -E -include "$header" -x c /dev/null &>/dev/null || missing+=("$header")
     done
     hash curl gcc git 2>/dev/null || missing+=('curl, gcc or git')
     [[ $(gcc -print-file-name=libstdc++.so 2>/dev/null) == /* ]] || missing+=(libstdc++.so)
     ((${#missing[@]})) || return 0
     has_apt || fail "not found: ${missing[*]}.
-Install curl, gcc, git and the development packages of libstdc++, libmicrohttpd, libcurl, SQLite and zlib."
+Install curl, gcc, git and the development packages of libstdc++, libmicrohttpd, libcurl, GnuTLS, SQLite and zlib."
     need_packages "${build_packages[@]}"
 }
 
