@@ -13,7 +13,7 @@ package struct Broker: Hashable, Sendable {
     private(set) var retentions: [Retention]
     /// The greatest id that a message ever had; nil if there was none.
     package private(set) var lastID: UInt64?
-    /// The clock reading of the last message: every later one is greater.
+    /// The clock reading of the last message or record: every later one is greater.
     package private(set) var latestStamp: HybridTimestamp
     package private(set) var revocations: RevocationList
 
@@ -84,6 +84,12 @@ package struct Broker: Hashable, Sendable {
 
     /// Applies an entry that changes nothing but the position.
     package mutating func advance(to index: UInt64) { take(index, isMessage: false) }
+
+    /// Applies a record, which has a timestamp but is not a message.
+    package mutating func advance(to index: UInt64, stamp: HybridTimestamp) {
+        advance(to: index)
+        latestStamp = max(stamp, latestStamp)
+    }
 
     private mutating func take(_ index: UInt64, isMessage: Bool) {
         precondition(index == appliedIndex + 1, "entry \(index) applied after \(appliedIndex)")

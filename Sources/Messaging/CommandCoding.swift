@@ -31,7 +31,7 @@ extension Command {
         return payloads
     }
 
-    private static func append(_ stored: StoredKey, to payload: inout [UInt8]) {
+    static func append(_ stored: StoredKey, to payload: inout [UInt8]) {
         let (scope, text) = (stored.key.scope.utf8, stored.key.text.utf8)
         payload.append(keyTag)
         payload.append(littleEndian: UInt64(5 + scope.count + text.count), bytes: 4)
@@ -75,9 +75,13 @@ extension Command {
         return false
     }
 
-    /// What follows the content of a message; nil for other commands.
+    /// What follows the content of a message or the body of a record; nil for other payloads.
     private static func extensions(of payload: [UInt8]) throws(ByteCodingError) -> ByteReader? {
         var reader = ByteReader(payload[...])
+        if payload.first == RecordPayload.kind {
+            _ = try RecordPayload.body(from: &reader)
+            return reader
+        }
         guard try reader.number(bytes: 1) == UInt64(messageKind) else { return nil }
         _ = try reader.number(bytes: 8)
         for lengthBytes in [2, 2, 4] { try reader.skip(lengthBytes: lengthBytes) }

@@ -67,11 +67,22 @@ package struct Proposal: Hashable, Sendable {
     package var copies: Int
     /// `command` or `directive`.
     package var kind: Entry.Kind
+    /// How many of the last payloads are records instead.
+    package var trailingRecords: Int
 
-    package init(ticket: Ticket, payloads: [[UInt8]], copies: Int = 1, kind: Entry.Kind = .command) {
+    package init(
+        ticket: Ticket,
+        payloads: [[UInt8]],
+        copies: Int = 1,
+        kind: Entry.Kind = .command,
+        trailingRecords: Int = 0
+    ) {
         self.ticket = ticket
         self.payloads = payloads
         self.copies = copies
         self.kind = kind
+        self.trailingRecords = trailingRecords
     }
+
+    func kind(at position: Int) -> Entry.Kind { position < payloads.count - trailingRecords ? kind : .record }
 }

@@ -45,7 +45,6 @@ package enum EntryCoding {
         let payload = Array(try reader.take(length))
         var entry = Entry(id: id, kind: kind, continues: flags & continues != 0, payload: payload, chain: chain)
         entry.payloadElsewhere = flags & payloadElsewhere != 0
-        // Only a command's payload can be omitted.
-        return !entry.payloadElsewhere || kind == .command && length == 0 ? entry : nil
+        return !entry.payloadElsewhere || kind.holdsClientData && length == 0 ? entry : nil
     }
 }

@@ -7,7 +7,7 @@ extension RaftNode {
             return settled.append(.rejected(proposal.ticket, rejection))
         }
         let first = log.lastIndex.next
-        append(proposal.payloads, as: proposal.kind)
+        append(proposal)
         proposals.append(
             PendingProposals.Pending(
                 ticket: proposal.ticket,
@@ -61,12 +61,13 @@ extension RaftNode {
     func isAvailable(_ peer: Progress) -> Bool { peer.isAvailable(within: settings.electionTimeout, now: now) }
 
     /// §5.3: "The leader appends the command to its log as a new entry". One batch: all but the last continue.
-    private mutating func append(_ payloads: [[UInt8]], as kind: Entry.Kind) {
+    private mutating func append(_ proposal: Proposal) {
+        let payloads = proposal.payloads
         for (place, payload) in payloads.enumerated() {
             log.append(
                 Entry(
                     id: EntryID(term: term, index: log.lastIndex.next),
-                    kind: kind,
+                    kind: proposal.kind(at: place),
                     continues: place < payloads.count - 1,
                     payload: payload,
                     after: log.lastChain

@@ -10,6 +10,11 @@ package struct Entry: Hashable, Sendable {
         case command = 2
         /// Like `command`, but a witness keeps the payload too: every node needs it. Written since the second format.
         case directive = 3
+        /// A change to consumers, scheduled messages or deletions. It is not a message. Requires the third format.
+        case record = 4
+
+        /// Whether the payload holds a timestamp and clients' data, which a witness does not store.
+        package var holdsClientData: Bool { self == .command || self == .record }
     }
 
     package var id: EntryID
@@ -58,9 +63,9 @@ package struct Entry: Hashable, Sendable {
     package var index: LogIndex { id.index }
     package var term: Term { id.term }
 
-    /// The same entry as a witness keeps it: commands lose their payload, everything else stays whole.
+    /// The same entry as a witness keeps it: commands and records lose their payload.
     package var withoutPayload: Entry {
-        guard kind == .command else { return self }
+        guard kind.holdsClientData else { return self }
         var entry = self
         entry.payload = []
         entry.payloadElsewhere = true

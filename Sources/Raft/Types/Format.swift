@@ -6,7 +6,7 @@ package enum Format: UInt8, Comparable, Sendable {
     /// The membership names its format, so that the earlier release refuses the whole data directory. There may be
     /// commands that the earlier release does not know, directives, and a state with sections.
     case second = 2
-    /// Adds token revocations.
+    /// Adds token revocations, records (`Entry.Kind.record`) and the consumer state in snapshots.
     case third = 3
 
     package static let latest = Format.third

@@ -111,7 +111,8 @@ extension KeyTable {
                 }
                 for entry in entries {
                     bytes += entry.payload.count
-                    guard entry.kind == .command, !entry.payloadElsewhere, let key = try Command.key(of: entry.payload)
+                    guard entry.kind.holdsClientData, !entry.payloadElsewhere,
+                        let key = try Command.key(of: entry.payload)
                     else { continue }
                     piece.append((key, entry.index.rawValue))
                 }

@@ -22,7 +22,7 @@ package final class ClockMonitor: ReplicaComponent {
 
     /// A node that becomes primary must stamp above everything in its log.
     func mergeStamps(of entries: [Entry]) {
-        if let last = entries.last(where: { $0.kind == .command }), let stamp = Command.stamp(of: last.payload) {
+        if let last = entries.last(where: { $0.kind.holdsClientData }), let stamp = Command.stamp(of: last.payload) {
             state.merge(stamp)
         }
     }

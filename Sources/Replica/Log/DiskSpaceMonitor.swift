@@ -33,6 +33,9 @@ package final class DiskSpaceMonitor: ReplicaComponent {
         hasSpace(for: write.payloads.reduce(node.uncommittedBytes) { $0 + $1.count + Entry.overhead })
     }
 
+    /// Whether a proposal that ends with a record fits.
+    func hasSpace(forRecords bytes: Int) -> Bool { hasSpace(for: node.uncommittedBytes + bytes + Entry.overhead) }
+
     private func hasLocalSpace(for bytes: Int) -> Bool {
         diskSpace.acceptsProposals && bytes <= diskSpace.proposalBytes
     }

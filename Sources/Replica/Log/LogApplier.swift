@@ -94,6 +94,9 @@ package final class LogApplier: ReplicaComponent {
                 return nil
             }
             return broker.apply(try Command(payload: entry.payload), at: entry.index.rawValue)
+        case .record:
+            if !entry.payloadElsewhere { unblocked(try keys.apply(entry)) }
+            broker.advance(to: entry.index.rawValue, stamp: Command.stamp(of: entry.payload) ?? .zero)
         case .directive:
             let directive = try Directive(payload: entry.payload)
             broker.apply(directive, at: entry.index.rawValue)

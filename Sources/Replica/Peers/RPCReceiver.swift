@@ -68,7 +68,7 @@ package final class RPCReceiver: ReplicaComponent {
         switch request {
         case .appendEntries(let append):
             // Votes and entries are written in order, so entries without room would keep this node from voting.
-            let messages = append.entries.filter { $0.kind == .command }
+            let messages = append.entries.filter { $0.kind.holdsClientData }
             let bytes = messages.reduce(0) { $0 + $1.payload.count + Entry.overhead }
             // A write under way takes room that is not counted yet.
             let isSpaceKnown = disk.diskSpace.acceptsProposals || isLogSynced

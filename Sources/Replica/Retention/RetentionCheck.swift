@@ -126,7 +126,7 @@ extension SegmentedLog {
         return earlier
     }
 
-    /// The last message in a part of the log, and its clock reading.
+    /// The last message or record in a part of the log, and its clock reading.
     package func lastStamp(
         after first: LogIndex,
         through last: LogIndex
@@ -134,7 +134,7 @@ extension SegmentedLog {
         var index = last
         while index > first {
             let entry = try entry(at: index)
-            if entry.kind == .command, let stamp = Command.stamp(of: entry.payload) { return (index, stamp) }
+            if entry.kind.holdsClientData, let stamp = Command.stamp(of: entry.payload) { return (index, stamp) }
             index = index.previous
         }
         return nil

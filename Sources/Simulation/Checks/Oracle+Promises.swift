@@ -43,7 +43,7 @@ extension Oracle {
     /// A witness must never be the only one that is up to date, because it holds no messages to lead with.
     private func checkSentToWitness(_ append: AppendEntries, by replica: SimulatedReplica) {
         guard let last = append.entries.last else { return }
-        if append.entries.contains(where: { $0.kind == .command && !$0.payloadElsewhere }) {
+        if append.entries.contains(where: { $0.kind.holdsClientData && !$0.payloadElsewhere }) {
             violation(.witnessAhead, "\(replica.machine.id) sends the witness the payload of a command")
         }
         if !records[replica.machine.number].stored.holds(last.id) {

@@ -45,7 +45,7 @@ extension Oracle {
     /// The witness keeps the order of messages, but no message. Everything else it keeps completely.
     func checkWritten(_ persist: Persist, byWitness replica: SimulatedReplica) {
         for entry in persist.entries {
-            let holdsMessage = entry.kind == .command && !(entry.payloadElsewhere && entry.payload.isEmpty)
+            let holdsMessage = entry.kind.holdsClientData && !(entry.payloadElsewhere && entry.payload.isEmpty)
             if holdsMessage || (entry.kind == .membership && entry.payload.isEmpty) {
                 violation(.witnessPayload, "witness \(replica.machine.id) is to write \(entry.id) as it must not")
             }

@@ -108,7 +108,7 @@ struct RecordHeader: Hashable, Sendable {
     /// Whether this payload belongs to the entry in this record, after an entry with chain value `previous`. An entry
     /// whose payload is elsewhere consists of the header alone, which has its own checksum.
     func vouches(for payload: ArraySlice<UInt8>, of kind: Entry.Kind, after previous: ChainValue) -> Bool {
-        if payloadElsewhere { return payload.isEmpty && kind == .command }
+        if payloadElsewhere { return payload.isEmpty && kind.holdsClientData }
         return chain == previous.extended(id: id, kind: kind, continues: continues, payload: payload)
     }
 
