@@ -154,6 +154,8 @@ paths:
         - $ref: '#/components/parameters/textSender'
         - $ref: '#/components/parameters/textRecipient'
         - $ref: '#/components/parameters/textExpires'
+        - $ref: '#/components/parameters/textDeliver'
+        - $ref: '#/components/parameters/textAttribute'
         - $ref: '#/components/parameters/access_token'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/Prefer'
@@ -274,6 +276,7 @@ paths:
         - $ref: '#/components/parameters/follow'
         - $ref: '#/components/parameters/positions'
         - $ref: '#/components/parameters/lastEventId'
+        - $ref: '#/components/parameters/content'
         - $ref: '#/components/parameters/access_token'
         - $ref: '#/components/parameters/Last-Event-ID'
       responses:
@@ -345,6 +348,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/id'
         - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/content'
         - $ref: '#/components/parameters/If-None-Match'
       responses:
         '200':
@@ -356,7 +360,10 @@ paths:
             Cache-Control: { $ref: '#/components/headers/Cache-Control' }
           content:
             application/json:
-              schema: { $ref: '#/components/schemas/Message' }
+              schema:
+                anyOf:
+                  - $ref: '#/components/schemas/Message'
+                  - $ref: '#/components/schemas/EmbeddedMessage'
               example:
                 id: 1042
                 sender: alice
@@ -1291,6 +1298,21 @@ components:
       in: query
       description: The recipient. Together with `sender`, it makes the body the content.
       schema: { $ref: '#/components/schemas/Party' }
+    content:
+      name: content
+      in: query
+      description: With `json`, the `content` of a JSON message is the value itself instead of a string with its text.
+      schema: { type: string, enum: [string, json], default: string }
+    textDeliver:
+      name: deliver
+      in: query
+      description: The `deliver` field for a raw body.
+      schema: { type: string }
+    textAttribute:
+      name: attribute
+      in: query
+      description: An attribute for a raw body, as `name=value`. Repeat the parameter for each attribute.
+      schema: { type: array, maxItems: 32, items: { type: string, pattern: '^[^=]+=' } }
     textExpires:
       name: expires
       in: query
@@ -1559,8 +1581,24 @@ components:
         sender: { $ref: '#/components/schemas/Party' }
         recipient: { $ref: '#/components/schemas/Party' }
         content:
-          type: string
-          description: Any UTF-8 text, up to `--max-message` (default 1 MiB).
+          type: [string, object, array, number, boolean]
+          description: |
+            Any UTF-8 text or JSON value, up to `--max-message` (default 1 MiB) and 56 levels of nesting. A JSON value
+            is stored without white space, and is otherwise unchanged.
+        contentType:
+          type: [string, 'null']
+          description: With `application/json`, a string in `content` is parsed as JSON. No other type is accepted.
+          pattern: '^application/json$'
+        attributes:
+          type: [object, 'null']
+          maxProperties: 32
+          additionalProperties: { type: string }
+          description: Metadata, up to 8 KiB in total. Names follow the rules of `Party`.
+        deliver:
+          type: [string, 'null']
+          description: |
+            Schedules the message: a delay such as `10m`, or an RFC 3339 time, at most 365 days ahead. Set it in all
+            messages of a request or in none.
         expires:
           type: [string, 'null']
           description: |
@@ -1581,7 +1619,20 @@ components:
             ID can be reused only after an operator accepts data loss in a forced promotion or with `tandem salvage`.
         sender: { $ref: '#/components/schemas/Party' }
         recipient: { $ref: '#/components/schemas/Party' }
-        content: { type: string }
+        content:
+          type: string
+          description: The text, or the compact text of a JSON value.
+        contentType:
+          type: string
+          description: '`application/json` if the content is a JSON value. Omitted for text.'
+        attributes:
+          type: object
+          additionalProperties: { type: string }
+          description: The sender's metadata. Omitted if there is none.
+        scheduled:
+          type: integer
+          format: int64
+          description: The ID that the message had while it was scheduled. Omitted if it was sent without `deliver`.
         timestamp:
           type: string
           format: date-time
@@ -1595,6 +1646,22 @@ components:
           type: string
           format: date-time
           description: When the message stops being delivered. Omitted if it does not expire.
+    EmbeddedMessage:
+      type: object
+      description: A `Message` whose JSON content is the value itself, as in deliveries and with `content=json`.
+      additionalProperties: false
+      required: [id, sender, recipient, content, timestamp, hlc]
+      properties:
+        id: { type: integer, format: int64, minimum: 1 }
+        sender: { $ref: '#/components/schemas/Party' }
+        recipient: { $ref: '#/components/schemas/Party' }
+        content: { type: [string, object, array, number, boolean] }
+        contentType: { type: string }
+        attributes: { type: object, additionalProperties: { type: string } }
+        scheduled: { type: integer, format: int64 }
+        timestamp: { type: string, format: date-time }
+        hlc: { type: string, pattern: '^[0-9a-f]{16}$' }
+        expires: { type: string, format: date-time }
     MessageID:
       type: object
       additionalProperties: false
@@ -1608,7 +1675,10 @@ components:
       properties:
         messages:
           type: array
-          items: { $ref: '#/components/schemas/Message' }
+          items:
+            anyOf:
+              - $ref: '#/components/schemas/Message'
+              - $ref: '#/components/schemas/EmbeddedMessage'
         next:
           type: string
           format: uri-reference

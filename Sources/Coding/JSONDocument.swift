@@ -1,5 +1,5 @@
 /// The contents of a JSON text, as far as this server needs them: the members of an object, or of objects in an array
-/// if that is asked for. Other nested values are checked and skipped.
+/// if that is asked for. Other nested values are checked and kept as text.
 package enum JSONDocument: Equatable {
     case object([Member])
     /// - Parameter count: the number of all elements, including those that were not read.
@@ -22,8 +22,9 @@ package enum JSONDocument: Equatable {
         case number(String)
         case boolean(Bool)
         case null
-        case array
-        case object
+        /// The source text, including the brackets. It is boxed to keep the other cases small.
+        indirect case array(ArraySlice<UInt8>)
+        indirect case object(ArraySlice<UInt8>)
 
         /// A number without a fraction, however it is written: JSON does not distinguish 1.0 from 1. Nil for anything
         /// else.
@@ -48,8 +49,8 @@ package enum JSONDocument: Equatable {
     /// The kind with its article: "an object".
     package var kind: String {
         switch self {
-        case .object: Value.object.kind
-        case .array: Value.array.kind
+        case .object: "an object"
+        case .array: "an array"
         case .other(let value): value.kind
         }
     }

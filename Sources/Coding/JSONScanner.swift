@@ -85,21 +85,21 @@ package struct JSONScanner {
         return true
     }
 
-    /// Reads the next value. The contents of an array or object are checked and skipped.
+    /// Reads the next value. The contents of an array or object are checked, but not decoded.
     package mutating func value() throws(JSONSyntaxError) -> JSONDocument.Value {
         skipWhitespace()
         guard let next else { throw expected("a value") }
+        let start = position
         switch next {
         case UInt8(ascii: "\""):
             return .string(try string())
         case UInt8(ascii: "{"):
             try object { scanner, _ throws(JSONSyntaxError) in _ = try scanner.value() }
-            return .object
+            return .object(bytes[start..<position])
         case UInt8(ascii: "["):
             try array { scanner throws(JSONSyntaxError) in _ = try scanner.value() }
-            return .array
+            return .array(bytes[start..<position])
         case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"):
-            let start = position
             try number()
             return .number(String(decoding: bytes[start..<position], as: UTF8.self))
         case UInt8(ascii: "t"):

@@ -37,12 +37,18 @@ extension [UInt8] {
         append(UInt8(ascii: "\""))
     }
 
+    /// Appends text that is already compact JSON, with Unicode's line ends escaped as in `append(json:)`.
+    package mutating func append(compactJSON text: String) {
+        guard text.utf8.contains(where: { $0 == 0xC2 || $0 == 0xE2 }) else { return append(text) }
+        append(escaping: Array(text.utf8), onlyLineEnds: true)
+    }
+
     /// Whether a character that may be escaped begins here.
     private static func isEscaped(_ byte: UInt8) -> Bool {
         byte < 0x20 || byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") || byte == 0xC2 || byte == 0xE2
     }
 
-    private mutating func append(escaping text: [UInt8]) {
+    private mutating func append(escaping text: [UInt8], onlyLineEnds: Bool = false) {
         var position = 0
         while position < text.count {
             let byte = text[position]
@@ -51,7 +57,7 @@ extension [UInt8] {
                 append(end.escaped)
                 position += end.bytes.count
             } else {
-                append(escaped: byte)
+                if onlyLineEnds { append(byte) } else { append(escaped: byte) }
                 position += 1
             }
         }

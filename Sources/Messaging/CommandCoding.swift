@@ -11,6 +11,9 @@ package import Coding
 /// then any number of extensions: tag 1 byte, length 4 bytes, bytes
 ///
 /// 1 = when the message expires, as `Expiry` codes it; written since the second format
+/// 2 = the content is JSON; empty. Tags 2 to 4 are written since the third format
+/// 3 = attributes: count 1 byte, then each name and value as 2 bytes length, UTF-8
+/// 4 = the id of the schedule that held the message, 8 bytes
 /// 128 = the idempotency key, in the first message that was written under it
 ///   count      4 bytes   messages written under it
 ///   scope      1 byte length, ASCII
@@ -22,6 +25,9 @@ extension Command {
     private static let messageKind: UInt8 = 1
     private static let stampRange = 1..<9
     private static let expiryTag: UInt8 = 1
+    private static let jsonTag: UInt8 = 2
+    private static let attributesTag: UInt8 = 3
+    private static let scheduledTag: UInt8 = 4
     private static let keyTag: UInt8 = 128
 
     /// The payloads of messages that are written together under one key.
@@ -67,9 +73,18 @@ extension Command {
     ///
     /// - Throws: like `init(payload:)`, for the part that is read.
     package static func expires(_ payload: [UInt8]) throws(ByteCodingError) -> Bool {
+        try hasExtension(in: expiryTag...expiryTag, payload)
+    }
+
+    /// Whether a message has JSON content, attributes or a schedule id.
+    package static func requiresThirdFormat(_ payload: [UInt8]) throws(ByteCodingError) -> Bool {
+        try hasExtension(in: jsonTag...scheduledTag, payload)
+    }
+
+    private static func hasExtension(in tags: ClosedRange<UInt8>, _ payload: [UInt8]) throws(ByteCodingError) -> Bool {
         guard var reader = try extensions(of: payload) else { return false }
         while !reader.isAtEnd {
-            if try reader.number(bytes: 1) == UInt64(expiryTag) { return true }
+            if tags.contains(UInt8(try reader.number(bytes: 1))) { return true }
             try reader.skip(lengthBytes: 4)
         }
         return false
@@ -103,7 +118,29 @@ extension Command {
             payload.append(littleEndian: UInt64(Expiry.byteCount), bytes: 4)
             expiry.append(to: &payload)
         }
+        if !draft.extras.isEmpty { append(draft.extras, to: &payload) }
         return payload
+    }
+
+    private static func append(_ extras: MessageExtras, to payload: inout [UInt8]) {
+        if extras.fields.isJSON { payload += [jsonTag, 0, 0, 0, 0] }
+        let attributes = extras.sortedAttributes
+        if !attributes.isEmpty {
+            payload.append(attributesTag)
+            payload.append(littleEndian: UInt32(1 + 4 * attributes.count + extras.attributeBytes))
+            payload.append(UInt8(attributes.count))
+            for (name, value) in attributes {
+                payload.append(name, lengthBytes: 2)
+                payload.append(value, lengthBytes: 2)
+            }
+        }
+        if let id = extras.fields.scheduled { markScheduled(&payload, as: id) }
+    }
+
+    /// Adds the `scheduled` field to a payload that lacks it.
+    package static func markScheduled(_ payload: inout [UInt8], as id: UInt64) {
+        payload += [scheduledTag, 8, 0, 0, 0]
+        payload.append(littleEndian: id)
     }
 
     /// Sets the clock reading in place, without decoding.
@@ -171,8 +208,19 @@ extension Command {
         let content = try reader.text(lengthBytes: 4)
         var draft = Draft(sender: sender, recipient: recipient, content: content)
         try reader.readExtensions { tag, reader throws(ByteCodingError) in
-            guard tag == UInt64(Self.expiryTag) else { return false }
-            draft.expires = try reader.expiry()
+            switch UInt8(tag) {
+            case Self.expiryTag: draft.expires = try reader.expiry()
+            case Self.jsonTag: draft.isJSON = true
+            case Self.attributesTag:
+                var attributes: [String: String] = [:]
+                for _ in 0..<(try reader.number(bytes: 1)) {
+                    let name = try reader.text(lengthBytes: 2)
+                    attributes[name] = try reader.text(lengthBytes: 2)
+                }
+                draft.attributes = attributes
+            case Self.scheduledTag: draft.scheduled = try reader.number(bytes: 8)
+            default: return false
+            }
             return true
         }
         self = .message(draft, hlc: hlc)

@@ -4,6 +4,7 @@ package struct Draft: Hashable, Sendable {
     package var recipient: String
     package var content: String
     package var expires: Expiry?
+    var extras = MessageExtras()
 
     package init(sender: String, recipient: String, content: String, expires: Expiry? = nil) {
         self.sender = sender
@@ -12,9 +13,37 @@ package struct Draft: Hashable, Sendable {
         self.expires = expires
     }
 
+    /// Whether `content` is the compact text of a JSON object, array, number or boolean.
+    package var isJSON: Bool {
+        get { extras.fields.isJSON }
+        set { extras.fields.isJSON = newValue }
+    }
+
+    /// The sender's metadata.
+    package var attributes: [String: String] {
+        get { extras.fields.attributes }
+        set { extras.fields.attributes = newValue }
+    }
+
+    /// The id of the schedule that held this draft until it was due.
+    package var scheduled: UInt64? {
+        get { extras.fields.scheduled }
+        set { extras.fields.scheduled = newValue }
+    }
+
+    /// When the draft should become a message; nil for now. The payload does not include it.
+    package var deliver: Expiry? {
+        get { extras.fields.deliver }
+        set { extras.fields.deliver = newValue }
+    }
+
+    /// The size of the content and the attributes.
+    package var contentBytes: Int { content.utf8.count + extras.attributeBytes }
+
     package static func == (left: Draft, right: Draft) -> Bool {
         ExactText(left.sender) == ExactText(right.sender) && ExactText(left.recipient) == ExactText(right.recipient)
             && ExactText(left.content) == ExactText(right.content) && left.expires == right.expires
+            && left.extras == right.extras
     }
 
     package func hash(into hasher: inout Hasher) {
@@ -23,6 +52,10 @@ package struct Draft: Hashable, Sendable {
 
     /// The most bytes of UTF-8 in `sender` and in `recipient`.
     package static let partyBytesMax = 256
+    package static let attributesMax = 32
+    /// The limit for all names and values together.
+    package static let attributeBytesMax = 8 << 10
+    package static let deliveryDelayMax = Duration.seconds(365 * 86400)
 
     /// The first rule that this draft breaks; nil if it breaks none.
     ///
@@ -33,7 +66,15 @@ package struct Draft: Hashable, Sendable {
         if content.utf8.count > contentBytesMax {
             return Violation(field: "content", rule: "is longer than \(contentBytesMax) bytes")
         }
-        return nil
+        return extras.isEmpty ? nil : attributeViolation.map { Violation(field: "attributes", rule: $0) }
+    }
+
+    private var attributeViolation: String? {
+        if attributes.count > Self.attributesMax { return "has more than \(Self.attributesMax) entries" }
+        if extras.attributeBytes > Self.attributeBytesMax {
+            return "is larger than \(Self.attributeBytesMax) bytes; move large values into the content"
+        }
+        return extras.sortedAttributes.compactMap { Self.partyViolation($0.key) }.first.map { "has a name that \($0)" }
     }
 
     /// Why `name` can't be a sender or recipient; nil if it can.

@@ -1,8 +1,8 @@
 import Coding
 
 extension [UInt8] {
-    /// Members in the order of the documentation: id, sender, recipient, content, timestamp, hlc, expires.
-    package mutating func append(json message: Message) {
+    /// - Parameter embeddingJSON: writes JSON content as a value. Released clients only accept a string.
+    package mutating func append(json message: Message, embeddingJSON: Bool = false) {
         append("{\"id\":")
         append(decimal: message.id)
         append(",\"sender\":")
@@ -10,7 +10,8 @@ extension [UInt8] {
         append(",\"recipient\":")
         append(json: message.recipient)
         append(",\"content\":")
-        append(json: message.content)
+        if embeddingJSON, message.isJSON { append(compactJSON: message.content) } else { append(json: message.content) }
+        if !message.extras.isEmpty { append(members: message.extras) }
         append(",\"timestamp\":\"")
         append(contentsOf: message.timestamp.description.utf8)
         append("\",\"hlc\":\"")
@@ -22,17 +23,43 @@ extension [UInt8] {
         append("\"}")
     }
 
-    package mutating func append(json draft: Draft) {
+    package mutating func append(json draft: Draft, embeddingJSON: Bool = false) {
         append("{\"sender\":")
         append(json: draft.sender)
         append(",\"recipient\":")
         append(json: draft.recipient)
         append(",\"content\":")
-        append(json: draft.content)
+        if embeddingJSON, draft.isJSON { append(compactJSON: draft.content) } else { append(json: draft.content) }
+        if !draft.extras.isEmpty { append(members: draft.extras) }
         if let expires = draft.expires {
             append(",\"expires\":")
             append(json: expires.description)
         }
         append("}")
+    }
+
+    private mutating func append(members extras: MessageExtras) {
+        let fields = extras.fields
+        if fields.isJSON {
+            append(jsonKey: "contentType")
+            append(json: MessageFields.jsonType)
+        }
+        if !fields.attributes.isEmpty {
+            append(jsonKey: "attributes")
+            append("{")
+            for (name, value) in extras.sortedAttributes {
+                append(jsonKey: name)
+                append(json: value)
+            }
+            append("}")
+        }
+        if let scheduled = fields.scheduled {
+            append(jsonKey: "scheduled")
+            append(decimal: scheduled)
+        }
+        if let deliver = fields.deliver {
+            append(jsonKey: "deliver")
+            append(json: deliver.description)
+        }
     }
 }

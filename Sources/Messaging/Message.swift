@@ -7,7 +7,7 @@ public struct Message: Hashable, Codable, Identifiable, Sendable {
     public let sender: String
     /// Whom it is for: 1 to 256 bytes, no control characters.
     public let recipient: String
-    /// Any text up to the server's limit.
+    /// Any text up to the server's limit. If the sender used a JSON value, this is its compact text.
     public let content: String
     /// When the primary took the message. Times never go back along the log.
     public let timestamp: Timestamp
@@ -15,6 +15,18 @@ public struct Message: Hashable, Codable, Identifiable, Sendable {
     public let hlc: HybridTimestamp
     /// When the message expires, after which nobody is given it; nil: never.
     public let expires: Timestamp?
+    private(set) var extras = MessageExtras()
+
+    /// `application/json` if the content is a JSON value, and nil if it is text.
+    public var contentType: String? { isJSON ? MessageFields.jsonType : nil }
+    /// The sender's metadata, such as a trace id.
+    public var attributes: [String: String] { extras.fields.attributes }
+    /// The id that the message had while it was scheduled, or nil if it was sent for immediate delivery.
+    public var scheduled: UInt64? { extras.fields.scheduled }
+
+    package var isJSON: Bool { extras.fields.isJSON }
+    /// The size of the content and the attributes.
+    package var contentBytes: Int { content.utf8.count + extras.attributeBytes }
 
     /// A message as the log has it at `id`.
     public init(id: UInt64, sender: String, recipient: String, content: String, hlc: HybridTimestamp) {
@@ -49,6 +61,9 @@ public struct Message: Hashable, Codable, Identifiable, Sendable {
             hlc: hlc,
             expires: draft.expires?.moment(since: hlc.timestamp)
         )
+        guard !draft.extras.isEmpty else { return }
+        extras = draft.extras
+        if draft.deliver != nil { extras.fields.deliver = nil }
     }
 
     package func hasExpired(at time: Timestamp) -> Bool { expires.map { $0 <= time } ?? false }
@@ -58,12 +73,50 @@ public struct Message: Hashable, Codable, Identifiable, Sendable {
         left.id == right.id && left.hlc == right.hlc && left.timestamp == right.timestamp
             && left.expires == right.expires && ExactText(left.sender) == ExactText(right.sender)
             && ExactText(left.recipient) == ExactText(right.recipient)
-            && ExactText(left.content) == ExactText(right.content)
+            && ExactText(left.content) == ExactText(right.content) && left.extras == right.extras
     }
 
     /// Messages of different clusters may share an id, but hardly a clock reading as well.
     public func hash(into hasher: inout Hasher) {
         hasher.combine(id)
         hasher.combine(hlc)
+    }
+}
+
+extension Message {
+    private enum CodingKeys: CodingKey {
+        case id, sender, recipient, content, timestamp, hlc, expires, contentType, attributes, scheduled
+    }
+
+    /// Decodes a message whose `content` is a string.
+    public init(from decoder: any Decoder) throws {
+        let values = try decoder.container(keyedBy: CodingKeys.self)
+        id = try values.decode(UInt64.self, forKey: .id)
+        sender = try values.decode(String.self, forKey: .sender)
+        recipient = try values.decode(String.self, forKey: .recipient)
+        content = try values.decode(String.self, forKey: .content)
+        timestamp = try values.decode(Timestamp.self, forKey: .timestamp)
+        hlc = try values.decode(HybridTimestamp.self, forKey: .hlc)
+        expires = try values.decodeIfPresent(Timestamp.self, forKey: .expires)
+        extras.fields = MessageExtras.Fields(
+            isJSON: try values.decodeIfPresent(String.self, forKey: .contentType) == MessageFields.jsonType,
+            attributes: try values.decodeIfPresent([String: String].self, forKey: .attributes) ?? [:],
+            scheduled: try values.decodeIfPresent(UInt64.self, forKey: .scheduled)
+        )
+    }
+
+    /// Encodes the message as the HTTP API does, without the unused fields.
+    public func encode(to encoder: any Encoder) throws {
+        var values = encoder.container(keyedBy: CodingKeys.self)
+        try values.encode(id, forKey: .id)
+        try values.encode(sender, forKey: .sender)
+        try values.encode(recipient, forKey: .recipient)
+        try values.encode(content, forKey: .content)
+        try values.encode(timestamp, forKey: .timestamp)
+        try values.encode(hlc, forKey: .hlc)
+        try values.encodeIfPresent(expires, forKey: .expires)
+        try values.encodeIfPresent(contentType, forKey: .contentType)
+        try values.encodeIfPresent(scheduled, forKey: .scheduled)
+        if !attributes.isEmpty { try values.encode(attributes, forKey: .attributes) }
     }
 }

@@ -6,12 +6,14 @@ package struct MessageFields: Equatable {
     package var recipient: String?
     package var content: String?
     package var expires: Expiry?
+    private var extras = MessageExtras()
     /// The names of all other fields, in their order.
     package private(set) var others: [String] = []
 
-    package static let names = ["sender", "recipient", "content", "expires"]
+    package static let names = ["sender", "recipient", "content", "contentType", "attributes", "expires", "deliver"]
     /// The additional fields of a stored message.
-    package static let serverNames = ["id", "timestamp", "hlc"]
+    package static let serverNames = ["id", "timestamp", "hlc", "scheduled"]
+    package static let jsonType = "application/json"
     package static let example = #"{"sender":"alice","recipient":"bob","content":"hello"}"#
 
     package enum Invalid: Error, Equatable, CustomStringConvertible {
@@ -32,10 +34,14 @@ package struct MessageFields: Equatable {
     package init(_ document: JSONDocument, isPartial: Bool = false) throws(Invalid) {
         guard case .object(let members) = document else { throw .notAnObject(kind: document.kind) }
         var seen: UInt8 = 0
-        func text(_ member: JSONDocument.Member, bit: UInt8, isNullable: Bool) throws(Invalid) -> String? {
+        var contentType: String?
+        func value(_ member: JSONDocument.Member, bit: UInt8) throws(Invalid) -> JSONDocument.Value {
             guard seen & bit == 0 else { throw .field(member.name, rule: "is given twice") }
             seen |= bit
-            if case .string(let text) = member.value { return text }
+            return member.value
+        }
+        func text(_ member: JSONDocument.Member, bit: UInt8, isNullable: Bool) throws(Invalid) -> String? {
+            if case .string(let text) = try value(member, bit: bit) { return text }
             guard isNullable, member.value == .null else { throw Self.notAString(member) }
             return nil
         }
@@ -43,9 +49,12 @@ package struct MessageFields: Equatable {
             switch member.name {
             case "sender": sender = try text(member, bit: 1, isNullable: isPartial)
             case "recipient": recipient = try text(member, bit: 2, isNullable: isPartial)
-            case "content": content = try text(member, bit: 4, isNullable: false)
+            case "content": try setContent(value(member, bit: 4))
             case "expires":
                 if let time = try text(member, bit: 8, isNullable: true) { expires = try Self.expiry(time) }
+            case "contentType": contentType = try text(member, bit: 16, isNullable: true)
+            case "attributes": extras.fields.attributes = try Self.attributes(value(member, bit: 32))
+            case "deliver": extras.fields.deliver = try text(member, bit: 64, isNullable: true).map(Self.delivery)
             case let name where isPartial: others.append(name)
             case let name where Self.serverNames.contains(name):
                 throw .field(name, rule: "is set by the server; omit it")
@@ -54,6 +63,37 @@ package struct MessageFields: Equatable {
                 throw .field(name, rule: "is not a field of a message; the fields are \(known)")
             }
         }
+        if let contentType { try parseContent(as: contentType) }
+    }
+
+    private mutating func setContent(_ value: JSONDocument.Value) throws(Invalid) {
+        switch value {
+        case .string(let text):
+            content = text
+            return
+        case .null: throw .field("content", rule: "must be a string or another JSON value, not null")
+        case .number(let text): content = text
+        case .boolean(let flag): content = String(flag)
+        case .array(let source), .object(let source): content = try Self.compact(source)
+        }
+        extras.fields.isJSON = true
+    }
+
+    /// Accepts JSON content in a string, which is how responses and exports have it.
+    private mutating func parseContent(as type: String) throws(Invalid) {
+        guard type == Self.jsonType else {
+            throw .field("contentType", rule: "must be \"\(Self.jsonType)\"; omit it for text")
+        }
+        guard let content, !extras.fields.isJSON else { return }
+        var scanner = JSONScanner(Array(Array(content.utf8)[...].withoutByteOrderMark))
+        let value: JSONDocument.Value
+        do throws(JSONSyntaxError) {
+            value = try scanner.value()
+            try scanner.end()
+        } catch {
+            throw .field("content", rule: "is not valid JSON: \(error)")
+        }
+        try setContent(value)
     }
 
     /// - Throws: if a required field is missing.
@@ -62,7 +102,9 @@ package struct MessageFields: Equatable {
             let name = sender == nil ? "sender" : recipient == nil ? "recipient" : "content"
             throw .field(name, rule: "is missing; it must be a string")
         }
-        return Draft(sender: sender, recipient: recipient, content: content, expires: expires)
+        var draft = Draft(sender: sender, recipient: recipient, content: content, expires: expires)
+        draft.extras = extras
+        return draft
     }
 
     package static func expiry(_ text: String) throws(Invalid) -> Expiry {
@@ -81,8 +123,6 @@ package struct MessageFields: Equatable {
     }
 
     private static func notAString(_ member: JSONDocument.Member) -> Invalid {
-        let isNested = member.name == "content" && (member.value == .object || member.value == .array)
-        let advice = isNested ? "; serialize JSON into a string, and encode binary data as base64" : ""
-        return .field(member.name, rule: "must be a string, not \(member.value.kind)\(advice)")
+        .field(member.name, rule: "must be a string, not \(member.value.kind)")
     }
 }

@@ -103,6 +103,14 @@ public struct OutgoingMessage: Hashable, Codable, Sendable {
     public var content: String
     /// When delivery of the message stops, or nil for never. Servers without expiry support reject this field.
     public var expires: Expiry?
+    /// `application/json` if `content` is the text of a JSON value, or nil for plain text.
+    public var contentType: String?
+    /// Metadata such as a trace id: at most 32 entries and 8 KiB.
+    public var attributes: [String: String]?
+
+    package var contentBytes: Int {
+        (attributes ?? [:]).reduce(content.utf8.count) { $0 + $1.key.utf8.count + $1.value.utf8.count }
+    }
 
     /// A message that does not expire.
     public init(sender: String, recipient: String, content: String) {

@@ -106,7 +106,7 @@ final class BodyFormatTests: GatewayTestCase {
         try await post(named, nil, [0x68, 0, 0x69, 0], expecting: 422, saying: "UTF-16")
         try await post("/messages", MediaType.form, "backup done".utf8, expecting: 415, saying: "?sender=")
         for (body, status, words) in [
-            (#"{"content":{"a":1}}"#, 422, "serialize JSON into a string"), (#"{"status":"firing"}"#, 422, "?sender="),
+            (#"{"content":null}"#, 422, "another JSON value"), (#"{"status":"firing"}"#, 422, "?sender="),
             ("// note\n{}", 400, "a comment"), ("```json\n{}", 400, "code fence"), ("[{},\n]", 400, "trailing comma"),
             ("{\"e\(String(repeating: "\u{301}", count: 10_000))\":1}", 422, "is not a field"),
         ] {

@@ -14,20 +14,24 @@ enum BodyFormat {
     /// Each line is the content of one message.
     case contentLines(envelope: Draft)
 
+    /// The query parameters that describe a raw body.
+    static let parameters = ["sender", "recipient", "expires", "deliver", "attribute"]
     static let advice =
         "To send the whole body as the content, put both names in the URL: /messages?sender=alice&recipient=bob"
     private static let types = [MediaType.json, MediaType.lines, MediaType.text, MediaType.form, MediaType.multipart]
 
     init(_ request: Request, _ query: Query) throws(Problem) {
         let (sender, recipient) = (try query.one("sender"), try query.one("recipient"))
-        let expires = try query.one("expires")
         let header = request.header(.contentType)
         let type = header == MediaType.json ? nil : header.flatMap { MediaType($0) }
         let name = type?.canonicalName ?? header
         if let sender, let recipient {
+            let (expires, deliver) = (try query.one("expires"), try query.one("deliver"))
             var envelope = Draft(sender: sender, recipient: recipient, content: "")
             do throws(MessageFields.Invalid) {
                 if let expires { envelope.expires = try MessageFields.expiry(expires) }
+                if let deliver { envelope.deliver = try MessageFields.delivery(deliver) }
+                envelope.attributes = try MessageFields.attributes(pairs: query.all("attribute"))
             } catch {
                 throw Problem(error)
             }
@@ -47,8 +51,7 @@ enum BodyFormat {
         default: throw Self.unsupported(header)
         }
         if isJSON { try type?.requireUTF8() }
-        guard sender == nil, recipient == nil, expires == nil else {
-            let parameter = sender != nil ? "sender" : recipient != nil ? "recipient" : "expires"
+        if let parameter = request.query.first(where: { Self.parameters.contains($0.name) })?.name {
             let detail = "Move \(parameter) from the URL into each message. \(Self.advice)"
             throw Problem(.conflictingParameters, detail, .init(parameter: parameter))
         }

@@ -25,6 +25,7 @@ extension ClientHandler {
             try authorizer.charge(call, messages: body.drafts.count, bodyBytes: (inflated ?? request.body).count)
         }
         let key = try IdempotencyKey.read(from: request, scope: call.caller.token?.owner ?? "")
+        guard !body.isScheduled else { throw Problem(.notSupportedYet, "This version does not support deliver.") }
         let overdue = body.overdue(at: replica.time)
         if let overdue, key == nil { throw overdue }
         let copies = try copies(call.query)
@@ -60,7 +61,7 @@ extension ClientHandler {
     /// The server reserved memory by the size of the request. Compressed or many short messages need more.
     private func expansionCost(of request: Request, to body: MessageBody) -> Int? {
         let size = body.drafts.reduce(0) {
-            $0 + 64 + $1.sender.utf8.count + $1.recipient.utf8.count + $1.content.utf8.count
+            $0 + 64 + $1.sender.utf8.count + $1.recipient.utf8.count + $1.contentBytes
         }
         guard size > max(2 * request.body.count, MemoryBudget.exemptBytesMax) else { return nil }
         return size * GatewayConfiguration.bodyCopies
@@ -178,8 +179,10 @@ extension ClientHandler {
         let fields = [
             ("another sender", message.sender, draft.sender), ("another recipient", message.recipient, draft.recipient),
             ("different content", message.content, draft.content),
+            ("another content type", "\(message.isJSON)", "\(draft.isJSON)"),
         ]
-        let difference = fields.first { ExactText($0.1) != ExactText($0.2) }?.0 ?? "another expiry"
+        let other = message.attributes == draft.attributes ? "another expiry" : "other attributes"
+        let difference = fields.first { ExactText($0.1) != ExactText($0.2) }?.0 ?? other
         return "message \(message.id), which has \(difference)"
     }
 

@@ -43,7 +43,8 @@ enum FormFields {
 
     /// Browsers also submit inputs that were left empty.
     private static func member(_ name: String, _ value: String) -> JSONDocument.Member {
-        JSONDocument.Member(name: name, value: name == "expires" && value.isEmpty ? .null : .string(value))
+        let isUnset = value.isEmpty && ["expires", "deliver", "contentType"].contains(name)
+        return JSONDocument.Member(name: name, value: isUnset ? .null : .string(value))
     }
 
     private static func name(inHead head: ArraySlice<UInt8>) -> String? {

@@ -7,6 +7,9 @@ struct MessageBody: Sendable {
     /// Whether the response is an array. It is for a batch, even of one message.
     private(set) var isBatch = false
 
+    /// Whether the messages have `deliver`. Either all of them do, or none.
+    var isScheduled: Bool { drafts[0].deliver != nil }
+
     /// With more members than fields, one is unknown or repeated, so there is no need to keep the rest.
     private static let membersMax = MessageFields.names.count + 1
 
@@ -83,7 +86,9 @@ struct MessageBody: Sendable {
             draft = try MessageFields(document).draft()
         } catch {
             var problem = Problem(error)
-            if problem.members.field != "expires" { problem.detail += " \(BodyFormat.advice)" }
+            if !["expires", "deliver", "attributes"].contains(problem.members.field) {
+                problem.detail += " \(BodyFormat.advice)"
+            }
             throw locate(problem, at: drafts.count)
         }
         try append(draft, limits)
@@ -107,12 +112,17 @@ struct MessageBody: Sendable {
         guard drafts.count < limits.batchMax else { throw Self.tooMany(limits.batchMax) }
         if let violation = draft.violation(contentBytesMax: limits.contentBytesMax) {
             let isContent = violation.field == "content"
+            let otherLimit = violation.field == "attributes" ? nil : Draft.partyBytesMax
             let problem = Problem(
                 isContent ? .messageTooLarge : .invalidField,
                 "The field \(violation.field) \(violation.rule).",
-                .init(field: violation.field, limit: isContent ? limits.contentBytesMax : Draft.partyBytesMax)
+                .init(field: violation.field, limit: isContent ? limits.contentBytesMax : otherLimit)
             )
             throw locate(problem, at: drafts.count)
+        }
+        guard drafts.isEmpty || isScheduled == (draft.deliver != nil) else {
+            let rule = "must be in all messages of a request or in none; send two requests"
+            throw locate(.invalidField("deliver", rule), at: drafts.count)
         }
         drafts.append(draft)
     }

@@ -70,7 +70,7 @@ extension ClientHandler {
 
     /// Answers with the next messages of a stream, once there are any.
     func sendChunk(_ filter: MessageFilter, as form: StreamFormat, after place: UInt64, to exchange: any Responder) {
-        let epoch = replica.status.epoch
+        let (epoch, embedsJSON) = (replica.status.epoch, exchange.request.embedsJSON)
         let follower = SubscriptionCursor(
             replica: replica,
             memory: configuration.server.memory,
@@ -80,8 +80,8 @@ extension ClientHandler {
         ) { follower, event in
             switch event {
             case .messages(let news, _):
-                let text = follower.encode(news, key: "\(form.rawValue)\(epoch)") {
-                    form.text(of: news.messages, epoch: epoch)
+                let text = follower.encode(news, key: "\(form.rawValue)\(epoch)\(embedsJSON)") {
+                    form.text(of: news.messages, epoch: epoch, embeddingJSON: embedsJSON)
                 }
                 guard let text else { return .pause }
                 var response = form.piece(text.bytes, through: EventID(news.through, epoch: epoch))

@@ -93,8 +93,8 @@ extension ClientHandler {
         beginning text: [UInt8] = [],
         for exchange: any Responder
     ) {
-        let epoch = replica.status.epoch
-        let key = "\(form.rawValue)\(epoch)"
+        let (epoch, embedsJSON) = (replica.status.epoch, exchange.request.embedsJSON)
+        let key = "\(form.rawValue)\(epoch)\(embedsJSON)"
         let stream = exchange.respondStreaming(
             form.head(at: EventID(place, epoch: epoch), followedBy: text),
             heartbeat: form.heartbeat,
@@ -109,7 +109,9 @@ extension ClientHandler {
         ) { follower, event in
             switch event {
             case .messages(let news, let isLive):
-                let text = follower.encode(news, key: key) { form.text(of: news.messages, epoch: epoch) }
+                let text = follower.encode(news, key: key) {
+                    form.text(of: news.messages, epoch: epoch, embeddingJSON: embedsJSON)
+                }
                 guard let text else { return .pause }
                 guard stream.write(text.bytes, holding: text.reservation) else { return .stop }
                 if isLive, text.reservation != nil, stream.bufferedBytes <= Self.bufferedBytesMax { return .proceed }

@@ -49,16 +49,16 @@ enum StreamFormat: String, Sendable {
         }
     }
 
-    func text(of messages: [Message], epoch: UInt64) -> [UInt8] {
+    func text(of messages: [Message], epoch: UInt64, embeddingJSON: Bool = false) -> [UInt8] {
         var text: [UInt8] = []
         text.reserveCapacity(messages.approximateBytes + 64 * messages.count)
         for message in messages {
             if self == .events {
                 text.append("id: \(EventID(message.id, epoch: epoch))\nevent: message\ndata: ")
-                text.append(json: message)
+                text.append(json: message, embeddingJSON: embeddingJSON)
                 text.append("\n\n")
             } else {
-                text.append(json: message)
+                text.append(json: message, embeddingJSON: embeddingJSON)
                 text.append("\n")
             }
         }

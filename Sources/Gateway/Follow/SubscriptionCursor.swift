@@ -138,7 +138,7 @@ final class SubscriptionCursor: Sendable {
     /// Holds no message while it waits for memory: the page is read again.
     private func retry(from first: Message, size: Int) {
         state.withLock { $0.position = first.id - 1 }
-        let pageSize = min(size, Self.pageBytesMax + first.content.utf8.count)
+        let pageSize = min(size, Self.pageBytesMax + first.contentBytes)
         // Subscribers that keep up must not queue behind new ones, which may all be stalled.
         let isUrgent = state.withLock(\.hasCaughtUp)
         memory.reserve(pageSize, for: .streams, within: Self.memoryWait, isUrgent: isUrgent) { [weak self] in

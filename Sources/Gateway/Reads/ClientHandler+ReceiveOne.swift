@@ -12,6 +12,7 @@ extension ClientHandler {
         let exchange = try authorizer?.guardRead(call, staysOpen: false) ?? call.exchange
         try MediaType.requireAcceptsJSON(exchange.request)
         let consistency: Consistency = try call.query.word("consistency") ?? .linearizable
+        _ = try call.query.embedsJSON
         let text = call.pathValues["id"] ?? ""
         guard let id = UInt64(decimalDigits: text) else {
             throw Query.invalid("id", text, "a numeric message id")
@@ -89,7 +90,7 @@ extension ClientHandler {
         let known = request.header(.ifNoneMatch)?.split(separator: ",").map(\.trimmed) ?? []
         let isKnown = known.contains { $0 == "*" || $0 == tag || $0 == "W/\(tag)" }
         var body: [UInt8] = []
-        body.append(json: message)
+        body.append(json: message, embeddingJSON: request.embedsJSON)
         return Response(
             status: isKnown ? .notModified : .ok,
             headers: [

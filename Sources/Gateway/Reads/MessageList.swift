@@ -10,12 +10,14 @@ struct MessageList: Sendable {
     let next: String
     private let previous: String?
     private let comesAsLines: Bool
+    private let embedsJSON: Bool
 
     init(_ page: QueryResult, of selection: MessageSelection) {
         self.page = page
         next = selection.next(after: page)
         previous = selection.previous(before: page)
         comesAsLines = selection.comesAsLines
+        embedsJSON = selection.embedsJSON
     }
 
     /// - Parameter body: a `body` that is shared with other responses.
@@ -38,13 +40,13 @@ struct MessageList: Sendable {
     }
 
     var body: [UInt8] {
-        if comesAsLines { return StreamFormat.lines.text(of: page.messages, epoch: 0) }
+        if comesAsLines { return StreamFormat.lines.text(of: page.messages, epoch: 0, embeddingJSON: embedsJSON) }
         var body: [UInt8] = []
         body.reserveCapacity(page.messages.approximateBytes + 1024)
         body.append("{\"messages\":[")
         for (position, message) in page.messages.enumerated() {
             if position > 0 { body.append(",") }
-            body.append(json: message)
+            body.append(json: message, embeddingJSON: embedsJSON)
         }
         body.append("],\"next\":")
         body.append(json: next)

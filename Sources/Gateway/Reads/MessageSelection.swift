@@ -32,6 +32,7 @@ struct MessageSelection: Hashable, Sendable {
     var reportsPositions: Bool
     /// Whether the page has one message on each line.
     var comesAsLines = false
+    var embedsJSON: Bool
     /// `since`, if it is in the future: no id corresponds to it yet.
     private var futureStart: Timestamp?
 
@@ -56,6 +57,7 @@ struct MessageSelection: Hashable, Sendable {
         wait = try query.duration("wait", atMost: Self.waitMax).flatMap { $0 > .zero ? $0 : nil }
         isFollowed = try query.word("follow") == Flag.true
         reportsPositions = try query.word("positions") == Flag.true
+        embedsJSON = try query.embedsJSON
         try requireSense()
     }
 
@@ -186,6 +188,7 @@ struct MessageSelection: Hashable, Sendable {
         if let consistency { parameters.append(("consistency", consistency.rawValue)) }
         if let minimumID { parameters.append(("min_id", String(minimumID))) }
         if let wait { parameters.append(("wait", "\(Int((wait / .seconds(1)).rounded(.up)))s")) }
+        if embedsJSON { parameters.append(("content", "json")) }
         return "/messages?" + parameters.map { "\($0.0)=\($0.1.percentEncoded())" }.joined(separator: "&")
     }
 }

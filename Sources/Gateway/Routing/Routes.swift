@@ -18,7 +18,7 @@ package enum Routes {
             .post(
                 "/messages",
                 needs: .send,
-                query: ["copies", "sender", "recipient", "expires", Request.tokenParameter],
+                query: ["copies"] + BodyFormat.parameters + [Request.tokenParameter],
                 clients.send
             ),
             .get(
@@ -27,13 +27,13 @@ package enum Routes {
                 query: MessageFilter.parameterNames
                     + [
                         "after", "since", "before", "order", "limit", "consistency", "min_id", "wait", "follow",
-                        "positions", "lastEventId", Request.tokenParameter,
+                        "positions", "lastEventId", "content", Request.tokenParameter,
                     ],
                 later: ["cursor"],
                 mayLast: ["min_id", "wait", "follow"],
                 clients.receive
             ),
-            .get("/messages/{id}", needs: .receive, query: ["consistency"], clients.receiveOne),
+            .get("/messages/{id}", needs: .receive, query: ["consistency", "content"], clients.receiveOne),
 
             .get("/members", needs: .peerOr(.status), administration.listMembers),
             .post("/members", needs: .peerOr(.admin), administration.setMember),

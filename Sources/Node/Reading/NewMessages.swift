@@ -33,6 +33,6 @@ package final class NewMessages: Sendable {
 extension Sequence<Message> {
     /// About how many bytes the messages take, in memory or as JSON.
     package var approximateBytes: Int {
-        reduce(0) { $0 + 128 + $1.sender.utf8.count + $1.recipient.utf8.count + $1.content.utf8.count }
+        reduce(0) { $0 + 128 + $1.sender.utf8.count + $1.recipient.utf8.count + $1.contentBytes }
     }
 }

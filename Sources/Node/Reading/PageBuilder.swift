@@ -32,7 +32,7 @@ struct PageBuilder {
             return
         }
         messages.append(message)
-        bytes += message.content.utf8.count
+        bytes += message.contentBytes
         skip(to: message.id)
         isFull = messages.count >= query.limit || bytes >= query.bytesMax
     }

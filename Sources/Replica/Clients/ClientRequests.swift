@@ -34,6 +34,7 @@ package struct ClientWrite: Sendable {
     }
 
     var hasExpiry: Bool { payloads.contains { (try? Command.expires($0)) == true } }
+    var requiresThirdFormat: Bool { payloads.contains { (try? Command.requiresThirdFormat($0)) == true } }
 }
 
 /// A client's linearizable read on its way to a primary.

@@ -49,6 +49,9 @@ package final class RequestCoordinator: ReplicaComponent {
         guard node.membership.format >= .second || !write.hasExpiry else {
             return refuse(write, .notKnownToAll("A message that expires"))
         }
+        guard node.membership.format >= .third || !write.requiresThirdFormat else {
+            return refuse(write, .notKnownToAll("A message with JSON content or attributes"))
+        }
         guard disk.hasSpace(for: write) else { return waitForSpace(write) }
         var stamped = write.payloads
         var stamps: [HybridTimestamp] = []

@@ -15,7 +15,7 @@ struct TokenObject {
                 let value = try scanner.value()
                 if values.updateValue(value, forKey: name) != nil { violation = "the \(part) has a duplicate name" }
                 guard listNames.contains(name) else { return }
-                lists[name] = value == .array ? try Self.strings(&elements) : nil
+                lists[name] = if case .array = value { try Self.strings(&elements) } else { nil }
                 if lists[name] == nil { violation = "the claim \(name) must be an array of strings" }
             }
             try scanner.end()

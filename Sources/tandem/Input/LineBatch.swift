@@ -23,12 +23,12 @@ struct LineBatch {
     var isEmpty: Bool { items.isEmpty }
 
     func hasSpace(for message: OutgoingMessage) -> Bool {
-        items.isEmpty || items.count < Self.countMax && bytes + message.content.utf8.count <= Self.bytesMax
+        items.isEmpty || items.count < Self.countMax && bytes + message.contentBytes <= Self.bytesMax
     }
 
     mutating func add(_ message: OutgoingMessage, of line: TextLines.Line) {
         items.append(Item(line: line, message: message))
-        bytes += message.content.utf8.count
+        bytes += message.contentBytes
     }
 
     /// The lines to send now.
@@ -37,7 +37,7 @@ struct LineBatch {
     /// Removes the first lines, which are done.
     mutating func drop(_ count: Int) {
         items.removeFirst(count)
-        bytes = items.reduce(0) { $0 + $1.message.content.utf8.count }
+        bytes = items.reduce(0) { $0 + $1.message.contentBytes }
         // The refused line is done, so requests may be large again.
         partSize = isSingle ? 1 : Self.countMax
     }

@@ -68,12 +68,15 @@ struct MessageInput {
             fields.sender = fields.sender ?? defaults.sender
             fields.recipient = fields.recipient ?? defaults.recipient
             let draft = try fields.draft()
-            let message = OutgoingMessage(
+            guard draft.deliver == nil else { throw .field("deliver", rule: "is not supported by this command") }
+            var message = OutgoingMessage(
                 sender: draft.sender,
                 recipient: draft.recipient,
                 content: draft.content,
                 expires: draft.expires ?? defaults.expires
             )
+            if draft.isJSON { message.contentType = MessageFields.jsonType }
+            if !draft.attributes.isEmpty { message.attributes = draft.attributes }
             return (line, .success(message))
         } catch {
             return Self.refusal(error.description, at: line)
