@@ -38,6 +38,7 @@ let package = Package(
         .target(name: "CChecksum"),
         .target(name: "Raft", dependencies: ["CChecksum", "Coding", collections], swiftSettings: rules),
         .target(name: "Messaging", dependencies: ["Coding"], swiftSettings: rules),
+        .target(name: "Consumers", dependencies: ["Coding", "Messaging", collections], swiftSettings: rules),
         .target(name: "Coding", swiftSettings: rules),
 
         // Threads of our own, for work that waits.
@@ -50,13 +51,13 @@ let package = Package(
         // What replicas decide outside of Raft: the same in the server and in the simulator.
         .target(
             name: "Replica",
-            dependencies: ["Coding", "Messaging", "Raft", "Storage", collections],
+            dependencies: ["Coding", "Consumers", "Messaging", "Raft", "Storage", collections],
             swiftSettings: rules
         ),
         .target(name: "SimulatedDisk", dependencies: ["Raft", "Storage"], swiftSettings: rules),
         .target(
             name: "Simulation",
-            dependencies: ["Messaging", "Raft", "Replica", "SimulatedDisk", "Storage", collections, heap],
+            dependencies: ["Consumers", "Messaging", "Raft", "Replica", "SimulatedDisk", "Storage", collections, heap],
             swiftSettings: rules
         ),
         .executableTarget(
@@ -78,7 +79,8 @@ let package = Package(
         .target(
             name: "Node",
             dependencies: [
-                "CClock", "Coding", "HTTPClient", "MessageIndex", "Messaging", "Raft", "Replica", "Security", "Storage",
+                "CClock", "Coding", "Consumers", "HTTPClient", "MessageIndex", "Messaging", "Raft", "Replica",
+                "Security", "Storage",
                 "Threads", collections, httpTypes, logging,
             ],
             swiftSettings: rules
@@ -88,7 +90,8 @@ let package = Package(
         .target(
             name: "Gateway",
             dependencies: [
-                "COpenAPI", "CZlib", "Coding", "HTTPClient", "HTTPServer", "Messaging", "Node", "Raft", "Replica",
+                "COpenAPI", "CZlib", "Coding", "Consumers", "HTTPClient", "HTTPServer", "Messaging", "Node", "Raft",
+                "Replica",
                 "Security", "Storage", "TandemAPI", httpTypes, logging,
             ],
             swiftSettings: rules
@@ -121,7 +124,7 @@ let package = Package(
         .testTarget(name: "SecurityTests", dependencies: ["Messaging", "Security"], swiftSettings: rules),
         .testTarget(
             name: "ReplicaTests",
-            dependencies: ["Messaging", "Raft", "Replica", "SimulatedDisk", "Storage"],
+            dependencies: ["Consumers", "Messaging", "Raft", "Replica", "SimulatedDisk", "Storage"],
             swiftSettings: rules
         ),
         .testTarget(

@@ -9,9 +9,10 @@ final class BoundaryTests: XCTestCase {
     func testThePureCoreImportsNothingThatDoesInputOrOutput() throws {
         let allowed: [String: Set<String>] = [
             "Raft": ["CChecksum", "Coding", "DequeModule", "HeapModule"], "Messaging": ["Coding"], "Coding": [],
-            "Replica": ["Coding", "DequeModule", "Messaging", "Raft", "Storage"],
+            "Consumers": ["Coding", "DequeModule", "Messaging"],
+            "Replica": ["Coding", "Consumers", "DequeModule", "Messaging", "Raft", "Storage"],
             "Simulation": [
-                "DequeModule", "HeapModule", "Messaging", "Raft", "Replica", "SimulatedDisk", "Storage",
+                "Consumers", "DequeModule", "HeapModule", "Messaging", "Raft", "Replica", "SimulatedDisk", "Storage",
                 "Synchronization",
             ],
         ]
@@ -24,7 +25,7 @@ final class BoundaryTests: XCTestCase {
         }
     }
 
-    private static let pure = ["Coding", "Raft", "Messaging", "Replica", "Simulation"]
+    private static let pure = ["Coding", "Consumers", "Raft", "Messaging", "Replica", "Simulation"]
 
     func testThePureCoreReadsNoClockAndDrawsNoRandomNumbers() throws {
         for file in try SourceTree.swiftSources() where Self.pure.contains(file.target) {

@@ -1,0 +1,83 @@
+package import Messaging
+
+/// A named position in the log. Every matching message up to `after` is either handled or open.
+package struct Consumer: Hashable, Sendable {
+    package var name: ExactText
+    /// Distinguishes this consumer from an earlier one with the same name.
+    package var created: HybridTimestamp
+    package var settings: ConsumerSettings
+    package var after: UInt64
+    /// Whether retention may have removed unhandled messages.
+    package var gap = false
+    package var counts = OpenCounts()
+}
+
+/// The number of open messages in each state.
+package struct OpenCounts: Hashable, Sendable {
+    package var leased = 0
+    package var waiting = 0
+    package var dead = 0
+
+    package var total: Int { leased + waiting + dead }
+}
+
+/// A message that was leased at least once and is not acknowledged.
+package struct OpenMessage: Hashable, Sendable {
+    package enum State: UInt8, CaseIterable, Sendable {
+        case leased, waiting, dead
+    }
+
+    package var id: UInt64
+    package var state: State
+    /// The number of leases since the first delivery or the last redrive.
+    package var attempt: Int
+    /// The stamp of the latest lease. Only that lease can acknowledge the message.
+    package var stamp: HybridTimestamp
+    /// When `until` was set. A time in the future shows that the clocks were set back.
+    var since: Timestamp
+    /// When the lease or the wait ends, or when the message became dead.
+    package var until: Timestamp
+    var expires: Timestamp?
+    /// Why the last attempt failed.
+    package var reason: String?
+}
+
+/// Identifies one delivery of a message. Clients treat its text as opaque.
+package struct Lease: Hashable, Sendable, LosslessStringConvertible {
+    package var id: UInt64
+    package var stamp: HybridTimestamp
+
+    package init(id: UInt64, stamp: HybridTimestamp) { (self.id, self.stamp) = (id, stamp) }
+
+    package init?(_ text: String) {
+        guard let dash = text.utf8.firstIndex(of: UInt8(ascii: "-")), let id = UInt64(text[..<dash]),
+            let stamp = UInt64(text[text.utf8.index(after: dash)...], radix: 16), id > 0, stamp > 0
+        else { return nil }
+        self.init(id: id, stamp: HybridTimestamp(rawValue: stamp))
+    }
+
+    package var description: String { String(id) + "-" + String(stamp.rawValue, radix: 16) }
+}
+
+/// A leased message.
+package struct LeasedMessage: Hashable, Sendable {
+    package var lease: Lease
+    package var attempt: Int
+    package var until: Timestamp
+    package var message: Message
+}
+
+/// A draft that becomes a message when it is due.
+package struct ScheduledDraft: Hashable, Sendable {
+    /// The index of the log entry that scheduled it, so it never equals a message id.
+    package var number: UInt64
+    package var due: Timestamp
+    package var draft: Draft
+}
+
+/// Byte order, which is the same on every node.
+extension ExactText: Comparable {
+    package static func < (left: ExactText, right: ExactText) -> Bool {
+        left.text.utf8.lexicographicallyPrecedes(right.text.utf8)
+    }
+}

@@ -1,0 +1,42 @@
+import Messaging
+
+/// The limits on consumers and their requests.
+package enum ConsumerLimits {
+    /// The most messages, leases or ids in one request.
+    package static let batchMax = 1000
+    package static let leaseMax = Duration.seconds(12 * 3600)
+    package static let delayMax = Duration.seconds(365 * 86_400)
+    package static let reasonBytesMax = 256
+    package static let attemptsMax = 1_000_000
+    package static let backoffStepsMax = 32
+    package static let labelBytesMax = 8192
+    package static let labelsMax = 128
+    package static let urlBytesMax = 2048
+    /// The most consumers with `keep` or `push`.
+    package static let monitoredMax = 1000
+    /// A consumer with this many open messages gets no new ones.
+    package static let openMax = 100_000
+    /// From this size of the encoded state, new consumers, schedules and deletions are refused.
+    package static let stateBytesMax = 80 << 20
+    /// From this size, no further messages are opened either, so that the state fits into a snapshot.
+    static let stateBytesHardMax = 94 << 20
+    /// A lease response ends once its messages have this many bytes.
+    package static let leaseBytesMax = 4 << 20
+
+    static func require(_ value: Int, in range: ClosedRange<Int>, _ field: String, of unit: String? = nil)
+        throws(ConsumerError)
+    {
+        guard !range.contains(value) else { return }
+        let bounds = "\(range.lowerBound) to \(range.upperBound)"
+        throw .invalid(field: field, rule: unit.map { "must have \(bounds) \($0)" } ?? "must be from \(bounds)")
+    }
+
+    static func require(_ value: Duration?, atMost limit: Duration, _ field: String) throws(ConsumerError) {
+        guard let value, value < .zero || value > limit else { return }
+        throw .invalid(field: field, rule: "must be from 0s to \(limit.shortForm)")
+    }
+
+    static func requireName(_ name: ExactText?, _ field: String) throws(ConsumerError) {
+        if let name, let rule = Draft.partyViolation(name.text) { throw .invalid(field: field, rule: rule) }
+    }
+}

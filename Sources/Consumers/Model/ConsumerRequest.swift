@@ -1,0 +1,106 @@
+package import Messaging
+
+/// A request that the primary decides. It takes effect completely or not at all.
+package enum ConsumerRequest: Sendable {
+    /// If `recipients` is set, a consumer for any other recipient is treated as missing.
+    case consumer(ExactText, ConsumerOperation, recipients: [ExactText]? = nil)
+    /// Returns `.scheduled` or `.repeated`.
+    case schedule([(draft: Draft, deliver: Expiry)])
+    case cancelScheduled(UInt64)
+    /// The caller checks that the id belongs to a message.
+    case deleteMessage(UInt64)
+
+    /// Checks the limits that don't depend on the state.
+    package func validate() throws(ConsumerError) {
+        switch self {
+        case .consumer(let name, let operation, _):
+            try ConsumerLimits.requireName(name, "name")
+            try operation.validate()
+        case .schedule(let drafts): if drafts.isEmpty { throw .invalid(field: "messages", rule: "is empty") }
+        case .cancelScheduled, .deleteMessage: break
+        }
+    }
+}
+
+/// An operation on one consumer. It returns `.done` unless stated otherwise.
+package enum ConsumerOperation: Sendable {
+    package enum Position: Hashable, Sendable {
+        case after(UInt64)
+        case latest
+    }
+
+    /// Creates or updates the consumer, and returns `.consumer`. The closure maps the current settings, if any, to the
+    /// new ones. It must be quick and may run more than once. `start` applies only on creation.
+    case set(start: Position, @Sendable (ConsumerSettings?) -> Result<ConsumerSettings, ConsumerError>)
+    case remove
+    /// Moves the position and drops all open messages.
+    case seek(Position)
+    /// Seeks to the latest message and cancels the scheduled messages that match the filter.
+    case purge
+    /// Returns `.leased`, which is empty if no message became available within `wait`.
+    case lease(max: Int, duration: Duration? = nil, wait: Duration = .zero)
+    /// `send` holds payloads from `Command.unstampedPayloads(of:key:)`. With any, returns `.sent` or `.repeated`.
+    case ack([Lease], send: [[UInt8]] = [])
+    case ackThrough(UInt64, from: UInt64? = nil, send: [[UInt8]] = [])
+    case nack([Lease], delay: Duration? = nil, reason: String? = nil, dead: Bool = false)
+    /// Returns `.extended`.
+    case extend([Lease], duration: Duration? = nil)
+    /// Retries or discards these dead messages, or all of them. Returns `.count`.
+    case redrive(ids: [UInt64]?, discard: Bool = false)
+
+    /// Creates the consumer or replaces its settings.
+    package static func put(_ settings: ConsumerSettings, start: Position = .after(0)) -> Self {
+        .set(start: start) { _ in .success(settings) }
+    }
+
+    fileprivate func validate() throws(ConsumerError) {
+        typealias Limits = ConsumerLimits
+        let batch = 1...Limits.batchMax
+        switch self {
+        case .set, .remove, .seek, .purge: break
+        case .lease(let max, let duration, _):
+            try Limits.require(max, in: batch, "max")
+            try Limits.require(duration, atMost: Limits.leaseMax, "for")
+        case .ack(let leases, _): try Limits.require(leases.count, in: batch, "leases", of: "items")
+        case .ackThrough(let through, let from, let send):
+            guard !send.isEmpty else { return }
+            guard let from else { throw .invalid(field: "from", rule: "is required with through and send") }
+            guard through > from else { throw .invalid(field: "through", rule: "must be greater than from with send") }
+        case .nack(let leases, let delay, let reason, _):
+            try Limits.require(leases.count, in: batch, "leases", of: "items")
+            try Limits.require(delay, atMost: Limits.delayMax, "delay")
+            try Limits.require(reason?.utf8.count ?? 0, in: 0...Limits.reasonBytesMax, "reason", of: "bytes")
+        case .extend(let leases, let duration):
+            try Limits.require(leases.count, in: batch, "leases", of: "items")
+            try Limits.require(duration, atMost: Limits.leaseMax, "for")
+        case .redrive(let ids, _): try Limits.require(ids?.count ?? 1, in: batch, "ids", of: "items")
+        }
+    }
+}
+
+/// The result of a successful request.
+package enum ConsumerResult: Hashable, Sendable {
+    case done
+    case consumer(Consumer, isNew: Bool)
+    case leased([LeasedMessage])
+    case extended(until: Timestamp)
+    case count(Int)
+    case sent(ids: ClosedRange<UInt64>, stamps: [HybridTimestamp])
+    case scheduled([ScheduledDraft])
+    /// These log entries were already stored under the idempotency key. The caller checks that they match.
+    case repeated(ids: ClosedRange<UInt64>)
+}
+
+/// Why a request changed nothing.
+package enum ConsumerError: Error, Hashable, Sendable {
+    /// `rule` completes a sentence that begins with the field's name.
+    case invalid(field: String, rule: String)
+    case noSuchConsumer
+    /// The consumer exists with another filter.
+    case consumerDiffers(ConsumerSettings)
+    case positionDiffers(after: UInt64)
+    case leaseLost([Lease])
+    /// The scheduled message was delivered or cancelled, or the id was never assigned.
+    case noSuchMessage
+    case stateFull
+}

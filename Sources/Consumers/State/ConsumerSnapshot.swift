@@ -1,0 +1,75 @@
+package import Messaging
+
+/// What consumers need to know about the applied log.
+package struct LogExtent: Hashable, Sendable {
+    package var applied: UInt64
+    var lastMessage: UInt64
+    /// Retention has removed the entries up to here.
+    var keptAfter: UInt64
+    /// The last message that retention removed.
+    var lastRemoved: UInt64
+    /// Without a policy, retention removes only expired messages, which no consumer misses.
+    var hasRetentionPolicy: Bool
+
+    package init(_ broker: Broker = Broker()) {
+        (applied, lastMessage, keptAfter) = (broker.appliedIndex, broker.lastID ?? 0, broker.keptAfter)
+        (lastRemoved, hasRetentionPolicy) = (broker.forgottenThrough, broker.retention != nil)
+    }
+}
+
+/// A read-only view of the consumer state at one log index. Any thread may query it.
+package struct ConsumerSnapshot: Sendable {
+    package let state: ConsumerState
+    package let log: LogExtent
+
+    package init(_ state: ConsumerState = ConsumerState(), log: LogExtent = LogExtent()) {
+        (self.state, self.log) = (state, log)
+    }
+
+    package subscript(name: ExactText) -> Consumer? { state.table[name].map(complete) }
+
+    /// Consumers in the byte order of their names.
+    package func consumers(prefix: String = "", after: ExactText? = nil, limit: Int) -> [Consumer] {
+        state.table.list(prefix: prefix, after: after, limit: limit).map(complete)
+    }
+
+    /// The consumers with `keep` or `push`.
+    package var monitored: [Consumer] { state.monitored.compactMap { self[$0.key] } }
+
+    /// The consumers that get no new messages because too many are open.
+    package var stuck: [ExactText] { state.stuck.map { $0.key } }
+
+    package var isFull: Bool { state.encodedSize >= ConsumerLimits.stateBytesMax }
+
+    /// The `keep` consumer that protects the oldest message from retention.
+    package var retentionHolder: ExactText? {
+        guard log.hasRetentionPolicy, let hold = state.retentionHold, hold.after < log.lastMessage else { return nil }
+        return hold.name
+    }
+
+    /// Open messages in id order, optionally only those in one state.
+    package func open(_ name: ExactText, state wanted: OpenMessage.State? = nil, after: UInt64 = 0, limit: Int)
+        -> [OpenMessage]
+    {
+        guard let messages = state.open[name]?.byID.elements(after: after) else { return [] }
+        return Array(messages.lazy.map { $0.value }.filter { wanted == nil || $0.state == wanted }.prefix(limit))
+    }
+
+    /// Scheduled messages in number order. Each is decoded when the iteration reaches it.
+    package func scheduled(after number: UInt64 = 0) -> some Sequence<ScheduledDraft> {
+        state.schedules.elements(after: number).lazy.map { $0.value.decoded(number: $0.key) }
+    }
+
+    package func scheduled(number: UInt64) -> ScheduledDraft? { state.schedules[number]?.decoded(number: number) }
+
+    /// Visits every scheduled message.
+    package func scheduledCount(matching filter: ConsumerFilter) -> Int {
+        state.schedules.count { $0.value.matches(filter) }
+    }
+
+    private func complete(_ stored: Consumer) -> Consumer {
+        var consumer = state.withCounts(stored)
+        consumer.gap = log.hasRetentionPolicy && (stored.gap || state.unreadAfter(stored) < log.lastRemoved)
+        return consumer
+    }
+}

@@ -1,0 +1,194 @@
+package import Coding
+package import Messaging
+
+/// The replicated state of consumers, scheduled messages and deletions. It depends only on the records and retention
+/// directives in the log. Copying it takes constant time.
+package struct ConsumerState: Sendable {
+    private(set) var table = ConsumerTable()
+    /// Only consumers that have open messages.
+    private(set) var open = SortedMap<ExactText, OpenMessages>()
+    /// The consumers with `keep`, each with the id of its latest `release`.
+    private(set) var keeping = SortedMap<ExactText, UInt64>()
+    /// The consumers with `keep` or `push`.
+    private(set) var monitored = SortedMap<ExactText, Void>()
+    /// The consumers that have reached the limit of open messages.
+    private(set) var stuck = SortedMap<ExactText, Void>()
+    private(set) var schedules = SortedMap<UInt64, Schedule>()
+    /// The deleted messages that retention has not removed yet.
+    package private(set) var deleted = IDSet()
+    private var variableBytes = 0
+
+    package init() {}
+
+    package var isEmpty: Bool { table.count == 0 && schedules.isEmpty && deleted.isEmpty }
+    package var consumerCount: Int { table.count }
+    package var scheduledCount: Int { schedules.count }
+    package var hasKeepingConsumer: Bool { !keeping.isEmpty }
+
+    /// The length of `encoded`, in constant time.
+    package var encodedSize: Int { 21 + table.byteCount + variableBytes + 8 * deleted.count }
+
+    subscript(name: ExactText) -> Consumer? { table[name].map(withCounts) }
+
+    func withCounts(_ consumer: Consumer) -> Consumer {
+        var consumer = consumer
+        consumer.counts = open[consumer.name]?.counts ?? OpenCounts()
+        return consumer
+    }
+
+    /// The id after which the consumer's unread messages begin.
+    func unreadAfter(_ consumer: Consumer) -> UInt64 { max(consumer.after, keeping[consumer.name] ?? 0) }
+
+    /// The `keep` consumer that lags most. `maxAge` and `maxMessages` may only remove entries up to `after`.
+    package var retentionHold: (name: ExactText, after: UInt64)? {
+        keeping.compactMap { table[$0.key] }.map { consumer in
+            let firstOpen = open[consumer.name]?.byID.first?.key ?? .max
+            return (name: consumer.name, after: min(unreadAfter(consumer), max(firstOpen, 1) - 1))
+        }.min { $0.after < $1.after }
+    }
+
+    /// The record that pauses every active push consumer; nil if there is none.
+    package var recordPausingPushes: ConsumerRecord? {
+        let changes = monitored.compactMap { name, _ -> ConsumerChange? in
+            guard var consumer = table[name], consumer.settings.push != nil, !consumer.settings.paused else {
+                return nil
+            }
+            consumer.settings.paused = true
+            return .define(consumer)
+        }
+        return changes.isEmpty ? nil : ConsumerRecord(changes)
+    }
+
+    // MARK: Applying
+
+    /// Never fails. Changes to a missing consumer are ignored, because a salvaged log may lack records.
+    package mutating func apply(_ record: ConsumerRecord, at index: UInt64) {
+        for change in record.changes { apply(change, at: index) }
+    }
+
+    mutating func apply(_ change: ConsumerChange, at index: UInt64) {
+        switch change {
+        case .define(let defined):
+            var consumer = table[defined.name] ?? defined
+            consumer.settings = defined.settings
+            table.set(consumer.name, consumer)
+            monitor(consumer.name, consumer.settings)
+        case .remove(let name):
+            updateOpen(name) { $0 = OpenMessages() }
+            table.set(name, nil)
+            monitor(name, nil)
+        case .seek(let name, let id):
+            updateOpen(name) { $0 = OpenMessages() }
+            table.update(name) { after, gap in (after, gap) = (id, false) }
+            if keeping[name] != nil { keeping.set(name, 0) }
+        case .ackThrough(let name, let id):
+            updateOpen(name) { $0.remove(through: id) }
+            table.update(name) { after, gap in (after, gap) = (max(after, id), false) }
+        case .advance(let name, let id, let isGap):
+            table.update(name) { after, gap in (after, gap) = (id, gap || isGap) }
+        case .release(let name, let id): if keeping[name] != nil { keeping.set(name, id) }
+        case .open(let name, let messages):
+            guard table.contains(name) else { return }
+            updateOpen(name) { for message in messages { $0.set(message) } }
+        case .close(let name, let ids, let isAck):
+            updateOpen(name) { for id in ids { $0.remove(id) } }
+            if isAck { table.update(name) { _, gap in gap = false } }
+        case .schedule(let schedule):
+            variableBytes += schedule.encodedSize - (schedules.set(index, schedule)?.encodedSize ?? 0)
+        case .unschedule(let numbers):
+            for number in numbers { variableBytes -= schedules.remove(number)?.encodedSize ?? 0 }
+        case .deleteMessage(let id): deleted.insert(id)
+        }
+    }
+
+    /// Applies a retention directive. It visits only the consumers that have open messages.
+    package mutating func forget(through index: UInt64) {
+        deleted.remove(through: index)
+        for name in consumers(withOpenThrough: index) {
+            updateOpen(name) { $0.remove(through: index) }
+            table.update(name) { _, gap in gap = true }
+        }
+    }
+
+    func consumers(withOpenThrough index: UInt64) -> [ExactText] {
+        open.compactMap { $0.value.byID.first?.key ?? .max <= index ? $0.key : nil }
+    }
+
+    private mutating func monitor(_ name: ExactText, _ settings: ConsumerSettings?) {
+        let (size, released) = (10 + name.text.utf8.count, keeping.remove(name))
+        if monitored.remove(name) != nil { variableBytes -= size }
+        guard let settings, settings.isMonitored else { return }
+        monitored.set(name, ())
+        variableBytes += size
+        if settings.keep { keeping.set(name, released ?? 0) }
+    }
+
+    private mutating func updateOpen(_ name: ExactText, _ body: (inout OpenMessages) -> Void) {
+        // Taking the value out of the map avoids a copy on write.
+        var messages = open.set(name, OpenMessages()) ?? OpenMessages()
+        func size() -> Int { messages.byID.isEmpty ? 0 : 6 + name.text.utf8.count + messages.byteCount }
+        variableBytes -= size()
+        body(&messages)
+        variableBytes += size()
+        if messages.byID.isEmpty { open.remove(name) } else { open.set(name, messages) }
+        if messages.byID.count >= ConsumerLimits.openMax { stuck.set(name, ()) } else { stuck.remove(name) }
+    }
+
+    // MARK: Coding
+
+    private static let version: UInt8 = 1
+
+    /// A version byte and five lists: consumers, monitored consumers, open messages, schedules and deleted ids. Equal
+    /// states have equal bytes.
+    package var encoded: [UInt8] {
+        var bytes: [UInt8] = []
+        encode(into: &bytes)
+        return bytes
+    }
+
+    package func encode(into bytes: inout [UInt8]) {
+        bytes.reserveCapacity(bytes.count + encodedSize)
+        bytes.append(Self.version)
+        table.encode(into: &bytes)
+        bytes.append(list: monitored) {
+            $0.append(name: $1.key)
+            $0.append(littleEndian: keeping[$1.key] ?? 0)
+        }
+        bytes.append(list: open) {
+            $0.append(name: $1.key)
+            $0.append(list: $1.value.byID) { $0.append(open: $1.value) }
+        }
+        bytes.append(list: schedules) {
+            $0.append(littleEndian: $1.key)
+            $0.append(schedule: $1.value)
+        }
+        bytes.append(ids: deleted.ids())
+    }
+
+    package init(decoding bytes: ArraySlice<UInt8>) throws(ByteCodingError) {
+        var reader = ByteReader(bytes)
+        let version = try reader.number(bytes: 1)
+        guard version == Self.version else {
+            throw ByteCodingError("consumer state version \(version) requires a newer release")
+        }
+        table = try ConsumerTable(from: &reader)
+        for _ in try reader.items() {
+            let name = try reader.name()
+            monitor(name, table[name]?.settings)
+            apply(.release(name, through: try reader.id()), at: 0)
+        }
+        for _ in try reader.items() { apply(try .open(reader.name(), reader.openMessages()), at: 0) }
+        for _ in try reader.items() {
+            let number = try reader.id()
+            apply(.schedule(try reader.schedule()), at: number)
+        }
+        for id in try reader.ids() { deleted.insert(id) }
+        guard reader.isAtEnd else { throw ByteCodingError("the consumer state has trailing bytes") }
+    }
+}
+
+extension ConsumerState: Equatable {
+    package static func == (left: Self, right: Self) -> Bool {
+        left.encodedSize == right.encodedSize && left.encoded == right.encoded
+    }
+}

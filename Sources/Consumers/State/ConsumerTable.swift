@@ -1,0 +1,143 @@
+import Coding
+import Messaging
+
+/// All consumers in name order, stored in their encoded form in copy-on-write chunks. A mailbox needs about 25 bytes
+/// plus its name, and no allocation of its own.
+///
+/// A row is: name (2 bytes length, UTF-8), after (8), gap (1), created (8), settings.
+struct ConsumerTable: Sendable {
+    private struct Chunk {
+        var bytes: [UInt8] = []
+        var starts: [Int32] = []
+
+        func range(_ row: Int) -> Range<Int> { start(row)..<start(row + 1) }
+        func start(_ row: Int) -> Int { row < starts.count ? Int(starts[row]) : bytes.count }
+
+        func name(_ row: Int) -> ArraySlice<UInt8> {
+            let start = Int(starts[row])
+            return bytes[start + 2..<start + 2 + Int(bytes.littleEndian(at: start, as: UInt16.self))]
+        }
+
+        /// A copy without spare capacity.
+        func copy(_ rows: Range<Int>) -> Chunk {
+            var copy = Chunk(starts: starts[rows].map { $0 - starts[rows.lowerBound] })
+            copy.bytes.append(contentsOf: bytes[start(rows.lowerBound)..<start(rows.upperBound)])
+            return copy
+        }
+
+        mutating func replace(_ rows: Range<Int>, with row: [UInt8]) {
+            let old = start(rows.lowerBound)..<start(rows.upperBound)
+            let growth = row.count - old.count
+            // Doubling the capacity would waste up to half of the table's memory.
+            if bytes.count + growth > bytes.capacity { bytes.reserveCapacity(bytes.count + growth + 512) }
+            bytes.replaceSubrange(old, with: row)
+            for later in rows.upperBound..<starts.count { starts[later] += Int32(growth) }
+            starts.replaceSubrange(rows, with: row.isEmpty ? [] : [Int32(old.lowerBound)])
+        }
+    }
+
+    /// No chunk is empty.
+    private var chunks: [Chunk] = []
+    private(set) var count = 0
+    private(set) var byteCount = 0
+
+    private static let chunkBytes = 8192
+
+    init() {}
+
+    private func locate(_ name: ExactText) -> (chunk: Int, row: Int, isFound: Bool) {
+        guard !chunks.isEmpty else { return (0, 0, false) }
+        var text = name.text
+        return text.withUTF8 { key in
+            let index = partitionPoint(chunks.count - 1) { key.lexicographicallyPrecedes(chunks[$0 + 1].name(0)) }
+            let chunk = chunks[index]
+            let row = partitionPoint(chunk.starts.count) { !chunk.name($0).lexicographicallyPrecedes(key) }
+            return (index, row, row < chunk.starts.count && chunk.name(row).elementsEqual(key))
+        }
+    }
+
+    private func consumer(_ chunk: Int, _ row: Int) -> Consumer {
+        var reader = ByteReader(chunks[chunk].bytes[chunks[chunk].range(row)])
+        do {
+            return try reader.consumer()
+        } catch {
+            preconditionFailure("a validated consumer can't be decoded: \(error)")
+        }
+    }
+
+    func contains(_ name: ExactText) -> Bool { locate(name).isFound }
+
+    subscript(name: ExactText) -> Consumer? {
+        let (chunk, row, isFound) = locate(name)
+        return isFound ? consumer(chunk, row) : nil
+    }
+
+    func list(prefix: String, after: ExactText?, limit: Int) -> [Consumer] {
+        let first = max(ExactText(prefix), after ?? "")
+        var (chunk, row, isFound) = locate(first)
+        if isFound, first == after { row += 1 }
+        var found: [Consumer] = []
+        while chunk < chunks.count, found.count < limit {
+            guard row < chunks[chunk].starts.count else {
+                (chunk, row) = (chunk + 1, 0)
+                continue
+            }
+            guard chunks[chunk].name(row).starts(with: prefix.utf8) else { break }
+            found.append(consumer(chunk, row))
+            row += 1
+        }
+        return found
+    }
+
+    /// Updates the position and the gap flag without decoding the settings.
+    mutating func update(_ name: ExactText, _ body: (_ after: inout UInt64, _ gap: inout Bool) -> Void) {
+        let (chunk, row, isFound) = locate(name)
+        guard isFound else { return }
+        let offset = chunks[chunk].name(row).endIndex
+        let old: (UInt64, Bool) = (chunks[chunk].bytes.littleEndian(at: offset), chunks[chunk].bytes[offset + 8] != 0)
+        var (after, gap) = old
+        body(&after, &gap)
+        guard (after, gap) != old else { return }
+        withUnsafeBytes(of: after.littleEndian) { chunks[chunk].bytes.replaceSubrange(offset..<offset + 8, with: $0) }
+        chunks[chunk].bytes[offset + 8] = gap ? 1 : 0
+    }
+
+    /// Inserts, replaces or, with nil, removes a consumer.
+    mutating func set(_ name: ExactText, _ consumer: Consumer?) {
+        let (index, row, isFound) = locate(name)
+        var bytes: [UInt8] = []
+        if let consumer { bytes.append(consumer: consumer) }
+        if chunks.isEmpty { chunks = [Chunk()] }
+        count += (consumer == nil ? 0 : 1) - (isFound ? 1 : 0)
+        byteCount += bytes.count - (isFound ? chunks[index].range(row).count : 0)
+        chunks[index].replace(row..<(isFound ? row + 1 : row), with: bytes)
+        let (chunk, rows) = (chunks[index], chunks[index].starts.count)
+        if rows == 0 {
+            chunks.remove(at: index)
+        } else if rows > 1, chunk.bytes.count > Self.chunkBytes {
+            chunks.replaceSubrange(index...index, with: [chunk.copy(0..<rows / 2), chunk.copy(rows / 2..<rows)])
+        }
+    }
+
+    func encode(into bytes: inout [UInt8]) {
+        bytes.append(littleEndian: UInt32(count))
+        for chunk in chunks { bytes += chunk.bytes }
+    }
+
+    /// Validates every row, so that later lookups can't fail.
+    init(from reader: inout ByteReader) throws(ByteCodingError) {
+        count = Int(try reader.number(bytes: 4))
+        var (chunkReader, starts, previous) = (reader, [Int32](), ExactText(""))
+        for row in 0..<count {
+            starts.append(Int32(reader.position - chunkReader.position))
+            let name = try reader.consumer().name
+            guard row == 0 || previous < name else { throw ByteCodingError("consumer \(row) is out of order") }
+            previous = name
+            let size = reader.position - chunkReader.position
+            guard size >= Self.chunkBytes || row == count - 1 else { continue }
+            chunks.append(Chunk(bytes: Array(try chunkReader.take(size)), starts: starts))
+            byteCount += size
+            starts = []
+        }
+    }
+}

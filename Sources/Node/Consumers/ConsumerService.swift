@@ -1,0 +1,37 @@
+package import Consumers
+package import Messaging
+package import Replica
+
+/// What the gateway needs for consumers, scheduled messages and deletions. Completions must not block.
+package protocol ConsumerService: Sendable {
+    /// Validates and performs a request, if this node is the primary.
+    ///
+    /// - Parameters:
+    ///   - key: applies to a schedule, or to an ack with messages, whose first payload must have the same key.
+    ///   - hold: how long to wait for a primary if none is known.
+    ///   - completion: not called if the outcome is unknown, so the caller needs a deadline.
+    /// - Returns: an identifier for `cancelLease`.
+    @discardableResult
+    func perform(
+        _ request: ConsumerRequest,
+        key: IdempotencyKey?,
+        copies: Int,
+        hold: Duration,
+        completion: @escaping @Sendable (ConsumerOutcome) -> Void
+    ) -> UInt64
+
+    /// Completes a waiting lease request with no messages. Has no effect once messages are leased.
+    func cancelLease(_ call: UInt64)
+
+    /// The state applied on this node, which is linearizable after a read barrier. Nil if the replica is not running.
+    func consumers(completion: @escaping @Sendable (ConsumerSnapshot?) -> Void)
+
+    /// The applied state as of about 50 ms ago at most, for status, metrics and push.
+    var recentConsumers: ConsumerSnapshot { get }
+
+    /// Reads schedules from the log, even if they were delivered or cancelled. Other entries are skipped.
+    func schedules(
+        _ numbers: ClosedRange<UInt64>,
+        completion: @escaping @Sendable (Result<[ScheduledDraft], ReadFailure>) -> Void
+    )
+}
