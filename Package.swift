@@ -86,11 +86,13 @@ let package = Package(
             swiftSettings: rules
         ),
         .target(name: "COpenAPI"),
+        .target(name: "CConsole", exclude: ["Web"]),
         .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
         .target(
             name: "Gateway",
             dependencies: [
-                "COpenAPI", "CZlib", "Coding", "Consumers", "HTTPClient", "HTTPServer", "Messaging", "Node", "Raft",
+                "CConsole", "COpenAPI", "CZlib", "Coding", "Consumers", "HTTPClient", "HTTPServer", "Messaging", "Node",
+                "Raft",
                 "Replica",
                 "Security", "Storage", "TandemAPI", httpTypes, logging,
             ],

@@ -88,7 +88,7 @@ paths:
       tags: [documents]
       summary: Show a summary of the node and an example command.
       description: |
-        Returns HTML to browsers and plain text to other clients.
+        Returns the web console to browsers, and plain text to other clients.
 
         ```
         curl -s http://127.0.0.1:12345/
@@ -1159,6 +1159,40 @@ paths:
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/Unavailable' }
         '505': { $ref: '#/components/responses/UnsupportedVersion' }
+  /console/{file}:
+    get:
+      operationId: getConsoleFile
+      tags: [documents]
+      summary: Get a script, style sheet or image of the web console.
+      description: |
+        The page at `/` loads these files. Their names and contents can change in any version.
+
+        ```
+        curl -s http://127.0.0.1:12345/console/main.js
+        ```
+      parameters:
+        - $ref: '#/components/parameters/consoleFile'
+      responses:
+        '200':
+          description: The file.
+          content:
+            text/javascript:
+              schema: { type: string }
+            text/css:
+              schema: { type: string }
+            image/svg+xml:
+              schema: { type: string }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '404': { $ref: '#/components/responses/NoSuchPath' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/Unavailable' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+
   /problems/{name}:
     get:
       operationId: getProblem
@@ -1440,6 +1474,13 @@ components:
       required: true
       description: The message ID. A value that is not a number fails with 400.
       schema: { type: integer, format: int64, minimum: 0 }
+    consoleFile:
+      name: file
+      in: path
+      required: true
+      description: The file's name.
+      schema: { type: string }
+      example: main.js
     name:
       name: name
       in: path
@@ -1537,7 +1578,7 @@ components:
     Cache-Control:
       description: |
         A single message is `private, no-cache`: it can expire or be deleted, so caches must revalidate it. This
-        specification and the problem pages are `no-cache`. Other responses are `no-store`.
+        specification, the problem pages and the console's files are `no-cache`. Other responses are `no-store`.
       schema: { type: string }
       example: no-store
     Content-Security-Policy:

@@ -56,12 +56,13 @@ package final class Gateway: Sendable {
         // their own.
         serverConfiguration.isStream = { [router] target, accept in router.mayLast(target, accept: accept) }
         if router.authorizer != nil { serverConfiguration.admit = { [router] in router.admit($0) } }
+        let origins = OriginPolicy(allowed: configuration.corsOrigins, replica: service)
         server = HTTPServer(
             configuration: serverConfiguration,
             logger: logger,
             handler: { [router] exchange in router.handle(exchange) },
             connectionClosed: peers.connectionClosed,
-            refusal: { [origins = OriginPolicy(allowed: configuration.corsOrigins)] refusal, request in
+            refusal: { refusal, request in
                 let problem = Problem(refusal)
                 var response = problem.response(instance: nil, outcome: problem.type.writeOutcome)
                 if refusal == .tooManyConnections, request?.opensEventStream == true {
@@ -117,7 +118,7 @@ package final class Gateway: Sendable {
             ),
             forwardingTracker: ForwardingTracker(replica: replica)
         )
-        let origins = OriginPolicy(allowed: configuration.corsOrigins)
+        let origins = OriginPolicy(allowed: configuration.corsOrigins, replica: replica)
         let authorizer = Authorizer(configuration: configuration, replica: replica)
         let health = HealthHandler(replica: replica, lifecycle: lifecycle)
         let routes = Routes.table(

@@ -113,6 +113,8 @@ final class StatusContractTests: XCTestCase {
                 "406": { try $0.ask(.get, operation.path, [.accept: "text/html"]) }
             ]) { $1 }
         case "GET /", "GET /livez", "GET /openapi.yaml", "GET /metrics": documentWays(operation.path)
+        case "GET /console/{file}":
+            documentWays("/console/main.js").merging(["404": { try $0.ask(.get, "/console/luck.js") }]) { $1 }
         case "GET /problems/{name}":
             documentWays("/problems/forming").merging(["404": { try $0.ask(.get, "/problems/luck") }]) { $1 }
         case "POST /replicate", "POST /vote", "POST /read-index", "POST /take-over", "POST /snapshot", "POST /repair",

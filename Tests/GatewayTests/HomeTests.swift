@@ -16,14 +16,7 @@ class HomeTests: GatewayTestCase {
         XCTAssertEqual(reply.status, 200)
         XCTAssertEqual(reply.header("Content-Type"), "text/html; charset=utf-8")
         XCTAssertEqual(reply.header("Vary"), "Accept")
-        for part in [
-            "<!doctype html>", "Node a (primary) is ready.", #"<a href="status">"#, #"<a href="openapi.yaml">"#,
-            "curl http://127.0.0.1:12345/messages",
-        ] {
-            XCTAssertTrue(reply.text.contains(part), "no \(part) in \(reply.text)")
-        }
-        XCTAssertFalse(reply.text.contains("<script"))
-        XCTAssertFalse(reply.text.contains("src="))
+        XCTAssertTrue(reply.text.contains(#"<script type="module" src="console/main.js">"#), reply.text)
     }
 
     func testOthersGetText() async throws {
@@ -34,12 +27,6 @@ class HomeTests: GatewayTestCase {
             XCTAssertTrue(reply.text.contains("is not ready: no primary is known. Problems: disk-full.\n"), reply.text)
             XCTAssertTrue(reply.text.contains("\n/status: "), reply.text)
         }
-    }
-
-    func testNothingInItIsTakenForHTML() async throws {
-        replica.update { $0.status.nodeID = #"<a b="c">&'"# }
-        let reply = try await ask(.get, "/", [.accept: "text/html"])
-        XCTAssertTrue(reply.text.contains("Node &lt;a b=&quot;c&quot;&gt;&amp;&#39; ("), reply.text)
     }
 }
 

@@ -1,14 +1,18 @@
 import HTTPServer
 import HTTPTypes
 
-/// Which web pages may use this node: its own, and those of the origins that the operator allows (CORS, WHATWG Fetch
-/// §3.2). Requests of programs have no `Origin`.
+/// Which web pages may use this node: those of the cluster's members, and those of the origins that the operator allows
+/// (CORS, WHATWG Fetch §3.2). Requests of programs have no `Origin`.
 package struct OriginPolicy: Sendable {
     private let allowed: Set<String>
+    private let replica: (any ReplicaService)?
     private var allowsAll: Bool { allowed.contains("*") }
 
-    /// - Parameter allowed: such as `https://app.example.com`; `*` allows every page.
-    package init(allowed: [String] = []) {
+    /// - Parameters:
+    ///   - allowed: such as `https://app.example.com`; `*` allows every page.
+    ///   - replica: provides the current members.
+    package init(allowed: [String] = [], replica: (any ReplicaService)? = nil) {
+        self.replica = replica
         self.allowed = Set(allowed.map { $0.lowercased() })
     }
 
@@ -21,15 +25,15 @@ package struct OriginPolicy: Sendable {
 
     /// The exchange to answer. A page of an allowed origin may read its answer, even if it is a problem.
     func admit(_ exchange: any Responder) -> any Responder {
-        guard !allowed.isEmpty else { return exchange }
         let origin = exchange.request.header(Self.originField)
+        guard !allowed.isEmpty || isMember(origin) else { return exchange }
         return TransformingResponder(exchange: exchange) { addHeaders(to: &$0, for: origin) }
     }
 
     /// Lets a page read a response of the HTTP server itself. If the server has not read the request's origin, this
     /// works only where a single origin is allowed.
     func admit(_ response: inout Response, from origin: String?) {
-        guard !allowed.isEmpty else { return }
+        guard !allowed.isEmpty || isMember(origin) else { return }
         addHeaders(to: &response, for: origin ?? (allowed.count == 1 ? allowed.first : nil))
     }
 
@@ -37,18 +41,23 @@ package struct OriginPolicy: Sendable {
         admit(&response, from: request.header(Self.originField))
     }
 
+    private func isMember(_ origin: String?) -> Bool {
+        guard let origin, let replica else { return false }
+        return MemberOrigins(replica.status).contains(origin)
+    }
+
     private func addHeaders(to response: inout Response, for origin: String?) {
         // A browser must not give a page a response that it cached for another origin.
         if !allowsAll { response.headers.append(HTTPField(name: .vary, value: "Origin")) }
-        guard allowsAll || origin.map({ allowed.contains($0.lowercased()) }) == true else { return }
+        guard allowsAll || origin.map({ allowed.contains($0.lowercased()) }) == true || isMember(origin) else { return }
         response.headers[.accessControlAllowOrigin] = allowsAll ? "*" : origin
         response.headers[.accessControlExposeHeaders] = Self.exposed
     }
 
     /// The answer to a browser that asks before it sends a page's request (preflight); nil if this request is none.
     func preflight(_ request: Request, methods: [String]) -> Response? {
-        guard request.method == .options, request.header(Self.originField) != nil,
-            request.header(.accessControlRequestMethod) != nil, !allowed.isEmpty
+        guard request.method == .options, let origin = request.header(Self.originField),
+            request.header(.accessControlRequestMethod) != nil, !allowed.isEmpty || isMember(origin)
         else { return nil }
         // Libraries add headers of their own. The origin decides about access, so any header is allowed.
         let requested = request.header(.accessControlRequestHeaders).map { ", \($0)" } ?? ""

@@ -52,6 +52,7 @@ package enum Routes {
             .get("/readyz", needs: .nothing, query: ["verbose", "exclude"], health.ready),
             .options("/readyz", needs: .nothing, query: ["verbose", "exclude"], health.ready),
             .get("/", needs: .nothing, home.page),
+            .get("/console/{file}", needs: .nothing, Console.file),
             .get("/version", needs: .nothing, documents.version),
             .get("/openapi.yaml", needs: .nothing, documents.openAPI),
             .get("/problems/{name}", needs: .nothing, documents.problem),

@@ -3,7 +3,7 @@ import HTTPTypes
 import Node
 import Security
 
-/// `GET /`: an introduction, for people who open the address in a browser or ask with curl.
+/// `GET /`: the console for browsers, and a short introduction for other clients.
 struct HomeHandler: Sendable {
     let replica: any ReplicaService
     let health: HealthHandler
@@ -11,6 +11,11 @@ struct HomeHandler: Sendable {
     let isSecured: Bool
 
     func page(_ call: RoutedRequest) throws(Problem) {
+        let accept = call.exchange.request.header(.accept) ?? "*/*"
+        let wantsHTML =
+            MediaType.quality(of: "text/html", accepting: accept)
+            > MediaType.quality(of: "text/plain", accepting: accept)
+        if wantsHTML { return call.exchange.respond(Console.page(for: call, members: MemberOrigins(replica.status))) }
         var page = HomePage(
             replica.status,
             unreadiness: health.unreadiness(replica.status),
@@ -18,26 +23,22 @@ struct HomeHandler: Sendable {
             isSecured: isSecured
         )
         if !call.caller.has(.status) { page.state = "This node requires TLS and a token." }
-        let accept = call.exchange.request.header(.accept) ?? "*/*"
-        let wantsHTML =
-            MediaType.quality(of: "text/html", accepting: accept)
-            > MediaType.quality(of: "text/plain", accepting: accept)
         call.exchange.respond(
             Response(
                 status: .ok,
                 headers: [
-                    .contentType: wantsHTML ? "text/html; charset=utf-8" : "text/plain; charset=utf-8",
+                    .contentType: "text/plain; charset=utf-8",
                     .cacheControl: "no-store",
                     .vary: "Accept",
                     .contentSecurityPolicy: "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'",
                 ],
-                body: Array((wantsHTML ? page.html : page.text).utf8)
+                body: Array(page.text.utf8)
             )
         )
     }
 }
 
-/// The introduction as text and as HTML.
+/// The introduction as plain text.
 struct HomePage {
     let title: String
     var state: String
@@ -75,47 +76,5 @@ struct HomePage {
         \(Self.links.map { "/\($0.0): \($0.1)" }.joined(separator: "\n"))
 
         """
-    }
-
-    /// Links are relative, so that they work below any path under which a proxy may show the node.
-    var html: String {
-        """
-        <!doctype html>
-        <html lang="en">
-        <head>
-        <meta charset="utf-8">
-        <meta name="viewport" content="width=device-width">
-        <meta name="color-scheme" content="light dark">
-        <title>\(title.htmlEscaped)</title>
-        <style>body { font-family: sans-serif; margin: 2em } pre { overflow: auto }</style>
-        </head>
-        <body>
-        <h1>\(title.htmlEscaped)</h1>
-        <p>\(state.htmlEscaped)</p>
-        <p>Send a message and read it back:</p>
-        <pre>\(commands.htmlEscaped)</pre>
-        <ul>
-        \(Self.links.map { "<li><a href=\"\($0.0)\">/\($0.0)</a>: \($0.1)</li>" }.joined(separator: "\n"))
-        </ul>
-        </body>
-        </html>
-
-        """
-    }
-}
-
-extension String {
-    /// The text, escaped for HTML and for quoted attributes.
-    var htmlEscaped: String {
-        reduce(into: "") { escaped, character in
-            switch character {
-            case "&": escaped += "&amp;"
-            case "<": escaped += "&lt;"
-            case ">": escaped += "&gt;"
-            case "\"": escaped += "&quot;"
-            case "'": escaped += "&#39;"
-            default: escaped.append(character)
-            }
-        }
     }
 }

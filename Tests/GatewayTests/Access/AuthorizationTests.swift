@@ -12,7 +12,9 @@ import XCTest
 @testable import Gateway
 
 final class AuthorizationTests: SecuredTestCase {
-    private static let publicPaths = ["/", "/livez", "/readyz", "/version", "/openapi.yaml", "/problems/{name}"]
+    private static let publicPaths = [
+        "/", "/livez", "/readyz", "/version", "/openapi.yaml", "/problems/{name}", "/console/{file}",
+    ]
 
     /// The decision at the head of a request.
     private func admission(_ route: Route, _ transport: Transport, _ headers: HTTPFields = [:]) -> String {

@@ -57,9 +57,7 @@ def test_event_source(sandbox, origin):
     playwright, home = sandbox.enter_context(sync_playwright()), {"HOME": str(sandbox.directory)}
     with launch_chromium(playwright, env=home) as browser, pytest.raises(Error, match="ERR_CERT_AUTHORITY_INVALID"):
         browser.new_page().goto(primary.url)
-    store = sandbox.directory / ".pki/nssdb"
-    store.mkdir(parents=True, exist_ok=True)
-    sandbox.run("certutil", "-d", f"sql:{store}", "-A", "-t", "C,,", "-n", "tandem", "-i", secret.ca)
+    secret.trust_in_chromium()
     page = sandbox.enter_context(launch_chromium(playwright, env=home)).new_page()
     page.goto(origin)
     script = """urls => window.streams = urls.map((url) => {

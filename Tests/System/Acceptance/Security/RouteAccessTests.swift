@@ -9,7 +9,9 @@ import XCTest
 /// Every operation in openapi.yaml, which a contract test keeps equal to the route table, on each kind of node.
 final class RouteAccessTests: SecuredClusterTestCase {
     /// Any other route must reject every caller in this test, so a new route is covered without a change here.
-    private static let publicPaths = ["/", "/livez", "/readyz", "/version", "/openapi.yaml", "/problems/{name}"]
+    private static let publicPaths = [
+        "/", "/livez", "/readyz", "/version", "/openapi.yaml", "/problems/{name}", "/console/{file}",
+    ]
     private static let peerPaths = [
         "/replicate", "/vote", "/read-index", "/take-over", "/snapshot", "/repair", "/form",
     ]
@@ -103,6 +105,7 @@ final class RouteAccessTests: SecuredClusterTestCase {
     {
         let method = try XCTUnwrap(HTTPRequest.Method(operation.method))
         let path = operation.path.replacing("{id}", with: "\(id)").replacing("{name}", with: "no-primary")
+            .replacing("{file}", with: "main.js")
         var forms: [(target: String, headers: [String: String])] = [(path, [:])]
         if let token {
             let basic = Data("user:\(token)".utf8).base64EncodedString()

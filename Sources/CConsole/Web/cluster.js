@@ -1,0 +1,101 @@
+// The Cluster view.
+import { request } from "./api.js"
+import { chart } from "./chart.js"
+import { diagram } from "./diagram.js"
+import { h, patch } from "./dom.js"
+import { bytes, compact, count, duration, plural, time } from "./format.js"
+import { badge, card, empty, stat } from "./widgets.js"
+
+/** @typedef {import("./monitor.js").Monitor} Monitor */
+/** @typedef {import("./monitor.js").Status} Status */
+
+/** @param {import("./main.js").Context} context */
+export function clusterView({ monitor, signal }) {
+  const root = h("div", "stack")
+  const render = () => patch(root, ...monitor.status
+    ? sections(monitor, monitor.status)
+    : [empty("Connecting…", "Waiting for the node's status.")])
+  monitor.addEventListener("change", render, { signal })
+  render()
+  return root
+}
+
+/** @param {Monitor} monitor @param {Status} status */
+function sections(monitor, status) {
+  const { throughput, p50, p99, failovers } = monitor.history.series
+  const problems = problemList(monitor)
+  const { id } = status.cluster
+  const isPrimary = status.role === "primary"
+  const health = monitor.isOffline ? badge("neutral", "Last known state")
+    : !status.leader ? badge("bad", "Unavailable")
+    : problems.length ? badge("warn", plural(problems.length, "problem"))
+    : monitor.members.some(({ reachable }) => reachable === false) ? badge("warn", "Member unreachable")
+    : isPrimary ? badge("good", "Healthy") : badge("neutral", "Partial view")
+  const events = monitor.events.map((event) =>
+    h("li", { class: `dot ${event.tone}`, "data-key": event.time + event.text },
+      h("span", "", event.text), h("time", "end", time(event.time))))
+  return [
+    h("div", "row", h("h1", "", "Cluster"), health,
+      id && h("small", { class: "end", title: id }, "ID ", h("code", "", id.slice(0, 8)))),
+    summary(monitor, status),
+    h("div", "split live",
+      card("Replication", `As seen by node ${status.node.id}`, diagram(monitor)),
+      card("Events", "Since this page opened",
+        h("ol", { class: "events", "aria-live": "polite", tabindex: "0" }, ...events))),
+    h("section", { class: "stack tight optional", "aria-label": "Problems" }, ...problems),
+    h("div", "halves live",
+      chart("Throughput", [{ label: "Log entries per second", tone: "accent", points: throughput }],
+        compact, failovers),
+      chart("Write latency",
+        [{ label: "p50", tone: "good", points: p50 }, { label: "p99", tone: "accent", points: p99 }],
+        duration, failovers, isPrimary ? undefined : "Needs a connection to the primary")),
+  ]
+}
+
+/** @param {Monitor} monitor @param {Status} status */
+function summary({ members }, { leader, term, role, messages, lastId, storage }) {
+  const up = members.filter(({ reachable }) => reachable).length
+  const unknown = members.filter(({ reachable }) => reachable === null).length
+  return h("dl", "card stats live",
+    stat("Primary", leader ? `Node ${leader.id}` : "None", `Term ${count(term)}`),
+    stat("Members", `${up} of ${members.length}`, unknown ? `Reachable; ${unknown} unknown` : "Reachable"),
+    role === "witness"
+      ? stat("Messages", "–", "A witness stores none")
+      : stat("Messages", count(messages), lastId ? `Latest ID ${lastId}` : "None stored"),
+    stat("Log size", bytes(storage.bytes), `${bytes(storage.freeBytes)} free`))
+}
+
+/**
+ * One notice for each kind of problem, with every node's details.
+ * @param {Monitor} monitor
+ */
+function problemList(monitor) {
+  const all = [...monitor.reports].flatMap(([id, { status }]) => status.problems.map((problem) => ({ id, ...problem })))
+  return [...new Set(all.map(({ name }) => name))].map((name) => {
+    const page = explanation(name)
+    const isOutage = name === "no-primary"
+    // The page about an outage advises clients. The steps for operators are in the details.
+    const remedy = !isOutage && /^\*\*What to do\.\*\* ([^]+)/m.exec(page)?.[1].split("`")
+    return h("div", { class: `notice problem ${isOutage ? "bad" : "warn"}`, "data-key": name },
+      h("div", "row", h("h2", "", /^# (.+)/.exec(page)?.[1] ?? "Problem"), h("code", "muted", name)),
+      ...all.filter((problem) => problem.name === name).map(({ id, detail }) =>
+        h("p", "", h("span", "muted", `Node ${id} reports: `), detail)),
+      remedy && h("p", "", h("b", "", "What to do: "),
+        ...remedy.map((text, index) => index % 2 ? h("code", "", text) : text)))
+  })
+}
+
+/** @type {Map<string, string>} */
+const explanations = new Map()
+
+/**
+ * The node's Markdown page about a problem. It is empty until loaded; a failed load is retried.
+ * @param {string} name
+ */
+function explanation(name) {
+  if (!explanations.has(name)) {
+    explanations.set(name, "")
+    request(`/problems/${name}`).then(({ text }) => explanations.set(name, text), () => explanations.delete(name))
+  }
+  return explanations.get(name) ?? ""
+}

@@ -1,0 +1,58 @@
+// The diagram of the members and their replication links.
+import { request } from "./api.js"
+import { h } from "./dom.js"
+import { compact, count, duration, offset } from "./format.js"
+import { may } from "./session.js"
+import { badge, button, confirmAndPerform, fact } from "./widgets.js"
+
+/** @typedef {import("./monitor.js").Member} Member */
+/** @typedef {import("./monitor.js").Monitor} Monitor */
+
+/** @type {Record<string, string>} */
+const ROLES = { voter: "Backup", learner: "Learner", witness: "Witness" }
+
+/** @param {Monitor} monitor */
+export function diagram(monitor) {
+  const primary = monitor.members.find(({ id }) => id === monitor.status?.leader?.id)
+  const others = monitor.members.filter((member) => member !== primary)
+  const root = primary ? node(primary, monitor) : h("div", "node bad",
+    h("h3", "toned", "No primary"), h("p", "muted", "Writes resume when a majority of the voters elects one."))
+  if (!others.length) return h("div", "diagram single", root)
+  return h("div", "diagram", root, h("div", "stem"), h("ol", "", ...others.map((member) =>
+    h("li", { "data-key": member.id }, primary ? link(member) : h("div", "link neutral"), node(member, monitor)))))
+}
+
+/** @param {Member} member */
+function link({ reachable, lagEntries }) {
+  const [tone, label] = reachable === false ? ["bad", "no contact"]
+    : lagEntries === null ? ["neutral", "lag unknown"]
+    : [lagEntries > 1000 ? "warn" : "good", lagEntries ? `${compact(lagEntries)} behind` : "in sync"]
+  return h("div", `link ${tone}`, h("small", "", label))
+}
+
+/** @param {Member} member @param {Monitor} monitor */
+function node({ id, url, kind, reachable, matchIndex, clockOffsetMs }, monitor) {
+  const own = monitor.reports.get(id)?.status
+  const leader = monitor.status?.leader
+  const [isPrimary, isDown] = [id === leader?.id, reachable === false]
+  const canLead = leader && kind === "voter" && !isPrimary && !isDown && !monitor.isOffline
+  const tone = isPrimary ? "accent" : "neutral"
+  return h("article", { class: `node ${isDown ? "bad" : tone}`, "data-key": id, "aria-label": `Node ${id}` },
+    h("div", "row", h("h3", "clip", id), badge(tone, isPrimary ? "Primary" : ROLES[kind] ?? kind),
+      isDown && badge("bad", "Unreachable"),
+      canLead && may("admin") && button("Make primary", () => transfer(id), "small end")),
+    h("small", { class: "clip", title: url }, url.replace(/^\w+:\/\//, ""), own && ` · v${own.node.version}`),
+    h("dl", "",
+      fact("Log index", count(own?.lastIndex ?? (matchIndex || null))),
+      fact("Clock offset", offset(isDown ? null : clockOffsetMs)),
+      fact("Uptime", duration(own && Math.max(1, own.node.uptimeSeconds) * 1000))))
+}
+
+/** @param {string} id */
+function transfer(id) {
+  const detail = "Writes pause briefly while the primary transfers leadership. No acknowledged message is lost."
+  confirmAndPerform({ title: `Make node ${id} the primary?`, detail, verb: "Transfer leadership" }, async () => {
+    await request("/leader", { body: JSON.stringify({ to: id }) })
+    return `Node ${id} is now the primary.`
+  })
+}

@@ -1,0 +1,90 @@
+// The Messages view.
+import { poll, sleep, withQuery } from "./api.js"
+import { h, patch } from "./dom.js"
+import { messageRow } from "./message.js"
+import { sendForm } from "./send.js"
+import { mayAny, namesFor } from "./session.js"
+import { Tail } from "./tail.js"
+import { alertArea, badge, button, card, empty, failure, field, input } from "./widgets.js"
+
+/** @typedef {import("./tail.js").Filter} Filter */
+
+const PERIODS = { "": "All time", "10m": "Last 10 minutes", "1h": "Last hour", "1d": "Last day", "7d": "Last 7 days" }
+
+/** @param {import("./main.js").Context} context */
+export function messagesView({ query, signal }) {
+  const filter = { sender: "", recipient: "", since: "", before: "", ...query }
+  if (!filter.sender && !filter.recipient) {
+    filter.recipient = namesFor("receive")[0] ?? ""
+    if (!mayAny("receive")) filter.sender = namesFor("sent")[0] ?? ""
+  }
+  const list = mayAny("receive") || mayAny("sent") ? messageList(filter, signal)
+    : h("div", "card", empty("This token cannot read messages", "Reading needs a receive or sent scope."))
+  const form = mayAny("send") && sendForm()
+  return h("div", "stack",
+    h("div", "row", h("h1", "", "Messages"),
+      form && button("New message", () => form.querySelector("input")?.focus(), "end compose-link")),
+    h("div", form ? "split start" : "", list, form && card("Send a message", "", form)))
+}
+
+/** @param {Filter} filter */
+function filterForm(filter) {
+  const sender = input({ id: "sender", value: filter.sender, placeholder: "Anyone" })
+  const recipient = input({ id: "recipient", value: filter.recipient, placeholder: "Anyone" })
+  const periods = Object.entries(filter.since in PERIODS ? PERIODS : { ...PERIODS, [filter.since]: filter.since })
+  const since = h("select", { id: "since" },
+    ...periods.map(([value, label]) => h("option", { value, selected: value === filter.since }, label)))
+  const onsubmit = (/** @type {Event} */ event) => {
+    event.preventDefault()
+    location.hash = withQuery("messages", { sender: sender.value, recipient: recipient.value, since: since.value })
+  }
+  return h("form", { class: "row filters", role: "search", onsubmit }, field("Sender", sender),
+    field("Recipient", recipient), field("Period", since), h("button", { id: "filter" }, "Filter"))
+}
+
+/** @param {Filter} filter @param {AbortSignal} signal */
+function messageList(filter, signal) {
+  const tail = new Tail(filter, signal)
+  const [controls, alert, rows] = [h("span", "row"), alertArea(), h("div")]
+  let [isPaused, isLoaded] = [false, false]
+
+  const renderControls = () => filter.before
+    ? patch(controls, h("a", { href: withQuery("#messages", { ...filter, before: "" }) }, "Back to the newest"))
+    : patch(controls,
+      isPaused ? badge("neutral", "Paused") : alert.firstChild ? badge("warn", "Retrying") : badge("good", "Live"),
+      button(isPaused ? "Resume" : "Pause", () => setPaused(!isPaused)))
+
+  function renderRows() {
+    const { messages, hasOlder } = tail
+    const older = withQuery("#messages", { ...filter, before: messages[messages.length - 1]?.id })
+    const title = Object.values(filter).some(Boolean) ? "No matching messages" : "No messages yet"
+    patch(rows, ...messages.map((message) => messageRow(message, isLoaded)),
+      !messages.length && empty(title, filter.before ? "" : "New messages appear here as they arrive."),
+      hasOlder && h("footer", "row", h("a", { href: older }, "Older messages")))
+    isLoaded = true
+  }
+
+  /** @param {boolean} value */
+  function setPaused(value) {
+    isPaused = value
+    renderControls()
+    if (!isPaused && isLoaded) renderRows()
+  }
+
+  // New messages would push an expanded one out of view.
+  rows.addEventListener("toggle", () => setPaused(rows.querySelector("[open]") !== null), true)
+  poll(signal, 250, async () => {
+    if (isPaused || isLoaded && filter.before) return
+    try {
+      await tail.advance()
+      patch(alert)
+      if (!isPaused || !isLoaded) renderRows()
+    } catch (error) {
+      patch(alert, h("div", "padded", failure(error)))
+    }
+    renderControls()
+    if (alert.firstChild) await sleep(1000)
+  })
+  const title = filter.before ? `Messages before #${filter.before}` : "Latest messages"
+  return card(title, controls, filterForm(filter), alert, rows)
+}

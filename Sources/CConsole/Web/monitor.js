@@ -1,0 +1,161 @@
+// Polls every node's status, combines the reports, and chooses the node for the console's other requests.
+import { client, home, isProblem, json, poll, sleep } from "./api.js"
+import { History } from "./history.js"
+import { may } from "./session.js"
+
+/**
+ * @typedef {object} Member
+ * @property {string} id
+ * @property {string} url
+ * @property {string} kind
+ * @property {number | null} matchIndex
+ * @property {number | null} lagEntries
+ * @property {number | null} clockOffsetMs
+ * @property {boolean | null} reachable
+ */
+
+/**
+ * @typedef {object} Status The response of `GET /status`.
+ * @property {{id: string, url: string, version: string, uptimeSeconds: number}} node
+ * @property {{id: string | null, epoch: number}} cluster
+ * @property {string} role
+ * @property {number} term
+ * @property {{id: string} | null} leader
+ * @property {number} lastIndex
+ * @property {number} commitIndex
+ * @property {number} messages
+ * @property {number | null} lastId
+ * @property {Member[]} members
+ * @property {{bytes: number, freeBytes: number | null}} storage
+ * @property {{name: string, detail: string}[]} problems
+ */
+
+/** @typedef {{url: string, status: Status, time: number}} Report */
+/** @typedef {{time: number, tone: import("./widgets.js").Tone, text: string}} ClusterEvent */
+
+/** Nodes allow cross-origin requests from each other's pages, but not from a proxy's or a tunnel's. */
+const isDirect = document.documentElement.dataset.member === location.host
+
+/**
+ * Sorts the best-informed node first.
+ * @param {Report} first
+ * @param {Report} second
+ */
+function byAuthority({ status: a }, { status: b }) {
+  const rank = (/** @type {Status} */ status) => ["learner", "backup", "primary"].indexOf(status.role)
+  return b.cluster.epoch - a.cluster.epoch || b.term - a.term || rank(b) - rank(a)
+}
+
+/** Dispatches `change` about once a second. */
+export class Monitor extends EventTarget {
+  /** @param {AbortSignal} signal */
+  constructor(signal) {
+    super()
+    this.signal = signal
+    /** @type {Map<string, Report>} By node ID, because a load balancer's URL leads to several nodes. */
+    this.reports = new Map()
+    /** @type {Map<string, boolean>} By URL: whether the last request succeeded. */
+    this.responds = new Map()
+    /** @type {Set<string>} */
+    this.pending = new Set()
+    /** @type {Status | undefined} The last status from the URL that served the page. */
+    this.homeStatus = undefined
+    /** @type {Status | undefined} The best-informed node's status. It remains while the console is offline. */
+    this.status = undefined
+    /** @type {Member[]} */
+    this.members = []
+    /** @type {ClusterEvent[]} Newest first. */
+    this.events = []
+    this.history = new History()
+    this.isOffline = false
+    poll(signal, 1000, () => this.refresh())
+  }
+
+  /** @param {Member} member */
+  urlOf(member) {
+    return member.id === this.homeStatus?.node.id || !isDirect ? home : member.url
+  }
+
+  async refresh() {
+    const urls = [...new Set([home, ...this.members.map((member) => this.urlOf(member))])]
+    // A node that hangs must not delay the news from the others.
+    await Promise.race([Promise.all(urls.map((url) => this.probe(url))), sleep(500)])
+    if (this.signal.aborted) return
+    this.isOffline = this.responds.has(home) && !urls.some((url) => this.responds.get(url))
+    for (const [id, { url, time }] of this.reports) {
+      if (!this.responds.get(url) || performance.now() - time > 6000) this.reports.delete(id)
+    }
+    const [best] = [...this.reports.values()].sort(byAuthority)
+    if (best) {
+      client.node = best.url
+      this.adopt(best.status)
+      this.history.sample(best)
+    }
+    this.dispatchEvent(new Event("change"))
+  }
+
+  /** @param {string} url */
+  async probe(url) {
+    if (this.pending.has(url)) return
+    this.pending.add(url)
+    try {
+      const hasStatus = may("status")
+      const body = await json(hasStatus ? "/status" : "/version", { node: url, timeout: 3000, signal: this.signal })
+      this.responds.set(url, !hasStatus || this.accept(url, body))
+    } catch (error) {
+      this.responds.set(url, isProblem(error, "rate-limited"))
+    } finally {
+      this.pending.delete(url)
+    }
+  }
+
+  /**
+   * Stores a report, unless a node of another cluster sent it.
+   * @param {string} url
+   * @param {Status} status
+   */
+  accept(url, status) {
+    if (url === home) this.homeStatus = status
+    const expected = this.homeStatus?.cluster.id
+    if (expected && status.cluster.id && status.cluster.id !== expected) return false
+    this.reports.set(status.node.id, { url, status, time: performance.now() })
+    return true
+  }
+
+  /** @param {Status} status */
+  adopt(status) {
+    // Only a primary knows about every member, so fill the gaps with what the browser sees. A member may be hidden only
+    // from the browser, by a firewall or an untrusted certificate, so its silence counts only during an outage.
+    const members = status.members.map((member) => {
+      const responds = isDirect ? this.responds.get(this.urlOf(member)) ?? null : null
+      const reachable = status.leader ? member.reachable ?? (responds || null) : responds ?? member.reachable
+      return { ...member, reachable }
+    })
+    if (this.status) this.logMemberChanges(members)
+    const primary = status.leader?.id
+    if (!this.status || primary !== this.status.leader?.id) {
+      if (!primary) this.log("bad", "The cluster has no primary")
+      else this.log("accent", `Node ${primary} ${this.status ? "became" : "is"} primary in term ${status.term}`)
+    }
+    this.status = status
+    this.members = members
+  }
+
+  /** @param {Member[]} members */
+  logMemberChanges(members) {
+    for (const { id, kind, reachable } of members) {
+      const old = this.members.find((member) => member.id === id)
+      if (old?.kind !== kind) this.log("neutral", `Node ${id} ${old ? "became" : "joined as"} a ${kind}`)
+      if (reachable === false && old?.reachable !== false) this.log("bad", `Node ${id} is unreachable`)
+      if (reachable && old?.reachable === false) this.log("good", `Node ${id} is reachable again`)
+    }
+    for (const { id } of this.members) {
+      if (!members.some((member) => member.id === id)) this.log("neutral", `Node ${id} was removed`)
+    }
+  }
+
+  /** @param {ClusterEvent["tone"]} tone @param {string} text */
+  log(tone, text) {
+    this.events = [{ time: Date.now(), tone, text }, ...this.events.slice(0, 99)]
+  }
+}

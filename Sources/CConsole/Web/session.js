@@ -1,0 +1,54 @@
+// The user's token. The console reads its scopes only to decide what to offer; the nodes enforce them.
+
+/**
+ * Browsers that block site data throw on access. Values then last only until the page is reloaded.
+ * @param {"localStorage" | "sessionStorage"} name
+ */
+export function storage(name) {
+  try {
+    return window[name]
+  } catch {
+    return undefined
+  }
+}
+
+export let token = storage("sessionStorage")?.getItem("tandem-token") ?? ""
+
+/** @param {string} value Empty to sign out. */
+export function setToken(value) {
+  token = value
+  storage("sessionStorage")?.setItem("tandem-token", value)
+}
+
+/** @returns {{sub: string, scope: string[], to?: string[]} | undefined} Undefined if the text is not a token. */
+export function claims(text = token) {
+  const payload = /^[\w-]+\.([\w-]+)\.[\w-]+$/.exec(text)?.[1] ?? ""
+  try {
+    const bytes = Uint8Array.from(atob(payload.replace(/-/g, "+").replace(/_/g, "/")), (byte) => byte.charCodeAt(0))
+    const parsed = JSON.parse(new TextDecoder().decode(bytes))
+    return { ...parsed, scope: parsed.scope.map(String) }
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * Whether the user has a scope for every name.
+ * @param {string} scope
+ */
+export const may = (scope) => claims()?.scope.some((granted) => granted === scope || granted === "admin") ?? true
+
+/**
+ * The names to which a scope is limited, such as bob for `receive:bob`.
+ * @param {string} scope
+ */
+export function namesFor(scope) {
+  const granted = may(scope) ? [] : claims()?.scope ?? []
+  return granted.filter((entry) => entry.startsWith(`${scope}:`)).map((entry) => entry.slice(scope.length + 1))
+}
+
+/**
+ * Whether the user has a scope for at least one name.
+ * @param {string} scope
+ */
+export const mayAny = (scope) => may(scope) || namesFor(scope).length > 0

@@ -1,0 +1,95 @@
+// The components that several views share.
+import { APIError } from "./api.js"
+import { byId, h } from "./dom.js"
+
+/** @typedef {import("./dom.js").Child} Child */
+/** @typedef {"accent" | "good" | "warn" | "bad" | "neutral"} Tone */
+
+/** @param {Tone} tone @param {string} text */
+export const badge = (tone, text) => h("span", `badge ${tone}`, text)
+
+/** @param {string} label @param {HTMLElement} control */
+export const field = (label, control) => h("label", "field", h("span", "", label), control)
+
+/** @param {import("./dom.js").Attributes} attributes */
+export const input = (attributes) => h("input", { autocapitalize: "off", spellcheck: "false", ...attributes })
+
+/** @param {string} label @param {() => unknown} onclick */
+export const button = (label, onclick, style = "small") => h("button", { type: "button", class: style, onclick }, label)
+
+/** @param {string} label @param {Child[]} value */
+export const fact = (label, ...value) => h("div", "", h("dt", "", label), h("dd", "", ...value))
+
+/** @param {string} label @param {string} value @param {string} note */
+export const stat = (label, value, note) => fact(label, h("strong", "clip", value), h("small", "", note))
+
+/** @param {string} title @param {Child} aside @param {Child[]} body */
+export function card(title, aside, ...body) {
+  const header = h("header", "row", h("h2", "", title), h("small", "end", aside))
+  return h("section", { class: "card", "aria-label": title }, header, ...body)
+}
+
+/** @param {string} title @param {string} advice @param {string} [command] */
+export function empty(title, advice, command) {
+  return h("div", "empty", h("h2", "", title), h("p", "muted", advice), command && h("pre", "", command))
+}
+
+/** @param {Tone} tone @param {string} title @param {Child} [detail] */
+export const notice = (tone, title, detail) => h("p", `notice ${tone}`, h("strong", "", title), " ", detail)
+
+/**
+ * Describes a failed request. Other errors are bugs, and are rethrown.
+ * @param {unknown} error
+ */
+export function failure(error) {
+  if (!(error instanceof APIError)) throw error
+  return notice("bad", `${error.title}.`, error.message)
+}
+
+/** A place for errors, which screen readers announce. It takes no space while it is empty. */
+export const alertArea = () => h("div", { role: "alert", class: "optional" })
+
+/** @param {HTMLElement} content */
+function toast(content) {
+  byId("toast").replaceChildren(content)
+  setTimeout(() => content.remove(), content.matches(".bad") ? 15000 : 4000)
+}
+
+/**
+ * Runs a user's command and reports its result.
+ * @param {() => Promise<string>} action
+ */
+export async function perform(action) {
+  toast(await action().then((result) => notice("good", result), failure))
+}
+
+/**
+ * Runs a command if the user confirms it.
+ * @param {{title: string, detail: string, verb: string, tone?: Tone}} question
+ * @param {() => Promise<string>} action
+ */
+export function confirmAndPerform({ title, detail, verb, tone = "accent" }, action) {
+  const dialog = h("dialog", { class: "card", "aria-label": title },
+    h("form", { method: "dialog", class: "stack" }, h("h2", "", title), h("p", "muted", detail),
+      h("div", "row", h("button", "end", "Cancel"), h("button", { class: `solid ${tone}`, value: "yes" }, verb))))
+  dialog.onclose = () => {
+    dialog.remove()
+    if (dialog.returnValue) perform(action)
+  }
+  document.body.append(dialog)
+  dialog.showModal()
+}
+
+/** @param {HTMLElement} source @param {string} [text] The text to copy, if it differs from the displayed one. */
+export function copyButton(source, text) {
+  return button("Copy", async () => {
+    try {
+      await navigator.clipboard.writeText(text ?? source.textContent ?? "")
+      toast(notice("good", "Copied."))
+    } catch {
+      // Browsers offer the clipboard only over HTTPS and on localhost.
+      getSelection()?.selectAllChildren(source)
+      toast(notice("neutral", "Selected.", "Press Ctrl+C or ⌘C to copy."))
+    }
+  }, "small end")
+}

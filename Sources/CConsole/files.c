@@ -1,0 +1,84 @@
+#include "CConsole.h"
+
+#include <string.h>
+
+#pragma clang diagnostic ignored "-Wc23-extensions"
+
+static const struct {
+    const char *name;
+    const unsigned char *text;
+} files[] = {
+    {"api.js", (const unsigned char[]){
+#embed "Web/api.js" suffix(, 0)
+    }},
+    {"base.css", (const unsigned char[]){
+#embed "Web/base.css" suffix(, 0)
+    }},
+    {"chart.js", (const unsigned char[]){
+#embed "Web/chart.js" suffix(, 0)
+    }},
+    {"cluster.js", (const unsigned char[]){
+#embed "Web/cluster.js" suffix(, 0)
+    }},
+    {"consumer.js", (const unsigned char[]){
+#embed "Web/consumer.js" suffix(, 0)
+    }},
+    {"consumers.js", (const unsigned char[]){
+#embed "Web/consumers.js" suffix(, 0)
+    }},
+    {"diagram.js", (const unsigned char[]){
+#embed "Web/diagram.js" suffix(, 0)
+    }},
+    {"dom.js", (const unsigned char[]){
+#embed "Web/dom.js" suffix(, 0)
+    }},
+    {"format.js", (const unsigned char[]){
+#embed "Web/format.js" suffix(, 0)
+    }},
+    {"history.js", (const unsigned char[]){
+#embed "Web/history.js" suffix(, 0)
+    }},
+    {"icon.svg", (const unsigned char[]){
+#embed "Web/icon.svg" suffix(, 0)
+    }},
+    {"index.html", (const unsigned char[]){
+#embed "Web/index.html" suffix(, 0)
+    }},
+    {"main.js", (const unsigned char[]){
+#embed "Web/main.js" suffix(, 0)
+    }},
+    {"message.js", (const unsigned char[]){
+#embed "Web/message.js" suffix(, 0)
+    }},
+    {"messages.js", (const unsigned char[]){
+#embed "Web/messages.js" suffix(, 0)
+    }},
+    {"monitor.js", (const unsigned char[]){
+#embed "Web/monitor.js" suffix(, 0)
+    }},
+    {"send.js", (const unsigned char[]){
+#embed "Web/send.js" suffix(, 0)
+    }},
+    {"session.js", (const unsigned char[]){
+#embed "Web/session.js" suffix(, 0)
+    }},
+    {"sign-in.js", (const unsigned char[]){
+#embed "Web/sign-in.js" suffix(, 0)
+    }},
+    {"tail.js", (const unsigned char[]){
+#embed "Web/tail.js" suffix(, 0)
+    }},
+    {"views.css", (const unsigned char[]){
+#embed "Web/views.css" suffix(, 0)
+    }},
+    {"widgets.js", (const unsigned char[]){
+#embed "Web/widgets.js" suffix(, 0)
+    }},
+};
+
+const unsigned char *cconsole_file(const char *name) {
+    for (size_t index = 0; index < sizeof files / sizeof *files; index++) {
+        if (strcmp(files[index].name, name) == 0) return files[index].text;
+    }
+    return NULL;
+}

@@ -1,0 +1,245 @@
+"""The web console in headless Chromium, against real clusters."""
+
+import re
+import signal
+
+import pytest
+from harness import TIMEOUT, find_primary, kill, launch_chromium
+from playwright.sync_api import expect, sync_playwright
+from secured import Secret
+
+expect.set_options(timeout=TIMEOUT * 1000)
+MARKUP = "<script>window.injected = true</script><img src=x onerror='window.injected = true'>"
+LARGE_NUMBER = 12345678901234567890123
+
+
+@pytest.fixture
+def secret(sandbox):
+    secret = Secret(sandbox)
+    secret.trust_in_chromium()
+    return secret
+
+
+@pytest.fixture
+def failed_requests():
+    """The URLs of failed requests. Chromium logs each one, even if the page handles the failure."""
+    return []
+
+
+@pytest.fixture
+def page(sandbox, secret, failed_requests):
+    """Fails the test on an exception, a policy violation or any other error in the browser's console."""
+    errors = []
+
+    def record(message):
+        if message.text.startswith("Failed to load resource"):
+            failed_requests.append(message.location["url"])
+        elif message.type in ("error", "warning"):
+            errors.append(message.text)
+
+    with sync_playwright() as playwright, launch_chromium(playwright, env={"HOME": str(sandbox.directory)}) as browser:
+        page = browser.new_page(reduced_motion="reduce")
+        page.set_default_timeout(TIMEOUT * 1000)
+        page.on("console", record)
+        page.on("pageerror", lambda error: errors.append(error.stack))
+        yield page
+        assert not page.evaluate("window.injected")
+    assert errors == []
+
+
+def press(scope, name, role="button"):
+    """Uses the keyboard, which must reach every control."""
+    scope.get_by_role(role, name=name, exact=True).press("Enter")
+
+
+def sign_in(page, token):
+    page.get_by_label("Token").fill(token)
+    page.keyboard.press("Enter")
+
+
+def send(page, content):
+    page.get_by_label("To", exact=True).fill("bob")
+    page.get_by_label("Content").fill(content)
+    press(page, "Send")
+
+
+def previews(page):
+    return page.locator("summary code")
+
+
+def name_of(node):
+    return node.flags[node.flags.index("--id") + 1]
+
+
+def card(page, node):
+    return page.get_by_role("article", name=f"Node {name_of(node)}")
+
+
+def call(node, method, path, **body):
+    response = node.request(method, path, json=body)
+    assert response.ok, response.text
+    return response
+
+
+def lease(node, consumer):
+    return call(node, "POST", f"{consumer}/lease?wait=20s", max=100, **{"for": "1h"}).json()["deliveries"]
+
+
+def test_sign_in_send_fail_over_and_redrive(page, secret, failed_requests):
+    nodes = secret.cluster()
+    old = find_primary(nodes)
+    page.goto(old.url)
+    sign_in(page, secret.admin)
+    press(page, "Messages", "link")
+    expect(page.get_by_text("No messages yet")).to_be_visible()
+    send(page, MARKUP)
+    expect(previews(page)).to_have_text([MARKUP])
+    page.locator("summary").press("Enter")
+    expect(page.locator("details pre")).to_have_text(MARKUP)
+    press(page, "Cluster", "link")
+    expect(card(page, old)).to_contain_text("Primary")
+    assert failed_requests == []
+
+    kill(old.process)
+    new = find_primary([node for node in nodes if node is not old])
+    expect(card(page, new)).to_contain_text("Primary")
+    expect(card(page, old)).to_contain_text("Unreachable")
+    expect(page.get_by_label("Events")).to_contain_text(f"Node {name_of(new)} became primary")
+    expect(page.get_by_label("Problems")).to_contain_text("Start the member or fix the network")
+    expect(page.locator("#banner")).to_contain_text(f"continues with node {name_of(new)}")
+
+    call(new, "PUT", "/consumers/jobs", recipient="bob", attempts=1)
+    [delivery] = lease(new, "/consumers/jobs")
+    call(new, "POST", "/consumers/jobs/nack", leases=[delivery["lease"]], reason=MARKUP)
+    press(page, "Consumers", "link")
+    press(page, "jobs", "link")
+    expect(page.locator(".attempt")).to_contain_text(MARKUP)
+    press(page, "Redrive")
+    expect(page.get_by_text("No dead letters")).to_be_visible()
+    assert [again["message"] for again in lease(new, "/consumers/jobs")] == [delivery["message"]]
+    press(page, "Leased", "link")
+    expect(previews(page)).to_have_text([MARKUP])
+
+    old.restart()
+    expect(page.locator("#banner")).to_be_empty()
+    assert all(url.startswith(old.url) for url in failed_requests), failed_requests
+
+
+def test_transfer_from_a_backup_and_a_frozen_primary(page, sandbox):
+    nodes = sandbox.cluster(3, "--not-primary=reject")
+    backup = next(node for node in nodes if node is not find_primary(nodes))
+    page.goto(backup.url)
+    expect(page.get_by_text("in sync")).to_have_count(2)
+    press(card(page, backup), "Make primary")
+    press(page, "Transfer leadership")
+    expect(card(page, backup)).to_contain_text("Primary")
+    press(page, "Messages", "link")
+    backup.send("before")
+    expect(previews(page)).to_have_text(["before"])
+    backup.process.send_signal(signal.SIGSTOP)
+    find_primary([node for node in nodes if node is not backup]).send("after")
+    expect(previews(page)).to_have_text(["after", "before"])
+
+
+def test_another_host_name_calls_only_its_own_origin(page, sandbox):
+    nodes = sandbox.cluster(3, "--host=proxy.test")
+    url = next(node for node in nodes if node is not find_primary(nodes)).url.replace("127.0.0.1", "proxy.test")
+    requested = []
+    page.on("request", lambda request: requested.append(request.url))
+    page.goto(url)
+    expect(page.get_by_text("Partial view")).to_be_visible()
+    press(page, "Messages", "link")
+    send(page, "hello")
+    expect(previews(page)).to_have_text(["hello"])
+    assert all(address.startswith(url) for address in requested)
+
+
+def test_limited_and_invalid_tokens(page, secret):
+    node = secret.cluster()[0]
+    node.send("for bob")
+    call(node, "POST", "/messages", sender="alice", recipient="carol", content="for carol")
+    page.goto(f"http://{node.address}")
+    press(page, f"Continue to {node.url}", "link")
+    for token, error in [("pässword", "not a token"), (secret.admin[:-4], "invalid")]:
+        sign_in(page, token)
+        expect(page.get_by_role("alert")).to_contain_text(error)
+    sign_in(page, f' Bearer "{secret.user_token("bob")}" ')
+    expect(page.locator("#tabs a")).to_have_text(["Messages", "Consumers"])
+    page.reload()
+    send(page, "from bob")
+    expect(previews(page)).to_have_text(["from bob", "for bob"])
+    page.get_by_label("Recipient").fill("carol")
+    press(page, "Filter")
+    expect(page.get_by_text("lacks the scope receive:carol")).to_be_visible()
+    call(node, "POST", "/revocations", issuer="shop", subject="bob")
+    expect(page.locator(".sign-in")).to_contain_text("revoked")
+    sign_in(page, secret.token("new", "viewer", "--scope", "status"))
+    expect(page.get_by_role("article")).to_have_count(3)
+    expect(page.locator("#tabs a")).to_have_text(["Cluster"])
+    expect(page.get_by_text("Make primary")).to_have_count(0)
+    press(page, "Sign out")
+    page.reload()
+    expect(page.get_by_label("Token")).to_be_focused()
+
+
+def test_paging_json_and_curl_on_a_phone(page, sandbox, node):
+    page.set_viewport_size({"width": 360, "height": 740})
+    page.goto(f"{node.url}/#messages?since=1h")
+    node.send("0")
+    expect(previews(page)).to_have_text(["0"])
+    node.send(*map(str, range(1, 70)))
+    expect(previews(page)).to_have_text([str(number) for number in range(69, 19, -1)])
+    press(page, "Older messages", "link")
+    expect(previews(page)).to_have_text([str(number) for number in range(19, -1, -1)])
+    press(page, "Back to the newest", "link")
+    expect(previews(page)).to_have_count(50)
+    content = f"""{{"n":{LARGE_NUMBER},"it's":["$HOME, \\"é\\"",{{}}]}}"""
+    page.get_by_label("Send as a JSON value").check()
+    send(page, content)
+    page.locator("summary", has_text=content).press("Enter")
+    formatted = f"""{{\n  "n": {LARGE_NUMBER},\n  "it's": [\n    "$HOME, \\"é\\"",\n    {{}}\n  ]\n}}"""
+    assert page.locator("details pre").text_content() == formatted
+    assert page.evaluate("document.documentElement.scrollWidth") == 360
+    sandbox.run("sh", "-c", page.locator("form pre").text_content())
+    assert node.contents("bob")[70:] == [content, content]
+
+
+def test_reconnects_and_stores_a_repeated_send_once(page, node):
+    def lose_response(route):
+        route.fetch()
+        route.abort()
+
+    page.goto(f"{node.url}/#messages")
+    page.route(re.compile("/messages$"), lose_response, times=1)
+    send(page, "once")
+    expect(page.get_by_text("send it again unchanged")).to_be_visible()
+    kill(node.process)
+    expect(page.locator("#banner")).to_contain_text("Lost the connection")
+    node.restart()
+    expect(page.locator("#banner")).to_be_empty()
+    press(page, "Send")
+    expect(page.get_by_text("Sent as")).to_be_visible()
+    node.send("later")
+    expect(previews(page)).to_have_text(["later", "once"])
+
+
+def test_discard_and_redrive_all(page, sandbox, node):
+    page.goto(f"{node.url}/#consumers")
+    sandbox.run("sh", "-c", page.locator(".empty pre").text_content())
+    expect(page.get_by_role("link", name="jobs")).to_be_visible()
+    name, path = "a/b ?#%é", "/consumers/a%2Fb%20%3F%23%25%C3%A9"
+    call(node, "PUT", path, recipient="bob")
+    node.send(*[{"n": LARGE_NUMBER}] * 21)
+    call(node, "POST", f"{path}/nack", leases=[delivery["lease"] for delivery in lease(node, path)], dead=True)
+    press(page, name, "link")
+    press(page, "Next page", "link")
+    expect(previews(page)).to_have_text([f'{{"n":{LARGE_NUMBER}}}'])
+    press(page, "Redrive all")
+    page.keyboard.press("Escape")
+    press(page, "Discard")
+    press(page.get_by_role("dialog"), "Discard")
+    expect(page.locator("#toast")).to_contain_text("1 message discarded")
+    press(page, "Redrive all")
+    press(page.get_by_role("dialog"), "Redrive")
+    expect(page.locator("#toast")).to_contain_text("20 messages queued")
+    assert len(lease(node, path)) == 20
