@@ -6,9 +6,9 @@ import Replica
 import Storage
 
 /// What a replica needs from this machine: its disk, its network, and the readers of applied messages.
-final class ServerShell: ReplicaShell {
+final class ServerShell: ReplicaShell, ReplicaReporter {
     private let directory: DataDirectory
-    private let writer: LogWriter
+    private let writer: LogWriterThread
     private let transport: PeerTransport
     private let scrubber: LogScrubber
     /// Nil if there is no index of recipients and senders.
@@ -17,8 +17,8 @@ final class ServerShell: ReplicaShell {
     private let revocations: PublishedRevocations
     let reader: MessageReader
     private let ownAddress: AddressProbe
-    private let inbox: Inbox<ThreadInput>
-    private let logger: Logger
+    let inbox: Inbox<ThreadInput>
+    let logger: Logger
     /// A queue of its own, so that peers that need entries don't wait for work that may take longer.
     private let entriesQueue = WorkerQueue(name: "catch-up")
     private let startsQueue = WorkerQueue(name: "start-notes")
@@ -48,11 +48,11 @@ final class ServerShell: ReplicaShell {
         self.ownAddress = ownAddress
         self.inbox = inbox
         self.logger = logger
-        writer = LogWriter(directory: directory) { inbox.send(.replica($0)) }
+        writer = LogWriterThread(inbox: inbox, logger: logger)
     }
 
     func start() {
-        writer.start()
+        writer.start(in: directory)
         for queue in queues { queue.start() }
     }
 
@@ -108,21 +108,4 @@ final class ServerShell: ReplicaShell {
     var isClockSynchronized: Bool { KernelClock.read()?.isSynchronized ?? false }
 
     func setTime(_ microseconds: Int64, at now: Instant) { reader.time.set(microseconds, at: now) }
-
-    func log(_ level: LogLevel, _ text: String, _ details: [String: String]) {
-        let metadata = Logger.Metadata(uniqueKeysWithValues: details.map { ($0, .string($1)) })
-        logger.log(level: Logger.Level(level), "\(text)", metadata: metadata)
-    }
-}
-
-extension Logger.Level {
-    fileprivate init(_ level: LogLevel) {
-        switch level {
-        case .debug: self = .debug
-        case .info: self = .info
-        case .notice: self = .notice
-        case .warning: self = .warning
-        case .error: self = .error
-        }
-    }
 }

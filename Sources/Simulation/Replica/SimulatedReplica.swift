@@ -40,11 +40,11 @@ final class SimulatedReplica {
     /// How many hand-overs of operators have no answer yet.
     var openTransfers = 0
 
-    init(world: World, machine: Machine, directory: DataDirectory) throws(StorageError) {
-        self.world = world
-        self.machine = machine
+    init(_ process: SimulatedProcess) throws(StorageError) {
+        let directory = process.directory
+        (world, machine) = (process.world, process.machine)
         boot = machine.boot
-        shell = SimulatedShell(world: world, machine: machine, directory: directory)
+        shell = SimulatedShell(process)
         lastTrim = directory.log.summary.base.index.rawValue
         do {
             core = try ReplicaCore(
@@ -165,7 +165,7 @@ final class SimulatedReplica {
     /// Trims the log once enough is applied, even if everything is to be kept, so that snapshots are common.
     private func trimWhenDue() {
         let every = UInt64(world.knobs.trimAfter)
-        guard every > 0, shell.writer.base == nil, broker.appliedIndex >= lastTrim + every, node.mayTrim,
+        guard every > 0, broker.appliedIndex >= lastTrim + every, node.mayTrim,
             let (id, chain) = oracle.committed.entry(at: LogIndex(broker.appliedIndex))
         else { return }
         lastTrim = broker.appliedIndex

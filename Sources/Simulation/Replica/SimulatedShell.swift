@@ -6,23 +6,15 @@ import Storage
 
 /// What a replica needs from its machine, in simulated time.
 final class SimulatedShell: ReplicaShell {
-    unowned(unsafe) let world: World
-    unowned(unsafe) let machine: Machine
-    let boot: Int
-    let directory: DataDirectory
-    var writer = SimulatedWriter()
+    let process: SimulatedProcess
+    let writer: SimulatedWriter
 
-    init(world: World, machine: Machine, directory: DataDirectory) {
-        self.world = world
-        self.machine = machine
-        boot = machine.boot
-        self.directory = directory
-    }
+    init(_ process: SimulatedProcess) { (self.process, writer) = (process, SimulatedWriter(process)) }
 
-    /// The process, while it runs.
-    var replica: SimulatedReplica? { machine.replica(boot: boot) }
-
-    func receive(_ input: ReplicaInput) { replica?.receive(.replica(input)) }
+    var world: World { process.world }
+    var machine: Machine { process.machine }
+    var directory: DataDirectory { process.directory }
+    var replica: SimulatedReplica? { machine.replica }
 
     func send(_ message: OutboundRPC) {
         if let replica { world.send(message, from: replica) }
@@ -31,7 +23,10 @@ final class SimulatedShell: ReplicaShell {
     func reportCorruption() { machine.scrubber?.wake() }
 
     func ask(whoIsAt url: String) {
-        world.schedule(.addressAsked(machine: machine.number, boot: boot, url), in: .microseconds(world.knobs.delayMax))
+        world.schedule(
+            .addressAsked(machine: machine.number, boot: machine.boot, url),
+            in: .microseconds(world.knobs.delayMax)
+        )
     }
 
     // MARK: Readers: a call reads the log itself
@@ -48,35 +43,34 @@ final class SimulatedShell: ReplicaShell {
     func setTime(_ microseconds: Int64, at now: Instant) {}
 
     func log(_ level: LogLevel, _ text: String, _ details: [String: String]) {
-        world.trace("\(machine.id): \(text) \(details)")
+        process.log(level, text, details)
     }
 
     // MARK: Work on the disk
 
-    /// How long this machine's disk takes for one write.
-    func diskTime() -> Duration {
-        let knobs = world.knobs
-        let isLong = machine.diskRandom.hits(permille: knobs.diskSpikePermille)
-        let most = max(knobs.diskMin, isLong ? knobs.diskSpikeMax : knobs.diskMax)
-        return .microseconds(machine.diskRandom.next(in: knobs.diskMin...most) + machine.diskSlowness)
-    }
+    func write(_ persist: Persist) { writer.write(persist) }
 
     func begin(_ work: DiskWork) {
-        world.schedule(.diskWork(machine: machine.number, boot: boot, work), in: diskTime())
+        process.runOnDisk { [self] in
+            let beginning = directory.log.summary.base
+            let outcome = work.run(in: directory, reportCorruption: reportCorruption)
+            if let replica, !machine.disk.isDead { judge(work, outcome, by: replica, beginning) }
+            process.report(.diskWork(outcome))
+        }
     }
 
-    func finish(_ work: DiskWork) {
-        guard !machine.isDiskHung else {
-            let again = SimulationEvent.diskWork(machine: machine.number, boot: boot, work)
-            return world.schedule(again, in: SimulatedWriter.retryDelay)
+    /// Trims the log regardless of retention, unless a later snapshot has replaced it.
+    func trim(to base: StoredSnapshot) {
+        process.runOnDisk { [self] in
+            guard base.entry.index > directory.log.summary.base.index, let replica else { return }
+            do {
+                try directory.trim(to: base)
+            } catch let error as StorageError where error.isShortage {
+                return process.run(in: .milliseconds(100), needsDisk: true) { self.trim(to: base) }
+            }
+            replica.oracle.trimmed(base, by: replica)
+            process.report(.diskWork(.trimmed))
         }
-        // Updates the clock that the storage code reads.
-        _ = machine.clock.read(at: world.now)
-        let beginning = directory.log.summary.base
-        let outcome = work.run(in: directory, reportCorruption: reportCorruption)
-        if machine.disk.isDead { return world.trapped(machine) }
-        if let replica { judge(work, outcome, by: replica, beginning) }
-        receive(.diskWork(outcome))
     }
 
     private func judge(

@@ -27,6 +27,7 @@ final class Machine {
     var disk: FaultyDisk
     /// Counts its processes.
     var boot = 0
+    var process: SimulatedProcess?
     var replica: SimulatedReplica?
     /// Exists from when a process has opened the directory until its end.
     var scrubber: SimulatedScrubber?
@@ -45,7 +46,7 @@ final class Machine {
     /// Whether the machine is off and answers nothing. One that is on without a process refuses connections.
     var isOff = false
     var isPaused = false
-    /// Events for the process while it was paused.
+    /// Events for the process that wait while it is paused or its disk hangs.
     var deferred: [SimulationEvent] = []
     /// Whether its disk was lost, so that it is no longer a member.
     var isWiped = false

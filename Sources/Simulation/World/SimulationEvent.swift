@@ -9,10 +9,10 @@ enum SimulationEvent {
     case turn(machine: Int, boot: Int)
     /// A process's deadline may have come.
     case wake(machine: Int, boot: Int)
-    /// The current write ends, a full disk is checked again, or the log is sealed.
-    case writer(machine: Int, boot: Int, call: Int)
-    /// Work that a replica wanted done on its disk happens now.
-    case diskWork(machine: Int, boot: Int, DiskWork)
+    /// A background thread of a process runs.
+    case work(SimulatedProcess, needsDisk: Bool, () throws -> Void)
+    /// Something happens outside of all processes.
+    case action(() -> Void)
     /// The keeper of a process continues.
     case scrubber(machine: Int, boot: Int, call: Int)
     /// A node asks who is at the address where the cluster lists it.

@@ -58,9 +58,8 @@ extension World {
         machine.diskSlowness = 0
         machine.isDiskFull = false
         machine.disk.setCapacity(nil)
-        guard machine.isDiskHung else { return }
         machine.isDiskHung = false
-        machine.replica?.shell.diskEased()
+        if !machine.isPaused { resume(machine) }
     }
 
     func setRate(of machine: Machine, to partsPerMillion: Int) {
@@ -70,7 +69,6 @@ extension World {
     }
 
     func resume(_ machine: Machine) {
-        guard machine.isPaused else { return }
         machine.isPaused = false
         for simulationEvent in machine.deferred { eventQueue.add(simulationEvent, at: now) }
         machine.deferred = []

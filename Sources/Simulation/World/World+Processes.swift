@@ -21,6 +21,7 @@ extension World {
         _ = machine.clock.read(at: now)
         do throws(StorageError) {
             let directory = try open(machine)
+            machine.process = SimulatedProcess(world: self, machine: machine, directory: directory)
             machine.boots = directory.recovered.boots
             guard directory.identity.cluster != nil else { return beginJoining(machine, directory) }
             if startScrubbing(machine, directory) { try begin(machine, directory) }
@@ -30,6 +31,7 @@ extension World {
     }
 
     func begin(_ machine: Machine, _ directory: DataDirectory) throws(StorageError) {
+        guard let process = machine.process else { return }
         machine.isTakenIn = true
         do throws(StorageError) {
             try chooseLine(of: machine, directory)
@@ -40,13 +42,13 @@ extension World {
         }
         let replica: SimulatedReplica
         do throws(StorageError) {
-            replica = try SimulatedReplica(world: self, machine: machine, directory: directory)
+            replica = try SimulatedReplica(process)
         } catch  where error.isCorruption {
             return machine.scrubber?.wake() ?? ()
         }
         if machine.disk.isDead { return trapped(machine) }
         machine.replica = replica
-        replica.shell.startWriter()
+        replica.shell.writer.wait(until: process.now)
         oracle(of: machine).restored(replica)
         machine.troubled = now
         trace("\(machine.id) starts (boot \(machine.boot)) with \(directory.hardState), \(directory.log.summary.last)")
@@ -99,11 +101,7 @@ extension World {
     /// operations.
     func crash(_ machine: Machine, power: PowerLossEffect?, operations: Int) {
         guard machine.scrubber != nil || machine.joining != nil else { return }
-        if let replica = machine.replica, replica.shell.writer.phase == .writing, !machine.isDiskHung {
-            machine.disk.inject(.powerCutWithin, at: machine.disk.operations + operations + 1)
-            // Nobody is told how it ended.
-            try? replica.directory.persist(replica.shell.writer.batch)
-        }
+        machine.replica?.shell.writer.interrupt(after: operations)
         endProcess(of: machine, power: power)
         if power != nil { machine.isOff = true }
         trace("\(machine.id) is gone")
@@ -135,6 +133,7 @@ extension World {
         machine.isPaused = false
         machine.deferred = []
         machine.trapPower = nil
+        machine.process = nil
         machine.scrubber = nil
         machine.joining = nil
         guard let replica = machine.replica else { return }

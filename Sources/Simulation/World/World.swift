@@ -81,7 +81,16 @@ package final class World {
         }
         if oracle.violations.isEmpty { conclude() }
         statistics.simulatedNanoseconds = now.nanoseconds
+        // Pending events may refer to this world.
+        eventQueue = EventQueue()
+        for machine in machines { machine.deferred = [] }
         return oracle.violations
+    }
+
+    /// Breaks the reference cycles between oracles and machines.
+    deinit {
+        for line in lines { line.children = [] }
+        for machine in machines { machine.ownOracle = nil }
     }
 
     /// Many times more than in the longest run.
@@ -118,8 +127,8 @@ package final class World {
         switch simulationEvent {
         case .turn(let machine, let boot): machines[machine].replica(boot: boot)?.turn()
         case .wake(let machine, let boot): machines[machine].replica(boot: boot)?.wake()
-        case .writer(let machine, let boot, let call): machines[machine].replica(boot: boot)?.shell.writerRuns(call)
-        case .diskWork(let machine, let boot, let work): machines[machine].replica(boot: boot)?.shell.finish(work)
+        case .work(let process, let needsDisk, let work): process.perform(needsDisk: needsDisk, work)
+        case .action(let action): action()
         case .scrubber(let machine, let boot, let call):
             if machines[machine].boot == boot { machines[machine].scrubber?.run(call) }
         case .addressAsked(let machine, let boot, let url):
@@ -151,15 +160,16 @@ extension SimulationEvent {
     /// The machine whose process must run for this event.
     fileprivate var process: Int? {
         switch self {
-        case .turn(let machine, _), .wake(let machine, _), .writer(let machine, _, _), .diskWork(let machine, _, _),
+        case .turn(let machine, _), .wake(let machine, _),
             .scrubber(let machine, _, _), .addressAsked(let machine, _, _), .probe(let machine, _, _):
             machine
+        case .work(let process, _, _): process.machine.number
         case .requestArrives(let packet): packet.to
         case .replyArrives(let packet, _): packet.from
         case .laneTimeout(let from, _, _, _): from
         case .callArrives(let call): call.machine
         case .administrationArrives(let call): call.machine
-        case .restart, .clientActs, .callAnswered, .callExpires, .adminTask, .promotion,
+        case .action, .restart, .clientActs, .callAnswered, .callExpires, .adminTask, .promotion,
             .administrationAnswered, .administrationExpires, .fault, .heal, .settleCore, .inspect, .checkSplitBrain:
             nil
         }

@@ -1,0 +1,46 @@
+import Logging
+import Raft
+import Replica
+import Storage
+import Threads
+
+/// Runs the `LogWriter`. All writes that arrive during one sync share the next one.
+final class LogWriterThread: ReplicaReporter, Sendable {
+    let inbox: Inbox<ThreadInput>
+    let logger: Logger
+    /// Nil stops the thread.
+    private let writes = Inbox<Persist?>()
+    private let thread = WorkerThread(name: "log-writer")
+
+    init(inbox: Inbox<ThreadInput>, logger: Logger) { (self.inbox, self.logger) = (inbox, logger) }
+
+    func start(in directory: DataDirectory) {
+        thread.start { [self] in
+            do { try run(in: directory) } catch { report(.failed("\(error)")) }
+        }
+    }
+
+    /// Queues a write; writes reach the disk in the order of the calls.
+    func write(_ persist: Persist) { writes.send(persist) }
+
+    /// Stops the thread after the queued writes. A write that waits for disk space is discarded.
+    func stop() {
+        writes.send(nil)
+        thread.join()
+    }
+
+    private func run(in directory: DataDirectory) throws(StorageError) {
+        var writer = LogWriter(directory: directory)
+        var received: [Persist?] = []
+        var isStopping = false
+        while true {
+            let deadline = try writer.step(self)
+            if isStopping { return }
+            writes.receive(into: &received, until: deadline)
+            for persist in received {
+                if let persist { writer.batch.append(persist) } else { isStopping = true }
+            }
+            received.removeAll(keepingCapacity: true)
+        }
+    }
+}

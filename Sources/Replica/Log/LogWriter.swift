@@ -1,0 +1,67 @@
+package import Raft
+package import Storage
+
+/// Appends batches to the log, retries them on a full disk, seals an idle log, and reports the free space.
+package struct LogWriter {
+    /// The writes that are not durable yet. The next step persists them together.
+    package var batch: [Persist] = []
+    private let directory: DataDirectory
+    private var reportedSpace: DiskSpace?
+    private var sealAt: Instant?
+    private var copyVoteAt: Instant?
+
+    /// How often a full or nearly full disk is checked.
+    private static let retryDelay = Duration.milliseconds(100)
+    /// The idle time before the log is sealed, which lets recovery tell a corrupt last batch from a torn write.
+    private static let sealDelay = Duration.seconds(1)
+    /// After this long, a vote is written a second time if the log was too busy to be sealed.
+    private static let voteCopyDelay = Duration.seconds(1)
+
+    package init(directory: DataDirectory) { self.directory = directory }
+
+    /// Does all work that is due, blocking on the disk. An error is fatal.
+    ///
+    /// - Returns: when to step again if no write arrives first.
+    package mutating func step(_ shell: some BackgroundShell) throws(StorageError) -> Instant? {
+        do throws(StorageError) {
+            if let token = batch.last?.token {
+                try persist(through: token, shell)
+            } else if let due = sealAt, due <= shell.now {
+                sealAt = nil
+                try directory.seal()
+            }
+        } catch {
+            guard error.isShortage else { throw error }
+            if reportedSpace?.acceptsProposals != false {
+                publish(directory.diskSpace.refusingProposals(because: error), shell)
+            }
+        }
+        // While a write waits for space, the disk counts as full, even if a smaller write would fit.
+        if batch.isEmpty { publish(directory.diskSpace, shell) }
+        return reportedSpace?.hasPlenty == true ? sealAt : shell.now + Self.retryDelay
+    }
+
+    private mutating func persist(through token: PersistToken, _ shell: some BackgroundShell) throws(StorageError) {
+        guard !directory.isDeleted else {
+            throw StorageError(.notFound, "the data directory was deleted while the node was running")
+        }
+        try directory.persist(batch)
+        let now = shell.now
+        if batch.contains(where: { $0.hardState != nil }) { copyVoteAt = now + Self.voteCopyDelay }
+        batch.removeAll(keepingCapacity: true)
+        sealAt = now + Self.sealDelay
+        // A node that accepts only what fits must first learn how much space is left.
+        if reportedSpace?.acceptsProposals == false { publish(directory.diskSpace, shell) }
+        shell.report(.persisted(token))
+        if let due = copyVoteAt, due <= now {
+            copyVoteAt = nil
+            try directory.copyVote()
+        }
+    }
+
+    private mutating func publish(_ diskSpace: DiskSpace, _ shell: some BackgroundShell) {
+        guard diskSpace.isNews(after: reportedSpace) else { return }
+        reportedSpace = diskSpace
+        shell.report(.diskSpace(diskSpace))
+    }
+}

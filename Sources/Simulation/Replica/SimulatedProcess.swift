@@ -1,0 +1,73 @@
+import Raft
+import Replica
+import SimulatedDisk
+import Storage
+
+/// A process that has opened its data directory. It schedules the work of its threads in simulated time.
+final class SimulatedProcess: BackgroundShell {
+    /// Both outlive every process.
+    unowned(unsafe) let world: World
+    unowned(unsafe) let machine: Machine
+    let directory: DataDirectory
+
+    init(world: World, machine: Machine, directory: DataDirectory) {
+        (self.world, self.machine, self.directory) = (world, machine, directory)
+    }
+
+    var now: Instant { machine.clock.read(at: world.now) }
+
+    func report(_ input: ReplicaInput) { machine.replica?.receive(.replica(input)) }
+
+    func log(_ level: LogLevel, _ text: String, _ details: [String: String]) {
+        world.trace("\(machine.id): \(text) \(details)")
+    }
+
+    /// Runs `work` after a delay, unless the process exits first. An error is fatal.
+    func run(in delay: Duration, needsDisk: Bool, _ work: @escaping () throws -> Void) {
+        world.schedule(.work(self, needsDisk: needsDisk, work), in: delay)
+    }
+
+    /// Runs `work` after the time that this machine's disk takes for one write.
+    func runOnDisk(_ work: @escaping () throws -> Void) {
+        let knobs = world.knobs
+        let isLong = machine.diskRandom.hits(permille: knobs.diskSpikePermille)
+        let most = max(knobs.diskMin, isLong ? knobs.diskSpikeMax : knobs.diskMax)
+        let time = machine.diskRandom.next(in: knobs.diskMin...most) + machine.diskSlowness
+        run(in: .microseconds(time), needsDisk: true, work)
+    }
+
+    func perform(needsDisk: Bool, _ work: @escaping () throws -> Void) {
+        guard machine.process === self else { return }
+        if needsDisk, machine.isDiskHung { return machine.deferred.append(.work(self, needsDisk: true, work)) }
+        // Updates the clock that the storage code reads.
+        _ = now
+        do {
+            try work()
+        } catch let error as StorageError where machine.replica == nil {
+            world.startFailed(machine, error)
+        } catch {
+            report(.failed("\(error)"))
+        }
+        if machine.disk.isDead { world.trapped(machine) }
+    }
+}
+
+/// The timed wait of a thread that uses the disk. Postponing it adds no event to the queue.
+final class SimulatedTimer {
+    private var deadline: Instant?
+    private var scheduled: Instant?
+
+    /// Replaces the deadline, which refers to the machine's clock. Every call must pass the same work.
+    func set(_ deadline: Instant?, in process: SimulatedProcess, _ work: @escaping () throws -> Void) {
+        self.deadline = deadline
+        guard let deadline, scheduled.map({ deadline < $0 }) ?? true else { return }
+        scheduled = deadline
+        let now = process.world.now
+        let delay = process.machine.clock.worldTime(of: deadline, notBefore: now).since(now)
+        process.run(in: delay, needsDisk: true) { [self] in
+            guard scheduled == deadline else { return }
+            scheduled = nil
+            if self.deadline == deadline { try work() } else { set(self.deadline, in: process, work) }
+        }
+    }
+}
