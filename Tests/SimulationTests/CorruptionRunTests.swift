@@ -11,7 +11,7 @@ final class CorruptionRunTests: XCTestCase {
 
     func testDamageFoundWhileReadingTheWholeLog() throws {
         let flips = (0..<20).map { "at \(1_000_000 + $0) flip b log \($0 * 7919)" }
-        let statistics = try run("scrub 5000\n" + flips.joined(separator: "\n"))
+        let statistics = try run("scrub 50000\n" + flips.joined(separator: "\n"))
         XCTAssertGreaterThan(statistics.repaired, 0)
         XCTAssertEqual(statistics.repaired, statistics.damaged)
     }

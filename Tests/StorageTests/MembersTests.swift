@@ -81,17 +81,17 @@ final class MembersTests: StorageTestCase {
         let disk = FaultyDisk(seed: 1)
         let directory = try openJoined(disk)
         try directory.persist([membership([a, b], token: 1, after: directory)])
-        XCTAssertFalse(try directory.hasHad(b.identity))
+        XCTAssertEqual(try directory.committedKinds(of: b.identity), [])
         try directory.persist([membership([a], token: 2, after: directory)])
-        XCTAssertTrue(try directory.hasHad(b.identity))
+        XCTAssertEqual(try directory.committedKinds(of: b.identity), [b.kind])
 
         let other = try openJoined(FaultyDisk(seed: 2))
         let part = membership([a, b], token: 1, after: other)
         try other.persist([part])
         let entry = try XCTUnwrap(part.entries.first)
         other.keepCheckpoint(at: entry.id, chain: entry.chain) { [] }
-        XCTAssertTrue(try other.hasHad(b.identity))
-        XCTAssertFalse(try other.hasHad(MemberIdentity(id: "b", incarnation: 22)))
+        XCTAssertEqual(try other.committedKinds(of: b.identity), [b.kind])
+        XCTAssertEqual(try other.committedKinds(of: MemberIdentity(id: "b", incarnation: 22)), [])
     }
 
     // MARK: Parts

@@ -121,7 +121,7 @@ extension ClusterBootstrap {
     /// gaps where the messages were.
     private func mayBeUnknown() throws -> Bool {
         let isWhatItWas = !directory.identity.isWitness || joining?.joinRequest.kind == .witness
-        return try isWhatItWas && !directory.hasHad(own)
+        return try isWhatItWas && directory.committedKinds(of: own).isEmpty
     }
 
     private func reportOther(_ other: ClusterID, than own: ClusterID, at url: String) {

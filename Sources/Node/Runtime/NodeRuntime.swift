@@ -18,7 +18,7 @@ package final class NodeRuntime: Sendable {
     let addresses = PeerDNSCache()
     let view: BackgroundIndexer?
     let bootstrap: ClusterBootstrap
-    private let scrubber: LogScrubber
+    private let scrubber: ScrubberThread
     let copies: RepairServer
     let replyEncoder: ReplyEncoder
     private let logger: Logger
@@ -52,13 +52,7 @@ package final class NodeRuntime: Sendable {
         self.client = client
         self.logger = logger
         self.onFailure = onFailure
-        let scrubber = LogScrubber(
-            configuration: configuration,
-            directory: directory,
-            client: client,
-            logger: logger,
-            report: { [inbox] in inbox.send(.replica($0)) }
-        )
+        let scrubber = ScrubberThread(directory: directory, client: client, inbox: inbox, logger: logger)
         self.scrubber = scrubber
         let feeder = view.map { view in
             BackgroundIndexer(
@@ -152,7 +146,7 @@ package final class NodeRuntime: Sendable {
         } catch {
             return onFailure("can't read the membership: \(error)")
         }
-        scrubber.start(cluster: cluster.cluster)
+        scrubber.start(configuration)
         view?.start()
         defer { view?.stop() }
         while true {

@@ -10,7 +10,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
     private let directory: DataDirectory
     private let writer: LogWriterThread
     private let transport: PeerTransport
-    private let scrubber: LogScrubber
+    private let scrubber: ScrubberThread
     /// Nil if there is no index of recipients and senders.
     private let view: BackgroundIndexer?
     private let feed: MessageFeed
@@ -29,7 +29,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
     init(
         directory: DataDirectory,
         transport: PeerTransport,
-        scrubber: LogScrubber,
+        scrubber: ScrubberThread,
         view: BackgroundIndexer?,
         feed: MessageFeed,
         revocations: PublishedRevocations,

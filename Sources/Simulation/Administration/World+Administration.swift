@@ -145,10 +145,10 @@ extension World {
     /// Whether the change that added a joining node may never have been committed. A node that was removed does not add
     /// itself again.
     private func mayBeUnknown(_ adminTask: AdminTask) -> Bool {
-        guard let joiner = adminTask.joiner.map({ machines[$0] }), let directory = joiner.scrubber?.directory else {
+        guard let joiner = adminTask.joiner.map({ machines[$0] }), let directory = joiner.process?.directory else {
             return false
         }
-        return (try? directory.hasHad(joiner.identity)) == false
+        return (try? directory.committedKinds(of: joiner.identity)) == []
     }
 
     /// Records that this node is a member, which begins its log.

@@ -1,115 +1,62 @@
 import Raft
+import Replica
 import SimulatedDisk
 import Storage
 
-/// The simulator's counterpart of `LogScrubber`: scans one log for corruption and repairs it from other machines.
+/// Runs the `LogScrubber` in simulated time, and shows its repairs to the oracle.
 final class SimulatedScrubber {
-    unowned(unsafe) let world: World
-    unowned(unsafe) let machine: Machine
-    let boot: Int
-    let directory: DataDirectory
-    /// The entries that can't be read, when last checked.
-    private(set) var lost: [ClosedRange<LogIndex>] = []
-
-    private var scrub: ScrubCursor
+    let process: SimulatedProcess
+    private let timer = SimulatedTimer()
+    private var scrubber: LogScrubber
     private var roundBegan: Instant
-    /// The number of the event on the agenda that counts.
-    private var call = 0
 
-    /// The pause before asking again for entries that nobody has.
-    private static let retryDelay = Duration.milliseconds(100)
-    /// How many bytes are read at a time.
-    private static let stepBytes = 4096
-
-    init(world: World, machine: Machine, directory: DataDirectory) {
-        self.world = world
-        self.machine = machine
-        self.directory = directory
-        boot = machine.boot
-        scrub = ScrubCursor(directory.log)
-        roundBegan = world.now
+    init(_ process: SimulatedProcess) {
+        (self.process, roundBegan) = (process, process.world.now)
+        let isWitness = process.machine.kind == .witness
+        scrubber = LogScrubber(directory: process.directory, isWitness: isWitness, stepBytes: 4096)
+        scan(every: process.world.knobs.scrub)
     }
 
-    var isIntact: Bool { lost.isEmpty && directory.log.corruption.isEmpty }
+    var directory: DataDirectory { process.directory }
+    var isIntact: Bool { scrubber.health.isIntact && directory.log.corruption.isEmpty }
 
-    /// Reads the log now, because somebody found damage or it is due.
-    func wake() { schedule(in: .zero) }
-
-    private func schedule(in delay: Duration) {
-        call += 1
-        world.schedule(.scrubber(machine: machine.number, boot: boot, call: call), in: delay)
+    func scan(every microseconds: Int) {
+        scrubber.scan(every: microseconds > 0 ? .microseconds(microseconds) : nil, now: process.now)
+        wake()
     }
 
-    func run(_ call: Int) {
-        guard call == self.call else { return }
-        guard !machine.isDiskHung else { return schedule(in: Self.retryDelay) }
-        do throws(StorageError) {
-            try runRepair()
-            if machine.disk.isDead { return world.trapped(machine) }
-            if isIntact { try read() } else { schedule(in: Self.retryDelay) }
-        } catch {
-            if machine.disk.isDead { return world.trapped(machine) }
-            world.scrubberFailed(on: machine, error)
-        }
-    }
+    func wake() { timer.set(process.now, in: process, step) }
 
-    private func read() throws(StorageError) {
-        let interval = world.knobs.scrub
-        guard interval > 0 else { return }
-        let step = try scrub.step(bytesMax: Self.stepBytes)
-        if step.isRoundComplete, let corruptAt = machine.corruptAt, corruptAt < roundBegan { machine.corruptAt = nil }
-        if step.isRoundComplete || !step.corruption.isEmpty { roundBegan = world.now }
-        schedule(in: step.corruption.isEmpty ? .microseconds(interval) : .zero)
-    }
-
-    private func runRepair() throws(StorageError) {
-        guard !directory.log.corruption.isEmpty || !lost.isEmpty else { return }
-        note()
+    private func step() throws {
+        let (world, machine) = (process.world, process.machine)
+        let (before, wasIntact, beginning) = (scrubber.health, isIntact, directory.log.summary.base)
         // Rewritten bytes are vouched for by the next batch.
-        machine.vouched = [:]
-        let repair = LogRepair(
-            directory: directory,
-            sources: try sources(),
-            withoutPayloads: machine.kind == .witness,
-            mustStop: { false }
-        )
-        let beginning = directory.log.summary.base
-        do throws(StorageError) {
-            let reasons = try repair.run()
-            if !reasons.isEmpty { world.trace("\(machine.id) gets no copies: \(reasons.joined(separator: "; "))") }
-        } catch {
-            guard !error.isFinal, !machine.disk.isDead else { throw error }
-            world.trace("\(machine.id) can't put back what it lost: \(error)")
+        if !wasIntact { (machine.vouched, roundBegan) = ([:], world.now) }
+        timer.set(try scrubber.step(process), in: process, step)
+        guard !machine.disk.isDead else { return }
+        let health = scrubber.health
+        if health.scrubs > before.scrubs {
+            if let corruptAt = machine.corruptAt, corruptAt < roundBegan { machine.corruptAt = nil }
+            roundBegan = world.now
         }
-        recordLogStart(otherThan: beginning)
-        note(isNews: directory.log.summary.base != beginning)
-    }
-
-    /// The lost entries may have been before the beginning of another member's log.
-    private func recordLogStart(otherThan former: EntryID) {
-        guard let base = directory.base, base.entry != former, !machine.disk.isDead else { return }
-        world.oracle(of: machine).restoredSnapshot(from: base, machine)
-    }
-
-    private func note(isNews: Bool = false) {
-        let found = directory.log.corruption.lostRanges
-        guard found != lost || isNews else { return }
-        world.trace("\(machine.id) can't read \(found) of its log")
-        let wasIntact = lost.isEmpty
-        lost = found
-        if wasIntact, !lost.isEmpty { world.statistics.damaged += 1 }
-        if !wasIntact, lost.isEmpty {
+        if let base = directory.base, directory.log.summary.base != beginning {
+            world.oracle(of: machine).restoredSnapshot(from: base, machine)
+        }
+        if before.isIntact, !health.isIntact || health.repaired > before.repaired { world.statistics.damaged += 1 }
+        guard health.isIntact else { return world.trace("\(machine.id) can't repair its log: \(health)") }
+        if health.repaired > before.repaired {
             world.statistics.repaired += 1
             world.oracle(of: machine).repaired(machine, directory)
         }
-        world.scrubberReports(self)
+        if machine.replica == nil, directory.log.corruption.lostRanges.isEmpty { try world.begin(machine, directory) }
     }
+}
 
-    /// The machines to ask. A witness has no messages to copy.
-    private func sources() throws(StorageError) -> [any CopySource] {
-        try directory.everyKnownMember().filter { $0.id != machine.id && $0.kind != .witness }.map {
-            SimulatedRepairClient(world: world, from: machine, to: world.machine(of: $0.identity))
-        }
+extension SimulatedProcess: ScrubberShell {
+    var mustStop: Bool { false }
+
+    func copySource(for peer: Membership.Member, in cluster: ClusterID) -> any CopySource {
+        SimulatedRepairClient(world: world, from: machine, to: world.machine(of: peer.identity))
     }
 }
 
@@ -122,7 +69,7 @@ private struct SimulatedRepairClient: CopySource {
     var id: NodeID { to.id }
 
     func copies(of range: ClosedRange<LogIndex>) -> Result<[Entry], CopyUnavailable> {
-        guard let directory = to.scrubber?.directory, !to.isPaused, !to.isDiskHung, world.isConnected(from, to) else {
+        guard let directory = to.process?.directory, !to.isPaused, !to.isDiskHung, world.isConnected(from, to) else {
             return .failure(CopyUnavailable(reason: "\(id) does not answer"))
         }
         do throws(StorageError) {

@@ -17,7 +17,7 @@ extension InjectedFault {
             self = .set(setting, value)
         case ("remove", 1): self = .membership(.remove(rest[0] == "any" ? nil : NodeID(rest[0])))
         case ("join", 3):
-            guard let kind = Self.kinds.first(where: { $0.name == rest[2] })?.kind else { return nil }
+            guard let kind = Membership.Member.Kind(name: rest[2]) else { return nil }
             self = .membership(.join(NodeID(rest[0]), as: NodeID(rest[1]), kind))
         case ("promote", 2):
             guard let care = PromotionPolicy(rawValue: rest[1]) else { return nil }
@@ -103,15 +103,11 @@ extension InjectedFault {
         case .flip(let id, let target, let number): ["flip", id.rawValue, target.rawValue, "\(number)"]
         case .promote(let id, let care): ["promote", id.rawValue] + (care == .full ? [] : [care.rawValue])
         case .membership(.join(let machine, let id, let kind)):
-            ["join", machine.rawValue, id.rawValue, Self.kinds.first { $0.kind == kind }?.name ?? ""]
+            ["join", machine.rawValue, id.rawValue, kind.name]
         case .membership(.remove(let id)): ["remove", id?.rawValue ?? "any"]
         case .membership(.demote(let id)): ["demote", id.rawValue]
         }
     }
-
-    private static let kinds: [(name: String, kind: Membership.Member.Kind)] = [
-        ("voter", .voter), ("learner", .learner), ("witness", .witness),
-    ]
 
     /// What happens to unsynced writes; `process` if the machine continues.
     private static let powers: [(name: String, power: PowerLossEffect?)] = [

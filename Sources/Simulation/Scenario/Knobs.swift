@@ -24,7 +24,7 @@ package struct Knobs: Hashable, Sendable {
     package var keepMessages = 0
     /// After how many applied entries a checkpoint is saved.
     package var checkpointAfter = 50
-    /// How often a piece of the log is read to find damage; 0: never.
+    /// The time for a full scan of the log for corruption; 0: no scans.
     package var scrub = 0
 
     // Speeds of the machines.

@@ -136,7 +136,7 @@ package struct Swarm {
         guard kinds.contains(.flip) else { return }
         // A lost disk may have the last good copy of what another one has lost.
         lossesLeft = 0
-        knobs.scrub = random.pick([0, 0, 5000, 50_000])
+        knobs.scrub = random.pick([0, 0, 50_000, 500_000])
         // Nobody has copies of entries that everybody has trimmed.
         if random.next(below: 3) > 0 { knobs.trimAfter = 0 }
     }

@@ -13,8 +13,6 @@ enum SimulationEvent {
     case work(SimulatedProcess, needsDisk: Bool, () throws -> Void)
     /// Something happens outside of all processes.
     case action(() -> Void)
-    /// The keeper of a process continues.
-    case scrubber(machine: Int, boot: Int, call: Int)
     /// A node asks who is at the address where the cluster lists it.
     case addressAsked(machine: Int, boot: Int, String)
     /// A process that ended by itself is started again.

@@ -63,7 +63,7 @@ extension World {
         }
     }
 
-    // MARK: Keepers
+    // MARK: Repair
 
     /// Whether both can reach each other.
     func isConnected(_ one: Machine, _ other: Machine) -> Bool {
@@ -73,40 +73,13 @@ extension World {
     /// Begins to keep the log of a process that has opened its directory. Returns true if the process can take part at
     /// once. With a damaged log, a node can't tell what it has promised.
     func startScrubbing(_ machine: Machine, _ directory: DataDirectory) -> Bool {
-        let scrubber = SimulatedScrubber(world: self, machine: machine, directory: directory)
-        machine.scrubber = scrubber
+        machine.scrubber = machine.process.map(SimulatedScrubber.init)
         // A start from a checkpoint has not read the whole log.
         if !directory.recovered.corruption.isEmpty {
             machine.vouched = [:]
         } else if directory.recovered.checkpoint == nil {
             machine.corruptAt = nil
         }
-        let isIntact = directory.log.corruption.lostRanges.isEmpty
-        if !isIntact || knobs.scrub > 0 { scrubber.wake() }
-        return isIntact
-    }
-
-    /// Notes that other entries can be read than before.
-    func scrubberReports(_ scrubber: SimulatedScrubber) {
-        let machine = scrubber.machine
-        if let replica = machine.replica {
-            var health = LogHealth()
-            health.lost = scrubber.lost
-            replica.receive(.replica(.health(health)))
-        } else if scrubber.lost.isEmpty {
-            do throws(StorageError) {
-                try begin(machine, scrubber.directory)
-            } catch {
-                startFailed(machine, error)
-            }
-        }
-    }
-
-    func scrubberFailed(on machine: Machine, _ error: StorageError) {
-        if let replica = machine.replica {
-            replica.receive(.replica(.failed("the log can't be kept readable: \(error)")))
-        } else {
-            startFailed(machine, error)
-        }
+        return directory.log.corruption.lostRanges.isEmpty
     }
 }

@@ -29,14 +29,16 @@ extension World {
         let entries = Int(prevailing.committed.last.rawValue) * entry
         // A joining node may have asked one that is gone.
         let join = knobs.spares > 0 ? knobs.requestTimeout : 0
-        return .microseconds(knobs.appendStall + entries + join) + settings.electionTimeout * 20 + .seconds(1)
+        let repairBackoff = hasFlips ? 10_000_000 : 0
+        return .microseconds(knobs.appendStall + entries + join + repairBackoff) + settings.electionTimeout * 20
+            + .seconds(1)
     }
 
     /// Long enough for messages under way to arrive or be lost.
     private static let grace = Duration.milliseconds(200)
 
-    /// How often a piece of each log is read at the end.
-    private static let lastScrub = 2000
+    /// The time for a full scan of each log at the end.
+    private static let lastScrub = 40_000
 
     func heal() {
         trace("the faults end")
@@ -64,7 +66,7 @@ extension World {
             }
         }
         if machines.contains(where: { $0.corruptAt != nil }) { knobs.scrub = Self.lastScrub }
-        if hasFlips { for machine in machines { machine.scrubber?.wake() } }
+        if hasFlips { for machine in machines { machine.scrubber?.scan(every: knobs.scrub) } }
         guard suffices(chosen) else {
             // No operator came to let a node go on alone.
             if acceptsLoss { return isOver = true }

@@ -129,8 +129,6 @@ package final class World {
         case .wake(let machine, let boot): machines[machine].replica(boot: boot)?.wake()
         case .work(let process, let needsDisk, let work): process.perform(needsDisk: needsDisk, work)
         case .action(let action): action()
-        case .scrubber(let machine, let boot, let call):
-            if machines[machine].boot == boot { machines[machine].scrubber?.run(call) }
         case .addressAsked(let machine, let boot, let url):
             if machines[machine].boot == boot { answer(whoIsAt: url, by: machines[machine]) }
         case .restart(let machine, let boot): if machines[machine].boot == boot { start(machines[machine]) }
@@ -161,7 +159,7 @@ extension SimulationEvent {
     fileprivate var process: Int? {
         switch self {
         case .turn(let machine, _), .wake(let machine, _),
-            .scrubber(let machine, _, _), .addressAsked(let machine, _, _), .probe(let machine, _, _):
+            .addressAsked(let machine, _, _), .probe(let machine, _, _):
             machine
         case .work(let process, _, _): process.machine.number
         case .requestArrives(let packet): packet.to

@@ -45,6 +45,9 @@ struct LoggedMemberships: Hashable, Sendable {
 }
 
 extension DataDirectory {
+    /// This node's name and incarnation.
+    package var owner: MemberIdentity { MemberIdentity(id: identity.node, incarnation: identity.incarnation) }
+
     /// All members that this node can find, even if its log is damaged: those it has recorded, and those of the
     /// founding, as later entries changed them. Removed members are included, because they may still have copies.
     /// Sorted by name.
@@ -69,15 +72,12 @@ extension DataDirectory {
         return kinds
     }
 
-    /// Whether this node knows that the cluster has or had this member.
-    package func hasHad(_ member: MemberIdentity) throws(StorageError) -> Bool {
+    /// The kinds that this member has had in the memberships that are known to be committed.
+    package func committedKinds(of member: MemberIdentity) throws(StorageError) -> Set<Membership.Member.Kind> {
         let codings = published.withLock { published in
             [published.base?.membership].compactMap { $0 } + published.memberships.committed(applied: published.applied)
         }
-        for coding in codings where try Self.members(of: coding).contains(where: { $0.identity == member }) {
-            return true
-        }
-        return false
+        return Set(try codings.map(Self.members).joined().filter { $0.identity == member }.map(\.kind))
     }
 
     static func members(of coding: [UInt8]) throws(StorageError) -> [Membership.Member] {

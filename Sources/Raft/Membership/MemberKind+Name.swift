@@ -1,5 +1,3 @@
-package import Raft
-
 extension Membership.Member.Kind {
     /// The name in URLs, flags and JSON.
     package var name: String {

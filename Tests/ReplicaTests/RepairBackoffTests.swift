@@ -1,7 +1,7 @@
 import Raft
 import XCTest
 
-@testable import Node
+@testable import Replica
 
 final class RepairBackoffTests: XCTestCase {
     func testWhatNobodyHasIsAskedForAfterGrowingPauses() {

@@ -1,0 +1,85 @@
+package import Raft
+package import Storage
+
+/// What a `LogScrubber` needs from its machine.
+package protocol ScrubberShell: BackgroundShell {
+    /// Whether to abandon a repair because the node is shutting down.
+    var mustStop: Bool { get }
+
+    func copySource(for peer: Membership.Member, in cluster: ClusterID) -> any CopySource
+}
+
+/// Scans the log for corruption at a limited rate, and repairs it from peers, including corruption that readers found.
+package struct LogScrubber {
+    package private(set) var health = LogHealth()
+    private let directory: DataDirectory
+    private let isWitness: Bool
+    private let stepBytes: Int
+    private var cursor: ScrubCursor
+    private var schedule = ScrubSchedule(interval: nil, now: .zero)
+    private var backoff = RepairBackoff()
+
+    /// - Parameter stepBytes: how much of the log one step scans.
+    package init(directory: DataDirectory, isWitness: Bool, stepBytes: Int = 256 << 10) {
+        (self.directory, self.isWitness, self.stepBytes) = (directory, isWitness, stepBytes)
+        cursor = ScrubCursor(directory.log)
+    }
+
+    /// Sets the time for a full scan. Nil disables scanning, but not repairs.
+    package mutating func scan(every interval: Duration?, now: Instant) {
+        schedule = ScrubSchedule(interval: interval, now: now)
+    }
+
+    /// Does the work that is due, blocking on the disk and on peers. An error is fatal.
+    ///
+    /// - Returns: when to step again if no reader finds corruption first.
+    package mutating func step(_ shell: some ScrubberShell) throws(StorageError) -> Instant? {
+        if backoff.isDue(directory.log.corruption.lostRanges, now: shell.now) {
+            try repair(shell)
+            backoff.asked(left: health.lost, now: shell.now)
+        }
+        guard health.isIntact else { return backoff.due }
+        let now = shell.now
+        guard let due = schedule.due, due <= now else { return schedule.due }
+        let step = try cursor.step(bytesMax: stepBytes)
+        schedule.read(step, of: directory.log.storedBytes, now: now)
+        if step.isRoundComplete {
+            health.scrubs += 1
+            shell.report(.health(health))
+        }
+        return step.corruption.isEmpty ? schedule.due : now
+    }
+
+    private mutating func repair(_ shell: some ScrubberShell) throws(StorageError) {
+        guard !directory.log.corruption.isEmpty || !health.isIntact, let cluster = directory.identity.cluster else {
+            return
+        }
+        // A read finds one corrupt entry. Check the rest of its segment, so that all are reported and counted together.
+        if health.isIntact { try directory.log.readCorruptSegments() }
+        updateHealth(reasons: health.reasons, shell)
+        // A witness has no messages to copy.
+        let peers = try directory.everyKnownMember().filter { $0.id != directory.identity.node && $0.kind != .witness }
+        let sources = peers.map { shell.copySource(for: $0, in: cluster) }
+        let repair = LogRepair(directory: directory, sources: sources, withoutPayloads: isWitness) { shell.mustStop }
+        do throws(StorageError) {
+            updateHealth(reasons: try repair.run(), shell)
+        } catch {
+            guard !error.isFinal else { throw error }
+            updateHealth(reasons: [error.description], shell)
+        }
+    }
+
+    private mutating func updateHealth(reasons: [String], _ shell: some ScrubberShell) {
+        let lost = directory.log.corruption.lostRanges
+        let before = health.lost.reduce(0) { $0 + UInt64($1.count) }
+        let after = lost.reduce(0) { $0 + UInt64($1.count) }
+        if after > before {
+            shell.log(.error, "found corrupt log entries", ["entries": lost.map(\.text).joined(separator: ", ")])
+        } else if after < before {
+            health.repaired += before - after
+            shell.log(.notice, "repaired log entries", ["count": "\(before - after)"])
+        }
+        (health.lost, health.reasons) = (lost, lost.isEmpty ? [] : reasons)
+        shell.report(.health(health))
+    }
+}
