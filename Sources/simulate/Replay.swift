@@ -1,24 +1,29 @@
 import ArgumentParser
+import Dispatch
 import FoundationEssentials
 import Simulation
+import Synchronization
 
-/// `simulate replay`: one scenario from a file.
+/// `simulate replay`: scenarios from files.
 struct Replay: ParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Run a scenario from a file.")
+    static let configuration = CommandConfiguration(abstract: "Run scenarios from files.")
 
-    @Argument(help: "A scenario file, in the format that `simulate` prints.")
-    var file: String
+    @Argument(help: "Scenario files, in the format that `simulate` prints.")
+    var files: [String]
 
-    @Flag(help: "Print every event.")
+    @Flag(help: "Print every event. Use with one file.")
     var trace = false
 
     func run() throws {
-        let text = try String(contentsOfFile: file, encoding: .utf8)
-        let world = World(try Scenario(text: text))
-        if trace { world.tracer = { print($0) } }
-        let violations = world.run()
-        print("\(file): trace hash \(String(world.hash.value, radix: 16))")
-        for violation in violations { print("VIOLATION: \(violation)") }
-        if !violations.isEmpty { throw ExitCode.failure }
+        let scenarios = try files.map { try Scenario(text: String(contentsOfFile: $0, encoding: .utf8)) }
+        let hasFailed = Atomic(false)
+        DispatchQueue.concurrentPerform(iterations: files.count) { number in
+            let world = World(scenarios[number])
+            if trace { world.tracer = { print($0) } }
+            let violations = world.run()
+            print("\(files[number]): trace hash \(world.hash)" + violations.map { "\nVIOLATION: \($0)" }.joined())
+            if !violations.isEmpty { hasFailed.store(true, ordering: .relaxed) }
+        }
+        if hasFailed.load(ordering: .relaxed) { throw ExitCode.failure }
     }
 }

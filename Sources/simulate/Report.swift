@@ -8,7 +8,7 @@ struct Report: CustomStringConvertible {
 
     init(_ result: SeedRunner.Result, took time: Duration) {
         statistics = result.statistics
-        violations = result.failure?.violations.count ?? 0
+        violations = result.failures.values.joined().count
         self.time = time
     }
 

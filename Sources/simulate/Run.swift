@@ -1,4 +1,5 @@
 import ArgumentParser
+import FoundationEssentials
 import Simulation
 
 extension Topology: ExpressibleByArgument {
@@ -24,8 +25,11 @@ struct Run: ParsableCommand {
     @Option(help: "Keep running seeds for this many minutes.")
     var minutes: Double?
 
-    @Option(help: "Number of parallel simulations, at most \(RunningSeeds.threadsMax).")
-    var threads = 2
+    @Option(help: "Number of parallel simulations, up to the number of cores.")
+    var threads = ProcessInfo.processInfo.activeProcessorCount
+
+    @Flag(help: "Continue after a failing seed, and report all failures.")
+    var keepGoing = false
 
     @Flag(help: "Print every event. Use with --seed.")
     var trace = false
@@ -37,48 +41,44 @@ struct Run: ParsableCommand {
     var shrink = true
 
     func validate() throws {
-        guard (1...RunningSeeds.threadsMax).contains(threads) else {
-            throw ValidationError("--threads must be between 1 and \(RunningSeeds.threadsMax).")
-        }
+        guard threads >= 1 else { throw ValidationError("--threads must be at least 1.") }
     }
 
     func run() throws {
         if let seed { return try runOne(seed) }
-        if hashes { return printHashes() }
         RunningSeeds.printOnTrap()
-        let runner = SeedRunner(nodes: nodes, threads: threads)
+        let runner = SeedRunner(nodes: nodes, threads: threads, stopsAtFailure: !keepGoing && !hashes)
         let time = ContinuousClock().now
         let deadline = minutes.map { time + .seconds($0 * 60) }
         let result = runner.run(from: from, count: minutes == nil ? seeds : .max, until: deadline)
-        print(Report(result, took: ContinuousClock().now - time))
-        if let failure = result.failure { throw report(failure) }
-    }
-
-    private func printHashes() {
-        for seed in from..<from + seeds {
-            let world = World(Swarm.scenario(seed: seed, topology: nodes))
-            _ = world.run()
-            print("\(seed) \(String(world.hash.value, radix: 16))")
+        if hashes {
+            for (seed, hash) in result.hashes.sorted(by: { $0.key < $1.key }) { print(seed, hash) }
+            return
         }
+        print(Report(result, took: ContinuousClock().now - time))
+        let failures = result.failures.sorted { $0.key < $1.key }
+        for (seed, violations) in failures.prefix(keepGoing ? .max : 1) { report(violations, of: seed) }
+        if !failures.isEmpty { throw ExitCode.failure }
     }
 
     private func runOne(_ seed: UInt64) throws {
         let world = World(Swarm.scenario(seed: seed, topology: nodes))
         if trace { world.tracer = { print($0) } }
         let violations = world.run()
-        print("seed \(seed): trace hash \(String(world.hash.value, radix: 16))")
-        if !violations.isEmpty { throw report(SeedRunner.Failure(seed: seed, violations: violations)) }
+        print("seed \(seed): trace hash \(world.hash)")
+        guard !violations.isEmpty else { return }
+        report(violations, of: seed)
+        throw ExitCode.failure
     }
 
-    private func report(_ failure: SeedRunner.Failure) -> ExitCode {
-        print("VIOLATION with seed \(failure.seed)")
-        for violation in failure.violations { print("  \(violation)") }
-        print("Again: simulate --seed \(failure.seed)\(nodes.map { " --nodes \($0)" } ?? "") --trace")
-        if shrink, let rule = failure.violations.first?.rule {
-            let scenario = Swarm.scenario(seed: failure.seed, topology: nodes)
+    private func report(_ violations: [Violation], of seed: UInt64) {
+        print("VIOLATION with seed \(seed)")
+        for violation in violations { print("  \(violation)") }
+        print("Again: simulate --seed \(seed)\(nodes.map { " --nodes \($0)" } ?? "") --trace")
+        if shrink, let rule = violations.first?.rule {
+            let scenario = Swarm.scenario(seed: seed, topology: nodes)
             print("A shorter script that breaks \(rule.rawValue), for simulate replay:")
             print(Shrinker.shrink(scenario, breaking: rule))
         }
-        return ExitCode.failure
     }
 }
