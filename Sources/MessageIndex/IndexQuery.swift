@@ -1,7 +1,7 @@
 import GRDB
 package import Messaging
 
-/// A search of the index by recipient, sender, or both.
+/// A search of the index by recipient, sender, or both. With neither, the matches come in no particular order.
 package struct IndexQuery {
     var recipient: String?
     var sender: String?
@@ -12,7 +12,9 @@ package struct IndexQuery {
     /// In milliseconds since 1970.
     let now: Int64
     /// How many rows the search may read in addition to those that yield a match.
-    var rowBudget = 1024
+    package var rowBudget = 1024
+    /// Deleted messages stay in the index, and are skipped when it is read.
+    package var isDeleted: @Sendable (UInt64) -> Bool = { _ in false }
 
     /// - Parameters:
     ///   - after: only greater ids match.
@@ -27,7 +29,6 @@ package struct IndexQuery {
         limit: Int,
         now: Timestamp? = nil
     ) {
-        precondition(recipient != nil || sender != nil, "an index search needs a recipient or a sender")
         self.recipient = recipient
         self.sender = sender
         self.after = after
@@ -46,6 +47,7 @@ package struct IndexQuery {
             guard let party = found else { return }
             cursors.append(PartyCursor(table: table, party: party))
         }
+        guard !cursors.isEmpty else { return try scan(database, into: &result) }
         let last = keys.upperBound
         var candidate = keys.lowerBound
         search: while candidate <= last, result.ids.count < limit {
@@ -64,8 +66,19 @@ package struct IndexQuery {
                     continue search
                 }
             }
-            result.ids.append(candidate.magnitude)
+            if !isDeleted(candidate.magnitude) { result.ids.append(candidate.magnitude) }
             candidate += 1
+        }
+    }
+
+    /// Appends the messages of all senders.
+    private func scan(_ database: Database, into result: inout IndexMatches) throws {
+        let sql = "SELECT party, last, steps FROM sent WHERE last > ? AND expires > ?"
+        let rows = try Row.fetchCursor(database, sql: sql, arguments: [Int64(after), now])
+        while result.ids.count < limit, let row = try rows.next() {
+            let postings = try IndexRow(party: row["party"], last: row["last"], steps: row["steps"]).postings
+            let ids = postings.filter { $0.id > after && $0.id <= through && $0.expires > now }.map(\.id.magnitude)
+            result.ids += ids.filter { !isDeleted($0) }.prefix(limit - result.ids.count)
         }
     }
 

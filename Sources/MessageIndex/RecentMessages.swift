@@ -55,6 +55,7 @@ struct RecentMessages: Sendable {
         func isWanted(_ message: Message) -> Bool {
             message.id > query.after && message.id <= query.through && message.expires > query.now
                 && (sender == nil || message.sender == sender) && (recipient == nil || message.recipient == recipient)
+                && !query.isDeleted(message.id)
         }
         return query.newestFirst
             ? Array(messages.reversed().lazy.filter(isWanted).prefix(query.limit).map(\.id))

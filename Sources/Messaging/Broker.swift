@@ -48,6 +48,9 @@ package struct Broker: Hashable, Sendable {
     /// Nil if nobody has set how long to keep messages.
     package var retention: RetentionPolicy? { retentions.last?.policy }
 
+    /// The least id of a retained message after this entry.
+    package func nextID(after index: UInt64) -> UInt64? { kept.first(after: index) }
+
     // MARK: Applying
 
     /// Applies the command at `index`.

@@ -11,6 +11,7 @@ package import Coding
 /// ```
 /// 1 = how long messages are kept: milliseconds (8) │ messages (8) │ bytes (8); 0: no limit
 /// 2 = the `RevocationList`, unless it is empty
+/// 3 = the consumer state, if it was ever used. A witness never gets it.
 /// ```
 /// The messages of the removed entries are removed with them, so there is nothing to say of their number.
 extension Broker {
@@ -18,19 +19,24 @@ extension Broker {
     private static let versionWithSections: UInt64 = 2
     private static let retentionTag: UInt64 = 1
     private static let revocationsTag: UInt64 = 2
+    private static let consumersTag: UInt64 = 3
+    private static let bitmapTag: UInt64 = 4
 
-    private var revocationsSection: [UInt8] {
-        guard !revocations.isEmpty else { return [] }
-        let list = revocations.encoded
-        var bytes = [UInt8(Self.revocationsTag)]
-        bytes.append(littleEndian: UInt32(list.count))
-        return bytes + list
+    /// Receives the consumer section, which the broker does not decode.
+    package typealias SectionReader = (ArraySlice<UInt8>) throws(ByteCodingError) -> Void
+
+    private func appendSections(consumers: [UInt8]?, to bytes: inout [UInt8]) {
+        if !revocations.isEmpty { bytes.append(section: revocations.encoded, tag: Self.revocationsTag) }
+        if let consumers { bytes.append(section: consumers, tag: Self.consumersTag) }
     }
 
-    /// The state from which a log continues after everything applied so far.
-    package var encodedAsBase: [UInt8] {
+    /// The snapshot of everything applied so far, without consumers.
+    package var encodedAsBase: [UInt8] { base(consumers: nil) }
+
+    /// The snapshot of everything applied so far.
+    package func base(consumers: [UInt8]?) -> [UInt8] {
         var bytes: [UInt8] = []
-        let hasSections = retention != nil || !revocations.isEmpty
+        let hasSections = retention != nil || !revocations.isEmpty || consumers != nil
         bytes.append(littleEndian: hasSections ? Self.versionWithSections : Self.version, bytes: 1)
         bytes.append(littleEndian: appliedIndex, bytes: 8)
         bytes.append(littleEndian: lastID ?? 0, bytes: 8)
@@ -40,11 +46,12 @@ extension Broker {
             bytes.append(littleEndian: 24, bytes: 4)
             bytes.append(retention)
         }
-        return bytes + revocationsSection
+        appendSections(consumers: consumers, to: &bytes)
+        return bytes
     }
 
     /// Reads what `encodedAsBase` writes: a state machine whose log holds no message yet.
-    package init(base bytes: [UInt8]) throws(ByteCodingError) {
+    package init(base bytes: [UInt8], consumers: SectionReader = { _ in }) throws(ByteCodingError) {
         var reader = ByteReader(bytes[...])
         let version = try reader.number(bytes: 1)
         guard version == Self.version || version == Self.versionWithSections else {
@@ -60,6 +67,7 @@ extension Broker {
                 switch tag {
                 case Self.retentionTag: retentions = [Retention(since: applied, policy: try reader.policy())]
                 case Self.revocationsTag: revocations = try RevocationList(from: &reader)
+                case Self.consumersTag: try consumers(try reader.section())
                 default: return false
                 }
                 return true
@@ -83,30 +91,47 @@ extension Broker {
 ///                    │ last message id, 0 for none (8) │ latest clock reading (8)
 ///                    │ entries that are no messages: how many (4), each (8)
 ///                    │ how long messages are kept: how many (4), each: since (8), and what the section above has
-///                    │ section 2 of a snapshot, if there are revocations
+///                    │ section 4, instead of a long list of those entries: blocks of first index (8), bits (8)
+///                    │ sections 2 and 3 of a snapshot
 /// ```
 extension Broker {
     private static let checkpointVersion: UInt64 = 2
+    /// A short list stays a list, which earlier releases can read after a rollback.
+    private static let listedMax: UInt64 = 4096
 
     /// The state from which a node continues when it starts again with the same log.
-    package var encodedAsCheckpoint: [UInt8] {
+    package var encodedAsCheckpoint: [UInt8] { checkpoint(consumers: nil) }
+
+    /// The same with the consumer state.
+    package func checkpoint(consumers: [UInt8]?) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.append(littleEndian: Self.checkpointVersion, bytes: 1)
         for number in [appliedIndex, kept.after, kept.lastForgotten, lastID ?? 0, latestStamp.rawValue] {
             bytes.append(littleEndian: number, bytes: 8)
         }
-        bytes.append(littleEndian: UInt64(kept.others.count), bytes: 4)
-        for other in kept.others { bytes.append(littleEndian: other, bytes: 8) }
+        let isListed = kept.end - kept.after - kept.count <= Self.listedMax
+        let listed = isListed ? kept.others.flatMap(\.indexes) : []
+        bytes.append(littleEndian: UInt64(listed.count), bytes: 4)
+        for other in listed { bytes.append(littleEndian: other, bytes: 8) }
         bytes.append(littleEndian: UInt64(retentions.count), bytes: 4)
         for retention in retentions {
             bytes.append(littleEndian: retention.since, bytes: 8)
             bytes.append(retention.policy)
         }
-        return bytes + revocationsSection
+        if !isListed {
+            var bitmap: [UInt8] = []
+            for block in kept.others {
+                bitmap.append(littleEndian: block.start)
+                bitmap.append(littleEndian: block.bits)
+            }
+            bytes.append(section: bitmap, tag: Self.bitmapTag)
+        }
+        appendSections(consumers: consumers, to: &bytes)
+        return bytes
     }
 
     /// Reads what `encodedAsCheckpoint` writes.
-    package init(checkpoint bytes: [UInt8]) throws(ByteCodingError) {
+    package init(checkpoint bytes: [UInt8], consumers: SectionReader = { _ in }) throws(ByteCodingError) {
         var reader = ByteReader(bytes[...])
         let version = try reader.number(bytes: 1)
         guard version == Self.checkpointVersion else {
@@ -117,26 +142,52 @@ extension Broker {
         let lastForgotten = try reader.number(bytes: 8)
         let last = try reader.number(bytes: 8)
         let stamp = try reader.number(bytes: 8)
-        var others: [UInt64] = []
-        for _ in 0..<(try reader.number(bytes: 4)) { others.append(try reader.number(bytes: 8)) }
+        var others: [RetainedMessages.Block] = []
+        for _ in 0..<(try reader.number(bytes: 4)) { others.add(try reader.number(bytes: 8)) }
         var retentions: [Retention] = []
         for _ in 0..<(try reader.number(bytes: 4)) {
             retentions.append(Retention(since: try reader.number(bytes: 8), policy: try reader.policy()))
         }
         var revocations = RevocationList()
         try reader.readExtensions { tag, reader throws(ByteCodingError) in
-            if tag == Self.revocationsTag { revocations = try RevocationList(from: &reader) }
-            return tag == Self.revocationsTag
+            switch tag {
+            case Self.revocationsTag: revocations = try RevocationList(from: &reader)
+            case Self.consumersTag: try consumers(try reader.section())
+            case Self.bitmapTag:
+                var bitmap = ByteReader(try reader.section())
+                while !bitmap.isAtEnd {
+                    others.append(try .init(start: bitmap.number(bytes: 8), bits: bitmap.number(bytes: 8)))
+                }
+            default: return false
+            }
+            return true
         }
-        guard after <= applied, UInt64(others.count) <= applied - after else {
+        guard let kept = RetainedMessages(after: after, lastForgotten: lastForgotten, end: applied, others: others)
+        else {
             throw ByteCodingError("the checkpoint is corrupt")
         }
         self.init(
-            kept: RetainedMessages(after: after, lastForgotten: lastForgotten, end: applied, others: others),
+            kept: kept,
             lastID: last == 0 ? nil : last,
             stamp: HybridTimestamp(rawValue: stamp),
             retentions: retentions,
             revocations: revocations
         )
+    }
+}
+
+extension [UInt8] {
+    fileprivate mutating func append(section: [UInt8], tag: UInt64) {
+        append(littleEndian: tag, bytes: 1)
+        append(littleEndian: UInt32(section.count))
+        self += section
+    }
+}
+
+extension ByteReader {
+    /// The bytes of the section whose tag and length were just read.
+    fileprivate mutating func section() throws(ByteCodingError) -> ArraySlice<UInt8> {
+        position -= 4
+        return try take(Int(try number(bytes: 4)))
     }
 }

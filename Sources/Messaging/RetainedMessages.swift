@@ -1,60 +1,94 @@
-/// Counts the retained messages. Ids are log indexes and most entries are messages, so only the others are recorded.
+/// Counts the retained messages. Ids are log indexes, so it only records the other entries, in a sparse bitmap.
 struct RetainedMessages: Hashable, Sendable {
+    /// 64 entries, at least one of which is not a message.
+    struct Block: Hashable, Sendable {
+        /// A multiple of 64.
+        var start: UInt64
+        /// Bit `n` is set if entry `start + n` is retained and is not a message.
+        var bits: UInt64
+
+        var count: UInt64 { UInt64(bits.nonzeroBitCount) }
+        var indexes: [UInt64] { (0..<64).filter { bits >> $0 & 1 == 1 }.map { start + $0 } }
+
+        /// The part of the block up to `index`, which must not be before `start`.
+        func prefix(through index: UInt64) -> Block { Block(start: start, bits: bits & ~(~1 << (index - start))) }
+    }
+
     /// Entries up to this one are no longer kept.
     private(set) var after: UInt64
     /// The last message among them; 0 if there was none.
     private(set) var lastForgotten: UInt64
     /// The last entry.
     private(set) var end: UInt64
-    /// The entries after `after` that are no messages, in their order.
-    private(set) var others: [UInt64]
+    private(set) var others: [Block] = []
+    private(set) var count: UInt64 = 0
+    /// The id of the first message; nil if there is none.
+    private(set) var first: UInt64?
 
-    init(after: UInt64 = 0, lastForgotten: UInt64 = 0, end: UInt64? = nil, others: [UInt64] = []) {
-        self.after = after
-        self.lastForgotten = lastForgotten
-        self.end = end ?? after
-        self.others = others
+    init(after: UInt64 = 0, lastForgotten: UInt64 = 0) {
+        (self.after, self.lastForgotten, end) = (after, lastForgotten, after)
     }
 
-    var count: UInt64 { end - after - UInt64(others.count) }
-
-    /// The id of the first message; nil if there is none.
-    var first: UInt64? {
-        var first = after + 1
-        for other in others {
-            guard other == first else { break }
-            first += 1
-        }
-        return first <= end ? first : nil
+    /// Returns nil if the blocks do not fit between `after` and `end`.
+    init?(after: UInt64, lastForgotten: UInt64, end: UInt64, others: [Block]) {
+        let otherCount = others.reduce(0) { $0 + $1.count }
+        guard after <= end, end <= Int64.max, otherCount <= end - after else { return nil }
+        self.init(after: after, lastForgotten: lastForgotten)
+        (self.end, self.others, count) = (end, others, end - after - otherCount)
+        first = message(skipping: 0)
     }
 
     mutating func add(isMessage: Bool) {
         end += 1
-        if !isMessage { others.append(end) }
+        guard isMessage else { return others.add(end) }
+        count += 1
+        if first == nil { first = end }
     }
 
     /// - Parameter index: an entry that was added, or one before.
     mutating func forget(through index: UInt64) {
         guard index > after else { return }
-        let gone = others.prefix { $0 <= index }
-        var last = index
-        for other in gone.reversed() {
-            guard other == last else { break }
-            last -= 1
-        }
-        if last > after { lastForgotten = last }
-        others.removeFirst(gone.count)
+        let gone = count(through: index)
+        if gone > 0, let last = message(skipping: gone - 1) { lastForgotten = last }
+        first = message(skipping: gone)
+        others.removeFirst(others.prefix { $0.start <= index && $0.prefix(through: index) == $0 }.count)
+        if let block = others.first, block.start <= index { others[0].bits ^= block.prefix(through: index).bits }
+        count -= gone
         after = index
     }
 
     /// The last entry that must go so that at most `limit` messages are left.
     func excess(over limit: UInt64) -> UInt64 {
         guard count > limit else { return after }
-        var last = end - limit
-        for other in others.reversed() {
-            guard other > last else { break }
-            last -= 1
+        return message(skipping: count - limit).map { $0 - 1 } ?? end
+    }
+
+    func first(after index: UInt64) -> UInt64? { index <= after ? first : message(skipping: count(through: index)) }
+
+    private func count(through index: UInt64) -> UInt64 {
+        others.prefix { $0.start <= index }.reduce(index - after) { $0 - $1.prefix(through: index).count }
+    }
+
+    /// The id of the message that follows the first `skipped` ones.
+    private func message(skipping skipped: UInt64) -> UInt64? {
+        guard skipped < count else { return nil }
+        var id = after + 1 + skipped
+        for block in others {
+            guard block.start <= id else { break }
+            if id + block.count > block.start + 63 {
+                id += block.count
+            } else {
+                for other in block.indexes where other <= id { id += 1 }
+            }
         }
-        return last
+        return id
+    }
+}
+
+extension [RetainedMessages.Block] {
+    /// Adds an index that is greater than all others.
+    mutating func add(_ index: UInt64) {
+        if last?.start != index & ~63 { append(Element(start: index & ~63, bits: 0)) }
+        self[count - 1].bits |= 1 << (index & 63)
     }
 }

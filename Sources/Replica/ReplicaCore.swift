@@ -46,10 +46,8 @@ package final class ReplicaCore: ReplicaComponent {
         wall: Int64
     ) throws {
         let base = try Snapshot(directory: directory)
-        var broker = try base.map { try Broker(base: $0.state) } ?? Broker()
-        if let checkpoint = Self.checkpoint(in: directory), checkpoint.appliedIndex >= broker.appliedIndex {
-            broker = checkpoint
-        }
+        let state = try ReplicatedState(directory: directory)
+        let broker = state.broker
         let restored = try RestoredState(
             directory: directory,
             cluster: cluster,
@@ -73,20 +71,12 @@ package final class ReplicaCore: ReplicaComponent {
         disk = DiskSpaceMonitor(peers: peers)
         keys = KeyTracker(context, applied: restored.applied)
         retention = RetentionController(context, clock: clock)
-        applier = LogApplier(broker, clock: clock, keys: keys, retention: retention)
+        applier = LogApplier(state, clock: clock, keys: keys, retention: retention)
         requests = RequestCoordinator(applier: applier, peers: peers, disk: disk)
         members = MembershipMonitor(requests)
         receiver = RPCReceiver(clock: clock, peers: peers, disk: disk, members: members)
         clock.merge(max(broker.latestStamp, latest ?? .zero))
         peers.updateChannels(to: context.node.peers)
-    }
-
-    /// The state machine as this node last saved it, if its log still matches.
-    private static func checkpoint(in directory: DataDirectory) -> Broker? {
-        guard let checkpoint = directory.recovered.checkpoint, let broker = try? Broker(checkpoint: checkpoint.state),
-            broker.appliedIndex == checkpoint.entry.index.rawValue
-        else { return nil }
-        return broker
     }
 
     /// Campaigns at once: the node has just formed its cluster.
@@ -116,7 +106,9 @@ package final class ReplicaCore: ReplicaComponent {
         case .promote(let promotion, let completion): requests.promote(promotion, completion)
         case .retain(let policy, let completion): requests.retain(policy, completion)
         case .revoke(let revocation, let completion): requests.revoke(revocation, completion)
-        case .inboundRPC(let request): receiver.receive(request, isLogSynced: promises.isDurable)
+        case .inboundRPC(let request):
+            if let snapshot = request.snapshot { applier.receivedSnapshots.append(snapshot) }
+            receiver.receive(request, isLogSynced: promises.isDurable)
         case .rpcCompletion(let report): peers.receive(report)
         case .inboundReply(let answer): peers.receive(answer)
         case .connectionRefused(let peer): peers.recordRefused(peer)
@@ -135,11 +127,13 @@ package final class ReplicaCore: ReplicaComponent {
     package func endTurn() {
         if now >= nodeDeadline { context.step(.deadline) }
         advance()
+        if !applier.receivedSnapshots.isEmpty { applier.receivedSnapshots = [] }
+        disk.update(for: applier.state)
         if health.isIntact { keys.loadIfNeeded() }
         requests.hold(keys.checkLeadership())
         if clock.check() { drainReady() }
         if members.check() { drainReady() }
-        if retention.check(applier.broker, isInstallingSnapshot: applier.isInstallingSnapshot) { drainReady() }
+        if retention.check(applier.state, isInstallingSnapshot: applier.isInstallingSnapshot) { drainReady() }
         if requests.retryHeld() { advance() }
         requests.endTurn()
         checkHistory()
@@ -220,7 +214,8 @@ package final class ReplicaCore: ReplicaComponent {
                 shell.begin(.readEntries(read))
             case .requestFromBase(let term, let peer):
                 guard peers.channels[peer] != nil else { continue }
-                shell.begin(.readBase(term: term, to: peer, epoch: epoch))
+                let isWitness = node.membership[peer]?.kind == .witness
+                shell.begin(.readBase(term: term, to: peer, epoch: epoch, forWitness: isWitness))
             }
         }
     }
@@ -228,15 +223,19 @@ package final class ReplicaCore: ReplicaComponent {
     private func receive(_ outcome: DiskWork.Outcome) {
         switch outcome {
         case .send(let request, let peer, let epoch): peers.send(request, to: peer, in: epoch, isFromDisk: true)
+        case .sendToWitness(let request, let peer, let epoch):
+            // A node that stores messages may have taken the witness's name meanwhile.
+            if node.membership[peer]?.kind == .witness { receive(.send(request, to: peer, epoch: epoch)) }
         case .notSent(let peer, let reason):
             shell.log(.debug, "skipped replication to a peer", ["peer": "\(peer)", "reason": "\(reason)"])
             context.step(.undelivered(to: peer, lane: .append))
         case .deferredInput(let input): handle(input)
         case .keys(let earlier): keys.loaded(earlier)
         case .keysMissing(let last): keys.retryLoad(through: last)
-        case .excess(let last): retention.forget(through: last, applier.broker)
+        case .excess(let last): retention.forget(through: last, applier.state)
         case .trimmed:
             retention.logTrimmed()
+            disk.renewReserve()
             applier.updateLogStart()
         case .nothing: break
         case .failed(let reason): context.fail(reason)

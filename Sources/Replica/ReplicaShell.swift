@@ -1,3 +1,4 @@
+package import Consumers
 package import Messaging
 package import Raft
 package import Storage
@@ -29,6 +30,9 @@ package protocol ReplicaShell: AnyObject {
 
     /// Publishes the applied revocations.
     func enforce(_ revocations: RevocationList)
+
+    /// Publishes the ids of deleted messages, which readers skip.
+    func hide(_ deleted: IDSet)
 
     /// Says how far entries are applied.
     ///

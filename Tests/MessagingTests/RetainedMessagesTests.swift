@@ -13,7 +13,7 @@ final class RetainedMessagesTests: XCTestCase {
     }
 
     func testCountsAsIfEachWereLookedAt() {
-        for seed in 1...200 as ClosedRange<UInt64> {
+        for seed in 1...40 as ClosedRange<UInt64> {
             var state = seed
             func draw(_ count: UInt64) -> UInt64 {
                 state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
@@ -21,24 +21,36 @@ final class RetainedMessagesTests: XCTestCase {
             }
             var kept = RetainedMessages()
             var model = Model()
-            for _ in 0..<100 {
-                if draw(8) == 0, kept.end > 0 {
+            for _ in 0..<400 {
+                if draw(seed * 4) == 0, kept.end > 0 {
                     let last = draw(kept.end) + 1
                     kept.forget(through: last)
                     model.after = max(model.after, last)
                 } else {
-                    let isMessage = draw(3) > 0
+                    let isMessage = draw(3) > 0 && kept.end / 70 != seed % 8
                     kept.add(isMessage: isMessage)
                     model.entries.append((kept.end, isMessage))
                 }
                 XCTAssertEqual(kept.count, UInt64(model.kept.count), "seed \(seed)")
                 XCTAssertEqual(kept.first, model.kept.first, "seed \(seed)")
                 XCTAssertEqual(kept.lastForgotten, model.lastForgotten, "seed \(seed)")
+                let index = draw(kept.end + 1)
+                XCTAssertEqual(kept.first(after: index), model.kept.first { $0 > index }, "seed \(seed)")
                 let limit = draw(12) + 1
                 var trimmed = kept
                 trimmed.forget(through: kept.excess(over: limit))
                 XCTAssertEqual(trimmed.count, min(kept.count, limit), "seed \(seed)")
             }
         }
+    }
+
+    func testACheckpointTakesTwoBitsPerEntry() throws {
+        var broker = Broker()
+        for index in 1...64_000 as ClosedRange<UInt64> {
+            if index % 3 == 0 { broker.recordMessage(at: index) } else { broker.advance(to: index, stamp: .zero) }
+        }
+        broker.apply(.forget(through: 1000), at: 64_001)
+        XCTAssertLessThan(broker.encodedAsCheckpoint.count, 16_000)
+        XCTAssertEqual(try Broker(checkpoint: broker.encodedAsCheckpoint), broker)
     }
 }

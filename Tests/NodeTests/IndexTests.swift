@@ -1,3 +1,4 @@
+import Consumers
 import Foundation
 import MessageIndex
 import Messaging
@@ -58,6 +59,39 @@ final class IndexTests: XCTestCase {
         try FileManager.default.removeItem(atPath: directory + "/obstacle")
         try FileManager.default.createDirectory(atPath: directory + "/obstacle", withIntermediateDirectories: true)
         try cluster?.eventually("the view is made, though nothing is written") { feeder.position == last ? true : nil }
+    }
+
+    func testPagesAndCountsSkipDeletedMessagesWhereverTheyAreFound() throws {
+        let log = try makeLog()
+        let (cluster, last) = (try XCTUnwrap(cluster), log.summary.last.index)
+        let store = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
+        let feeder = feeder(log, store)
+        let reader = reader(log, feeder)
+        var deleted = IDSet()
+        deleted.insert(last.rawValue)
+        deleted.insert(last.rawValue - 2)
+        reader.hide(deleted)
+        func count(_ recipient: String?, limit: Int = 9) throws -> Int {
+            let (filter, end) = (MessageFilter(recipient: recipient), last.rawValue)
+            return try cluster.wait { reader.count(filter, after: end - 4, through: end, limit: limit, completion: $0) }
+                .get()
+        }
+        func check(_ source: String) throws {
+            XCTAssertEqual(try [count(nil), count("carol"), count("bob"), count(nil, limit: 1)], [2, 2, 0, 1], source)
+            XCTAssertEqual(try page(reader, after: last.rawValue - 1, through: last).get().messages, [], source)
+        }
+        try check("log")
+        feeder.start()
+        feeder.advance(to: last)
+        try cluster.eventually("the index is built") { feeder.position == last ? true : nil }
+        feeder.stop()
+        try check("index in memory")
+        try store.write()
+        try check("index on disk")
+        XCTAssertThrowsError(try cluster.wait { reader.message(id: last.rawValue, completion: $0) }.get())
+        var replay = MessageQuery(after: last.rawValue - 1, through: last.rawValue, limit: 1)
+        replay.withExpired = true
+        XCTAssertEqual(try cluster.wait { reader.page(replay, completion: $0) }.get().messages.count, 1)
     }
 
     /// One with more in it than is read for one page, all but the last message for others than bob.

@@ -1,3 +1,4 @@
+import Consumers
 import Messaging
 import Raft
 import SimulatedDisk
@@ -23,6 +24,7 @@ final class RecordingShell: ReplicaShell {
     func ask(whoIsAt url: String) {}
     var wantsMessages: Bool { false }
     func advance(to index: UInt64, _ messages: [Message]?) { revokedAtAdvance = revocations }
+    func hide(_ deleted: IDSet) {}
     func enforce(_ revocations: RevocationList) { self.revocations = revocations }
     func forget(through id: UInt64, upTo entry: LogIndex) {}
     var isClockSynchronized: Bool { true }

@@ -209,11 +209,11 @@ final class ReplicaCoreTests: XCTestCase {
             replica.turn(write(replica, told))
             try replica.writeAll()
         }
-        replica.core.retention.forget(through: 3, replica.core.applier.broker)
+        replica.core.retention.forget(through: 3, replica.core.applier.state)
         XCTAssertEqual(replica.core.retention.proposed, 3)
         replica.core.requests.settle(.rejected(ReplicaContext.ownTicket, .transferring))
         XCTAssertEqual(replica.core.retention.proposed, 0)
-        replica.core.retention.forget(through: 3, replica.core.applier.broker)
+        replica.core.retention.forget(through: 3, replica.core.applier.state)
         replica.turn()
         try replica.writeAll()
         XCTAssertEqual(replica.core.applier.broker.keptAfter, 3)

@@ -184,7 +184,7 @@ final class RetentionCheckTests: XCTestCase {
                 in: directory,
                 of: cluster,
                 membership: membership,
-                broker: kept.broker
+                applied: ReplicatedState(kept.broker)
             )
             XCTAssertEqual(base.state, kept.brokers[Int(index.rawValue)].encodedAsBase, "at \(index)")
             XCTAssertEqual(base.entry, EntryID(term: 1, index: index))

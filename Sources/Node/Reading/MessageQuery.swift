@@ -19,7 +19,7 @@ package struct MessageQuery: Hashable, Sendable {
     package var limit: Int
     /// The page ends once its contents have this many bytes.
     package var bytesMax: Int
-    /// Whether to include expired messages that are still there.
+    /// Whether to include expired and deleted messages that are still in the log.
     package var withExpired = false
 
     /// Whether it is one of many pages for a client that follows messages. Such reads leave room for others.
@@ -72,7 +72,7 @@ package enum ReadFailure: Error, Sendable {
     case repairing
     /// The index of recipients and senders is being made, and much of the log is still to be read for it.
     case indexing
-    /// The message has expired.
+    /// The message has expired or was deleted.
     case expired(sender: String, recipient: String)
     /// The reason that the storage gave.
     case storage(String)

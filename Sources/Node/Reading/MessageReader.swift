@@ -1,3 +1,4 @@
+import Consumers
 import MessageIndex
 package import Messaging
 import Raft
@@ -9,7 +10,7 @@ import Synchronization
 /// thread may ask; a few threads of its own do the work.
 package final class MessageReader: Sendable {
     let log: SegmentedLog
-    private let view: BackgroundIndexer?
+    let view: BackgroundIndexer?
     private let pool: ReaderPool
     /// Called when an entry can't be read.
     private let onCorruption: @Sendable () -> Void
@@ -17,9 +18,10 @@ package final class MessageReader: Sendable {
     private let forgotten = Atomic<UInt64>(0)
     /// Every removed message up to this id is known to have expired.
     private let expired = Atomic<UInt64>(0)
+    private let deleted = Mutex(IDSet())
 
     private static let scanStep: UInt64 = 1024
-    private static let scanStepBytes = 4 << 20
+    static let scanStepBytes = 4 << 20
     /// The most messages that the index finds and one page then rejects, for example because of `since`.
     private static let unwantedMax = 5000
 
@@ -46,6 +48,11 @@ package final class MessageReader: Sendable {
 
     func forget(through id: UInt64) { forgotten.store(id, ordering: .releasing) }
 
+    func hide(_ ids: IDSet) { deleted.withLock { $0 = ids } }
+
+    /// Tells which messages are deleted as of now. Take it before `floor`: retention drops ids from the set.
+    var isDeleted: @Sendable (UInt64) -> Bool { { [ids = deleted.withLock { $0 }] in ids.contains($0) } }
+
     /// Records whether the removed messages had all expired, in which case no reader has missed them. That is certain
     /// only if the cluster never had a retention policy.
     func classifyRemovals(in broker: Broker) {
@@ -57,14 +64,15 @@ package final class MessageReader: Sendable {
     }
 
     /// No entry up to here can be read.
-    private var floor: UInt64 { max(log.summary.base.index.rawValue, forgottenThrough) }
+    var floor: UInt64 { max(log.summary.base.index.rawValue, forgottenThrough) }
 
     /// Reads one message; nil where no message is kept with this id.
     package func message(id: UInt64, completion: @escaping @Sendable (Result<Message?, ReadFailure>) -> Void) {
         read(completion) { [self] in
+            let isDeleted = self.isDeleted(id)
             guard id > floor, id <= log.summary.last.index.rawValue else { return nil }
             let message = try entry(at: id).flatMap(Self.message)
-            if let message, message.hasExpired(at: time.now) {
+            if let message, message.hasExpired(at: time.now) || isDeleted {
                 throw ReadFailure.expired(sender: message.sender, recipient: message.recipient)
             }
             return message
@@ -109,6 +117,7 @@ package final class MessageReader: Sendable {
 
     private func page(_ query: MessageQuery) throws -> QueryResult {
         var page = PageBuilder(query: query, now: time.now)
+        if !query.withExpired { page.isDeleted = isDeleted }
         let view = query.filter.namesParty ? view : nil
         let indexed = view?.position.rawValue ?? 0
         switch query.order {
@@ -151,7 +160,7 @@ package final class MessageReader: Sendable {
             guard query.order == .ascending || remaining.upperBound <= indexed else { return true }
             let known = remaining.lowerBound...min(remaining.upperBound, indexed)
             let wanted = query.limit - page.messages.count + 1
-            let search = IndexQuery(
+            var search = IndexQuery(
                 recipient: query.filter.recipient?.text,
                 sender: query.filter.sender?.text,
                 after: known.lowerBound - 1,
@@ -160,6 +169,7 @@ package final class MessageReader: Sendable {
                 limit: wanted,
                 now: query.withExpired ? nil : page.now
             )
+            search.isDeleted = page.isDeleted
             guard let matches = try? feeder.view.search(search) else {
                 feeder.recheck()
                 return true

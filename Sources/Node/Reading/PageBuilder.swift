@@ -4,6 +4,7 @@ import Messaging
 struct PageBuilder {
     let query: MessageQuery
     let now: Timestamp
+    var isDeleted: @Sendable (UInt64) -> Bool = { _ in false }
     private(set) var messages: [Message] = []
     /// The ids that are not checked yet; nil once all are.
     private(set) var remaining: ClosedRange<UInt64>?
@@ -21,7 +22,7 @@ struct PageBuilder {
     }
 
     func wants(_ message: Message) -> Bool {
-        query.filter.fits(message) && (query.withExpired || !message.hasExpired(at: now))
+        query.filter.fits(message) && (query.withExpired || !message.hasExpired(at: now)) && !isDeleted(message.id)
     }
 
     /// Adds a message that matches. If the page is full, it is done, and there is more.

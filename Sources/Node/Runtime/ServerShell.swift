@@ -1,3 +1,4 @@
+import Consumers
 import HTTPClient
 import Logging
 import Messaging
@@ -74,7 +75,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
         switch work {
         case .readEntries, .readBase: entriesQueue.async(run)
         case .persistBoot: startsQueue.async(run)
-        case .readKeys, .findExcess, .trim: choresQueue.async(run)
+        case .readKeys, .findExcess, .trim, .reserveSpace: choresQueue.async(run)
         }
     }
 
@@ -93,6 +94,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
     /// Has clients go on elsewhere, or here again, with ids of the new epoch.
     func restartStreams() { feed.cutOff() }
 
+    func hide(_ deleted: IDSet) { reader.hide(deleted) }
     func enforce(_ list: RevocationList) { revocations.publish(list) }
 
     func advance(to index: UInt64, _ messages: [Message]?) {

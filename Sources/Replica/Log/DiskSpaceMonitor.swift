@@ -1,3 +1,4 @@
+import Consumers
 package import Raft
 package import Storage
 
@@ -10,6 +11,15 @@ package final class DiskSpaceMonitor: ReplicaComponent {
     /// When a write was last refused for lack of space. Smaller writes may still fit.
     package private(set) var lastRefusal: Instant?
     private var nextTransfer = Instant.zero
+    /// Space that messages leave free for acknowledgements, without which `keep` consumers could never release any.
+    private var recordHeadroom = 0
+    /// The largest snapshot that space was reserved for.
+    private var reservedStateBytes = 0
+
+    /// 16 MiB of disk space, because proposals may use half of it.
+    private static let keepHeadroom = 8 << 20
+    /// The usual reserve file covers a snapshot of this size.
+    private static let smallStateBytes = 256 << 10
 
     init(peers: RPCSender) {
         (context, self.peers, diskSpace) = (peers.context, peers, peers.context.directory.diskSpace)
@@ -25,12 +35,23 @@ package final class DiskSpaceMonitor: ReplicaComponent {
         self.diskSpace = diskSpace
     }
 
+    func update(for state: ReplicatedState) {
+        guard state.hasRecords else { return }
+        recordHeadroom = state.consumers.hasKeepingConsumer ? Self.keepHeadroom : 0
+        guard state.consumerBytes > max(reservedStateBytes, Self.smallStateBytes) else { return }
+        reservedStateBytes = state.consumerBytes / 4 * 5
+        renewReserve()
+    }
+
+    /// Also called after a trim, which may have used up the reserve.
+    func renewReserve() { if reservedStateBytes > 0 { shell.begin(.reserveSpace(stateBytes: reservedStateBytes)) } }
+
     /// Whether this node and enough other voters have room on their disks for a write to be committed.
-    package var hasSpaceForClients: Bool { hasSpace(for: 0) }
+    package var hasSpaceForClients: Bool { hasSpace(for: recordHeadroom) }
 
     /// Includes writes in flight: one that lacks disk space would block the entries that free it.
     func hasSpace(for write: ClientWrite) -> Bool {
-        hasSpace(for: write.payloads.reduce(node.uncommittedBytes) { $0 + $1.count + Entry.overhead })
+        hasSpace(for: write.payloads.reduce(node.uncommittedBytes + recordHeadroom) { $0 + $1.count + Entry.overhead })
     }
 
     /// Whether a proposal that ends with a record fits.
@@ -46,6 +67,7 @@ package final class DiskSpaceMonitor: ReplicaComponent {
     /// Records that a write did not fit. Returns a voter to transfer leadership to, if that one has the space.
     func recordRefusal(bytes: Int) -> NodeID? {
         lastRefusal = now
+        let bytes = bytes + recordHeadroom
         guard !hasLocalSpace(for: node.uncommittedBytes + bytes), now >= nextTransfer else { return nil }
         let successor = node.membership.voters.first { voter in
             voter.kind == .voter && voter.id != context.identity.id

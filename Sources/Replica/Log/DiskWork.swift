@@ -1,4 +1,3 @@
-package import Messaging
 package import Raft
 package import Storage
 
@@ -7,7 +6,7 @@ package enum DiskWork: Sendable {
     /// Reads entries that are no longer in memory, for a peer that lags.
     case readEntries(EntriesToRead)
     /// Reads the state that the log goes on from, for a peer whose log ends before it.
-    case readBase(term: Term, to: NodeID, epoch: Epoch)
+    case readBase(term: Term, to: NodeID, epoch: Epoch, forWitness: Bool)
     /// Records a member's latest start, and then hears what the member sent.
     case persistBoot(Membership.Member, BootHistory, thenHandle: ReplicaInput)
     /// Reads the idempotency keys of what was applied before this process began.
@@ -15,11 +14,15 @@ package enum DiskWork: Sendable {
     /// Finds out which messages the cluster no longer wants to keep.
     case findExcess(RetentionCheck)
     /// Lets the log begin after this entry, which is applied.
-    case trim(to: LogIndex, of: ClusterID, Membership, Broker)
+    case trim(to: LogIndex, of: ClusterID, Membership, ReplicatedState)
+    /// Reserves the disk space that a trim needs for its snapshot.
+    case reserveSpace(stateBytes: Int)
 
     /// The result of the work.
     package enum Outcome: Sendable {
         case send(RPCRequest, to: NodeID, epoch: Epoch)
+        /// A snapshot without the consumer state.
+        case sendToWitness(RPCRequest, NodeID, epoch: Epoch)
         /// Nothing was sent to the peer: what it needs is gone, or can't be read.
         case notSent(to: NodeID, reason: String)
         indirect case deferredInput(ReplicaInput)
@@ -63,21 +66,27 @@ extension DiskWork {
     private func attempt(in directory: DataDirectory) throws -> Outcome {
         switch self {
         case .readEntries(let wanted): return try Self.read(wanted, from: directory.log)
-        case .readBase(let term, let peer, let epoch):
-            guard let snapshot = try Snapshot(directory: directory) else {
+        case .readBase(let term, let peer, let epoch, let forWitness):
+            guard var snapshot = try Snapshot(directory: directory) else {
                 return .failed("the snapshot of the compacted log is missing")
             }
-            return .send(.installSnapshot(InstallSnapshot(term: term, snapshot: snapshot)), to: peer, epoch: epoch)
+            if forWitness { snapshot.state = try ReplicatedState.withoutConsumers(snapshot.state) }
+            let request = RPCRequest.installSnapshot(InstallSnapshot(term: term, snapshot: snapshot))
+            return forWitness ? .sendToWitness(request, peer, epoch: epoch) : .send(request, to: peer, epoch: epoch)
         case .persistBoot(let member, let boots, let input):
             _ = try directory.persistPeer(member, boots)
             return .deferredInput(input)
         case .readKeys(let last): return .keys(try KeyTable.read(from: directory.log, through: last))
         case .findExcess(let check): return .excess(try check.excess())
-        case .trim(let index, let cluster, let membership, let broker):
+        case .trim(let index, let cluster, let membership, let state):
+            guard !directory.shouldDelayTrim(through: index, stateBytes: state.consumerBytes) else { return .trimmed }
             try directory.trim(
-                to: try StoredSnapshot(at: index, in: directory, of: cluster, membership: membership, broker: broker)
+                to: try StoredSnapshot(at: index, in: directory, of: cluster, membership: membership, applied: state)
             )
             return .trimmed
+        case .reserveSpace(let bytes):
+            try directory.reserveSpace(forSnapshotOf: bytes)
+            return .nothing
         }
     }
 
@@ -116,6 +125,7 @@ extension DiskWork {
         case .findExcess: return .excess(nil)
         // A snapshot has replaced the log, or the trim is tried again later.
         case .trim: return isFinal ? .failed("log compaction failed: \(error)") : .trimmed
+        case .reserveSpace: return isFinal ? .failed("can't reserve disk space: \(error)") : .nothing
         }
     }
 }

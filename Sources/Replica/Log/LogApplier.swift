@@ -1,3 +1,4 @@
+package import Consumers
 package import Messaging
 import Raft
 import Storage
@@ -8,26 +9,30 @@ package final class LogApplier: ReplicaComponent {
     let clock: ClockMonitor
     let keys: KeyTracker
     let retention: RetentionController
-    package private(set) var broker: Broker
+    package private(set) var state: ReplicatedState
+    /// The snapshots that arrived in this turn. The Raft node may decide to install one.
+    var receivedSnapshots: [DecodedSnapshot] = []
     /// Everything up to here may be applied.
     private(set) var applicable: LogIndex
     private(set) var checkpoints: CheckpointSchedule
     /// A snapshot from the primary. It replaces the state once the write with this token is durable.
-    private var installing: (token: PersistToken, last: LogIndex, broker: Broker)?
+    private var installing: (token: PersistToken, last: LogIndex, state: ReplicatedState)?
     /// Whether the next entry is corrupt.
     private var awaitsRepair = false
     private var lastAppliedAt = Instant.zero
     /// The entry that the log begins after, as last reported to the Raft node.
     private var logStart: LogIndex
 
-    init(_ broker: Broker, clock: ClockMonitor, keys: KeyTracker, retention: RetentionController) {
-        (context, self.broker, self.clock, self.keys, self.retention) = (clock.context, broker, clock, keys, retention)
-        (applicable, logStart) = (LogIndex(broker.appliedIndex), context.directory.log.summary.base.index)
+    init(_ state: ReplicatedState, clock: ClockMonitor, keys: KeyTracker, retention: RetentionController) {
+        (context, self.state, self.clock, self.keys, self.retention) = (clock.context, state, clock, keys, retention)
+        (applicable, logStart) = (LogIndex(state.broker.appliedIndex), context.directory.log.summary.base.index)
         checkpoints = CheckpointSchedule(entriesMax: context.settings.tuning.checkpointEntriesMax)
         enforceRetention()
         publish(nil)
     }
 
+    package var broker: Broker { @inline(__always) _read { yield state.broker } }
+    package var consumers: ConsumerState { @inline(__always) _read { yield state.consumers } }
     package var isInstallingSnapshot: Bool { installing != nil }
     var hasBacklog: Bool { installing == nil && !awaitsRepair && broker.appliedIndex < applicable.rawValue }
 
@@ -42,13 +47,22 @@ package final class LogApplier: ReplicaComponent {
     /// Revocations go first, so that no reader gets a message that was sent after its token was revoked.
     private func publish(_ messages: [Message]?) {
         shell.enforce(broker.revocations)
+        var messages = messages
+        if state.hasRecords {
+            let deleted = consumers.deleted
+            shell.hide(deleted)
+            // A node that catches up may apply a message and its deletion in one turn.
+            if !deleted.isEmpty { messages?.removeAll { deleted.contains($0.id) } }
+        }
         shell.advance(to: broker.appliedIndex, messages)
     }
 
     /// Applies one turn's share, and reports writes that waited for an applied key. Returns false on a fatal error.
     func applyBacklog(unblocked: ([ClientWrite]) -> Void) -> Bool {
         guard hasBacklog else {
-            if checkpoints.hasNews, now.since(lastAppliedAt) >= settings.tuning.checkpointQuiet {
+            if checkpoints.hasNews,
+                now.since(lastAppliedAt) >= checkpoints.idleTime(usual: settings.tuning.checkpointQuiet)
+            {
                 saveCheckpoint()
             }
             return true
@@ -67,6 +81,7 @@ package final class LogApplier: ReplicaComponent {
                 if let message = try apply(entry, isWanted: news != nil, unblocked) { news?.append(message) }
                 context.observer?.applied(entry)
             }
+            checkpoints.stateBytes = state.consumerBytes
             if checkpoints.isDue { saveCheckpoint() }
         } catch let error as StorageError where error.isCorruption {
             awaitsRepair = true
@@ -84,29 +99,20 @@ package final class LogApplier: ReplicaComponent {
     /// - Parameter isWanted: whether anybody wants the message; if not, its content is not decoded.
     private func apply(_ entry: Entry, isWanted: Bool, _ unblocked: ([ClientWrite]) -> Void) throws -> Message? {
         checkpoints.add(entry)
-        switch entry.kind {
-        // A witness has no messages, so it skips what they would change.
-        case .command where entry.payloadElsewhere: broker.recordMessage(at: entry.index.rawValue)
-        case .command:
+        if entry.kind.holdsClientData, !entry.payloadElsewhere {
             unblocked(try keys.apply(entry))
-            guard isWanted else {
-                broker.recordMessage(at: entry.index.rawValue, stamp: try Command.messageStamp(of: entry.payload))
-                return nil
+            if isWanted, entry.kind == .command {
+                return state.broker.apply(try Command(payload: entry.payload), at: entry.index.rawValue)
             }
-            return broker.apply(try Command(payload: entry.payload), at: entry.index.rawValue)
-        case .record:
-            if !entry.payloadElsewhere { unblocked(try keys.apply(entry)) }
-            broker.advance(to: entry.index.rawValue, stamp: Command.stamp(of: entry.payload) ?? .zero)
+        }
+        try state.apply(entry)
+        switch entry.kind {
         case .directive:
-            let directive = try Directive(payload: entry.payload)
-            broker.apply(directive, at: entry.index.rawValue)
-            if case .revoke = directive { break }
+            if case .revoke = try Directive(payload: entry.payload) { break }
             enforceRetention()
             retention.directiveApplied()
-        case .membership:
-            broker.advance(to: entry.index.rawValue)
-            logMembership(after: entry)
-        case .noop: broker.advance(to: entry.index.rawValue)
+        case .membership: logMembership(after: entry)
+        case .command, .record, .noop: break
         }
         return nil
     }
@@ -120,7 +126,7 @@ package final class LogApplier: ReplicaComponent {
 
     /// After a snapshot, another part of the log may be kept.
     private func enforceRetention() {
-        keys.forget(through: broker.forgottenThrough)
+        keys.forget(through: broker.keptAfter)
         log.expectToKeep(broker.retention?.maxBytes)
         shell.forget(through: broker.forgottenThrough, upTo: LogIndex(broker.keptAfter))
         retention.warnIfOptionsDiffer(broker)
@@ -130,17 +136,18 @@ package final class LogApplier: ReplicaComponent {
         guard installing == nil, let (id, chain) = checkpoints.last,
             id.index.rawValue == broker.appliedIndex
         else { return }
-        context.directory.keepCheckpoint(at: id, chain: chain) { [broker] in broker.encodedAsCheckpoint }
+        context.directory.keepCheckpoint(at: id, chain: chain) { [state] in state.encodedAsCheckpoint }
         checkpoints.begin()
     }
 
     /// Notes that the snapshot will replace everything applied so far, once it has replaced the log on disk.
     func stage(_ snapshot: Snapshot, as token: PersistToken) {
         do {
-            let broker = try Broker(base: snapshot.state)
-            installing = (token: token, last: snapshot.last.index, broker: broker)
+            let decoded = receivedSnapshots.first { $0.last == snapshot.last } ?? DecodedSnapshot(snapshot)
+            let state = try decoded.state.get()
+            installing = (token: token, last: snapshot.last.index, state: state)
             // Readers must know what is missing before the log no longer has it.
-            shell.forget(through: broker.forgottenThrough, upTo: LogIndex(self.broker.keptAfter))
+            shell.forget(through: state.broker.forgottenThrough, upTo: LogIndex(broker.keptAfter))
             applicable = max(applicable, snapshot.last.index)
         } catch {
             context.fail("the primary's snapshot can't be read: \(error)")
@@ -153,7 +160,7 @@ package final class LogApplier: ReplicaComponent {
         guard let snapshot = installing, snapshot.token <= lastPersisted else { return }
         installing = nil
         logStart = snapshot.last
-        restore(from: snapshot.broker)
+        restore(from: snapshot.state)
         shell.log(
             .notice,
             "installed the primary's snapshot, because the entries that this node needed were compacted",
@@ -162,8 +169,8 @@ package final class LogApplier: ReplicaComponent {
     }
 
     /// Continues from this state, which covers every entry before it.
-    private func restore(from broker: Broker) {
-        self.broker = broker
+    private func restore(from state: ReplicatedState) {
+        self.state = state
         applicable = max(applicable, LogIndex(broker.appliedIndex))
         // What could not be read is behind this state now.
         awaitsRepair = false
@@ -182,12 +189,12 @@ package final class LogApplier: ReplicaComponent {
         context.step(.trimmed(through: base.entry, chain: base.chain))
         if broker.appliedIndex < base.entry.index.rawValue {
             do {
-                return restore(from: try Broker(base: base.state))
+                return restore(from: try ReplicatedState(base: base.state))
             } catch {
                 return context.fail("can't read the snapshot's state: \(error)")
             }
         }
-        broker.recordLogStart(after: base.entry.index.rawValue)
+        state.broker.recordLogStart(after: base.entry.index.rawValue)
         checkpoints.recordLogStart()
         if checkpoints.isDue { saveCheckpoint() }
         shell.log(.info, "deleted log segments", ["through": "\(base.entry.index)"])

@@ -18,3 +18,27 @@ extension Snapshot {
         }
     }
 }
+
+extension DataDirectory {
+    /// The snapshot for a peer that repairs its log. Nil if that depends on the peer's role, and the role is unknown.
+    package func base(for peer: MemberIdentity) throws -> StoredSnapshot? {
+        guard let base else { return nil }
+        var stripped = base
+        stripped.state = try ReplicatedState.withoutConsumers(base.state)
+        guard let member = try everyKnownMember().first(where: { $0.identity == peer }) else {
+            return stripped == base ? base : nil
+        }
+        return member.kind == .witness ? stripped : base
+    }
+}
+
+/// The state in a peer's snapshot. Decoding it can take longer than an election timeout, so the transport does that.
+final class DecodedSnapshot: Sendable {
+    let last: EntryID
+    let state: Result<ReplicatedState, ByteCodingError>
+
+    init(_ snapshot: Snapshot) {
+        last = snapshot.last
+        state = Result { () throws(ByteCodingError) in try ReplicatedState(base: snapshot.state) }
+    }
+}

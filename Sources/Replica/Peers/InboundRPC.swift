@@ -18,6 +18,7 @@ package struct InboundRPC: Sendable {
     /// The addresses that members named, if they differ from the listed ones; only from a removed node.
     package var addresses: [String: String]?
     package var respond: @Sendable (RPCDisposition) -> Void
+    private(set) var snapshot: DecodedSnapshot?
 
     package init(
         request: RPCRequest,
@@ -41,6 +42,7 @@ package struct InboundRPC: Sendable {
         self.url = url
         self.addresses = addresses
         self.respond = respond
+        if case .installSnapshot(let install) = request { snapshot = DecodedSnapshot(install.snapshot) }
     }
 }
 

@@ -56,7 +56,7 @@ package final class RPCReceiver: ReplicaComponent {
         if let commit = request.request.leaderCommit {
             primaryProgress.observe(commit, from: request.from.id, now: now)
         }
-        if let reason = reasonToRefuse(request.request, isLogSynced) { return request.respond(.unavailable(reason)) }
+        if let reason = reasonToRefuse(request, isLogSynced) { return request.respond(.unavailable(reason)) }
         let token = pending.wait(for: request, knowsBoot: request.recordedBoot == context.boots.latest)
         context.step(.request(request.request, from: request.from, epoch: request.epoch, token: token))
         if node.leader == request.from.id { leaderHeardAt = now }
@@ -64,8 +64,8 @@ package final class RPCReceiver: ReplicaComponent {
 
     /// Why to refuse a request before the node sees it; nil if the node may see it. Once it has, its promises would
     /// wait for a write that can't be done. The sender tries again.
-    private func reasonToRefuse(_ request: RPCRequest, _ isLogSynced: Bool) -> String? {
-        switch request {
+    private func reasonToRefuse(_ request: InboundRPC, _ isLogSynced: Bool) -> String? {
+        switch request.request {
         case .appendEntries(let append):
             // Votes and entries are written in order, so entries without room would keep this node from voting.
             let messages = append.entries.filter { $0.kind.holdsClientData }
@@ -73,10 +73,10 @@ package final class RPCReceiver: ReplicaComponent {
             // A write under way takes room that is not counted yet.
             let isSpaceKnown = disk.diskSpace.acceptsProposals || isLogSynced
             return bytes == 0 || isSpaceKnown && disk.diskSpace.fits(bytes) ? nil : "this node's disk is full"
-        case .installSnapshot(let install):
+        case .installSnapshot:
             // Checked before the snapshot replaces this node's log, not after.
             do {
-                _ = try Broker(base: install.snapshot.state)
+                _ = try request.snapshot?.state.get()
                 return nil
             } catch {
                 return "can't read the snapshot: \(error)"

@@ -1,5 +1,4 @@
-import Coding
-package import Messaging
+import Messaging
 package import Raft
 package import Storage
 
@@ -9,21 +8,25 @@ extension StoredSnapshot {
     /// - Parameters:
     ///   - index: the entry, in the log of this directory.
     ///   - membership: the membership after that entry.
-    ///   - broker: the state after all that is applied.
+    ///   - applied: the state after all that is applied.
     /// - Throws: `StorageError` if the log can't be read, or no longer has the entry.
     package init(
         at index: LogIndex,
         in directory: DataDirectory,
         of cluster: ClusterID,
         membership: Membership,
-        broker: Broker
-    ) throws(StorageError) {
+        applied: ReplicatedState
+    ) throws {
         let log = directory.log
         let (entry, chain) = try log.identity(at: index)
-        let before = try Self.broker(at: directory.base)
-        var (lastID, stamp) = (before.lastID, before.latestStamp)
+        var state = try ReplicatedState(base: directory.base?.state)
+        // Only the consumer state needs a replay. The rest follows from the last message.
+        while applied.hasRecords, case let next = LogIndex(state.broker.appliedIndex).next, next <= index {
+            for entry in try log.entries(from: next, through: index, bytesMax: 1 << 20) { try state.apply(entry) }
+        }
+        var (lastID, stamp) = (state.broker.lastID, state.broker.latestStamp)
         var place = index
-        while place > log.summary.base.index {
+        while place.rawValue > state.broker.appliedIndex {
             let entry = try log.entry(at: place)
             if entry.kind == .command {
                 lastID = place.rawValue
@@ -33,19 +36,12 @@ extension StoredSnapshot {
             }
             place = place.previous
         }
+        state.broker = applied.broker.state(at: index.rawValue, lastID: lastID, stamp: stamp)
         self.init(
             entry: entry,
             chain: chain,
             membership: MembershipCoding.encode(membership, cluster: cluster),
-            state: broker.state(at: index.rawValue, lastID: lastID, stamp: stamp).encodedAsBase
+            state: state.encodedAsBase
         )
-    }
-
-    private static func broker(at base: StoredSnapshot?) throws(StorageError) -> Broker {
-        do throws(ByteCodingError) {
-            return try base.map { base throws(ByteCodingError) in try Broker(base: base.state) } ?? Broker()
-        } catch {
-            throw StorageError(.unsupported, "Can't read the snapshot's state: \(error).")
-        }
     }
 }

@@ -9,6 +9,8 @@ package struct RetentionCheck: Sendable {
     private let policy: RetentionPolicy
     private let now: Timestamp?
     private let expiredStay: Duration
+    /// Consumers with `keep` need the messages after this entry. Only `maxBytes` and expiry override them.
+    package var heldAfter = UInt64.max
 
     /// - Parameters:
     ///   - broker: the state after the applied entries; all of them are in the log.
@@ -33,12 +35,12 @@ package struct RetentionCheck: Sendable {
     /// - Throws: `StorageError` if an entry can't be read.
     package func excess() throws(StorageError) -> UInt64? {
         var last = broker.keptAfter
-        if let most = policy.maxMessages { last = max(last, broker.excess(over: most)) }
+        if let most = policy.maxMessages { last = max(last, min(heldAfter, broker.excess(over: most))) }
         if let most = policy.maxBytes { last = max(last, excess(overBytes: most)) }
         if let now {
             if let age = policy.maxAge, age < now.millisecondsSinceEpoch {
                 let oldest = Timestamp(millisecondsSinceEpoch: now.millisecondsSinceEpoch - age)
-                last = max(last, try log.place(before: oldest, in: kept).rawValue)
+                last = max(last, min(heldAfter, try log.place(before: oldest, in: kept).rawValue))
             }
             let stay = UInt64(expiredStay / .milliseconds(1))
             let milliseconds = now.millisecondsSinceEpoch
@@ -48,9 +50,9 @@ package struct RetentionCheck: Sendable {
             )
         }
         last = try endOfBatch(LogIndex(last)).rawValue
-        // Other entries alone are no reason: the removal would be one more of them, and the next reason.
-        guard let first = broker.firstID, last >= first else { return nil }
-        return last > broker.keptAfter ? last : nil
+        if let first = broker.firstID, last >= first { return last }
+        // Other entries go only if that frees a segment. Otherwise each removal would be the reason for the next one.
+        return log.possibleBeginning(through: LogIndex(last))?.rawValue ?? 0 > broker.keptAfter ? last : nil
     }
 
     /// So many entries, and so many bytes of them, are checked for expiry at a time, and the rest of a batch. The next
@@ -62,7 +64,8 @@ package struct RetentionCheck: Sendable {
     /// The end of the expired messages at the beginning of the log. Others wait until those before them are gone.
     private func endOfExpired(after first: UInt64, at now: Timestamp) throws(StorageError) -> UInt64 {
         var end = first
-        var next = LogIndex(first).next
+        // Any number of records may precede the first message.
+        guard var next = broker.nextID(after: first).map({ LogIndex($0) }) else { return end }
         var (checked, checkedBytes, bytes) = (0, 0, Self.bytesMin)
         var isInBatch = false
         while next.rawValue <= broker.appliedIndex {
@@ -71,6 +74,7 @@ package struct RetentionCheck: Sendable {
             for entry in entries {
                 if checked >= Self.expiredMax || checkedBytes >= Self.expiredBytesMax, !isInBatch { return end }
                 (checked, checkedBytes) = (checked + 1, checkedBytes + entry.payload.count)
+                if isInBatch, entry.kind == .record, entry.index.rawValue == end + 1 { end += 1 }
                 isInBatch = entry.continues
                 guard entry.kind == .command else { continue }
                 guard case .message(let draft, let hlc)? = try? Command(payload: entry.payload),

@@ -1,3 +1,4 @@
+import Consumers
 import Messaging
 import Raft
 import Storage
@@ -11,6 +12,8 @@ final class RetentionController: ReplicaComponent {
     private(set) var proposed: UInt64 = 0
     /// The cluster policy that was last logged as differing from this node's options.
     private var unexpected: RetentionPolicy?
+    /// `RetentionCheck.heldAfter` of the latest check.
+    private var checkedHold = UInt64.max
 
     init(_ context: ReplicaContext, clock: ClockMonitor) { (self.context, self.clock) = (context, clock) }
 
@@ -22,8 +25,10 @@ final class RetentionController: ReplicaComponent {
     }
 
     /// Starts a retention check or a trim if one is due. Returns whether it proposed a policy.
-    func check(_ broker: Broker, isInstallingSnapshot: Bool) -> Bool {
-        let mayPropose = node.isLeaderReady && node.membership.format >= .second
+    func check(_ state: ReplicatedState, isInstallingSnapshot: Bool) -> Bool {
+        let broker = state.broker
+        // Entries of earlier terms may change the policy or add a consumer with `keep`.
+        let mayPropose = node.leadingSince?.rawValue ?? .max <= broker.appliedIndex && node.membership.format >= .second
         let isDue = schedule.isDue(
             now: now,
             pause: settings.tuning.retentionCheck,
@@ -31,7 +36,7 @@ final class RetentionController: ReplicaComponent {
             bytesMax: broker.retention?.maxBytes,
             storedBytes: { log.storedBytes }
         )
-        if isDue || schedule.mayTrim, !isInstallingSnapshot { trimLog(broker) }
+        if isDue || schedule.mayTrim, !isInstallingSnapshot { trimLog(state) }
         if isDue { warnIfOptionsDiffer(broker) }
         guard isDue, mayPropose else { return false }
         if broker.retention == nil, maySetPolicy(broker), let policy = settings.retention {
@@ -41,13 +46,15 @@ final class RetentionController: ReplicaComponent {
         }
         schedule.isChecking = true
         let time = clock.state.wallClock.isAgreed && clock.state.isConfirmed ? clock.state.age : nil
-        let check = RetentionCheck(
+        var check = RetentionCheck(
             log: log,
             broker: broker,
             policy: broker.retention ?? RetentionPolicy(),
             now: time.map { Timestamp(millisecondsSinceEpoch: $0) },
             expiredStay: settings.tuning.expiredStay
         )
+        checkedHold = state.consumers.retentionHold?.after ?? .max
+        check.heldAfter = checkedHold
         shell.begin(.findExcess(check))
         return false
     }
@@ -59,11 +66,25 @@ final class RetentionController: ReplicaComponent {
 
     private func hasAppliedEverything(_ broker: Broker) -> Bool { broker.appliedIndex >= node.commit.rawValue }
 
-    func forget(through last: UInt64?, _ broker: Broker) {
+    func forget(through last: UInt64?, _ state: ReplicatedState) {
         schedule.isChecking = false
-        guard node.role == .leader, let last, last > max(broker.keptAfter, proposed) else { return }
+        guard node.role == .leader, let last, last > max(state.broker.keptAfter, proposed) else { return }
+        // A consumer may have been created or moved back since the check started. The next check will respect it.
+        guard latestHold(state) >= min(last, checkedHold) else { return }
         proposed = last
         propose(.forget(through: last), for: ReplicaContext.ownTicket)
+    }
+
+    /// What `keep` consumers will hold once the records in flight are applied.
+    private func latestHold(_ applied: ReplicatedState) -> UInt64 {
+        var state = applied
+        let (first, last) = (LogIndex(state.broker.appliedIndex).next, node.status.last.index)
+        if first <= last, let entries = node.entries(in: first...last), entries.contains(where: { $0.kind == .record })
+        {
+            // The applier reports an invalid entry. Until then, everything is held.
+            do { for entry in entries { try state.apply(entry) } } catch { return 0 }
+        }
+        return state.consumers.retentionHold?.after ?? .max
     }
 
     /// What this node proposed by itself may have been refused. Then it is proposed again after the next check.
@@ -91,11 +112,12 @@ final class RetentionController: ReplicaComponent {
     }
 
     /// Lets the log begin later if that frees a segment.
-    private func trimLog(_ broker: Broker) {
+    private func trimLog(_ state: ReplicatedState) {
+        let broker = state.broker
         guard !schedule.isTrimming, node.mayTrim else { return }
         schedule.mayTrim = false
         guard let index = log.possibleBeginning(through: LogIndex(broker.keptAfter)) else { return }
         schedule.isTrimming = true
-        shell.begin(.trim(to: index, of: context.cluster, node.membership(at: index), broker))
+        shell.begin(.trim(to: index, of: context.cluster, node.membership(at: index), state))
     }
 }

@@ -170,7 +170,8 @@ final class SimulatedReplica {
         else { return }
         lastTrim = broker.appliedIndex
         let membership = MembershipCoding.encode(node.membership(at: id.index), cluster: world.cluster)
-        shell.trim(to: StoredSnapshot(entry: id, chain: chain, membership: membership, state: broker.encodedAsBase))
+        let state = core.applier.state.encodedAsBase
+        shell.trim(to: StoredSnapshot(entry: id, chain: chain, membership: membership, state: state))
     }
 }
 

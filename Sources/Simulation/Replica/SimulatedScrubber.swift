@@ -72,14 +72,14 @@ private struct SimulatedRepairClient: CopySource {
         guard let directory = to.process?.directory, !to.isPaused, !to.isDiskHung, world.isConnected(from, to) else {
             return .failure(CopyUnavailable(reason: "\(id) does not answer"))
         }
-        do throws(StorageError) {
+        do {
             let copies = try directory.log.copies(of: range, bytesMax: world.settings.appendBytesMax)
             guard copies.first?.index == range.lowerBound else {
                 let isRemoved = range.lowerBound <= directory.log.summary.base.index
                 return .failure(
                     CopyUnavailable(
                         reason: "\(id) has no entry \(range.lowerBound)",
-                        base: isRemoved ? directory.base : nil
+                        base: isRemoved ? try directory.base(for: from.identity) : nil
                     )
                 )
             }

@@ -1,3 +1,4 @@
+import Consumers
 import Messaging
 import Raft
 import Replica
@@ -34,6 +35,7 @@ final class SimulatedShell: ReplicaShell {
     var wantsMessages: Bool { false }
 
     func advance(to index: UInt64, _ messages: [Message]?) {}
+    func hide(_ deleted: IDSet) {}
     func enforce(_ revocations: RevocationList) {}
 
     func forget(through id: UInt64, upTo entry: LogIndex) {}

@@ -6,6 +6,8 @@ package struct CheckpointSchedule: Sendable {
     private let entriesMax: Int
     private let bytesMax: Int
 
+    /// About how large a checkpoint is. A large one is saved less often.
+    package var stateBytes = 0
     /// The last applied entry, and its chain value; nil before the first one since the start.
     package private(set) var last: (id: EntryID, chain: ChainValue)?
     private var entries = 0
@@ -23,8 +25,13 @@ package struct CheckpointSchedule: Sendable {
     }
 
     package var isDue: Bool {
-        hasNewMembers || hasNewBeginning && last != nil || entries >= entriesMax || bytes >= bytesMax
+        let isWorthwhile = bytes + entries * Entry.overhead >= 2 * stateBytes
+        return hasNewMembers || hasNewBeginning && last != nil
+            || isWorthwhile && (entries >= entriesMax || bytes >= bytesMax)
     }
+
+    /// How long a node must be idle before it saves a checkpoint: `usual` for each MiB.
+    package func idleTime(usual: Duration) -> Duration { usual * max(1, stateBytes >> 20) }
 
     /// Whether anything was applied since the last checkpoint.
     package var hasNews: Bool { entries > 0 }

@@ -9,6 +9,8 @@ package struct LogLoss: Hashable, Sendable {
     package fileprivate(set) var end: LogIndex?
     /// Whether there may have been a directive among them.
     package fileprivate(set) var mayHaveDirective = false
+    /// Whether there may have been a record among them.
+    package fileprivate(set) var mayHaveRecord = false
     /// Other members of the cluster, as far as the log still tells: they may have copies, and count on what this node
     /// acknowledged.
     package fileprivate(set) var others: [Membership.Member] = []
@@ -37,10 +39,12 @@ extension DataDirectory {
         var mayHaveMembership = loss.end != nil
         let knowsDirectives = identity.format >= .second
         loss.mayHaveDirective = knowsDirectives && loss.end != nil
+        loss.mayHaveRecord = identity.format >= .third && loss.end != nil
         let newest = published.withLock { $0.memberships.newest }
         for index in loss.entries.joined() {
             let kind = try log.kindIfKnown(of: index)
             if kind == nil || kind == .directive { loss.mayHaveDirective = knowsDirectives }
+            if kind == nil || kind == .record { loss.mayHaveRecord = identity.format >= .third }
             if kind == nil || kind == .membership, index > newest?.index ?? .zero { mayHaveMembership = true }
         }
         // What removed a member may be lost as well.

@@ -1,4 +1,4 @@
-import Raft
+package import Raft
 import Synchronization
 
 extension DataDirectory {
@@ -14,14 +14,15 @@ extension DataDirectory {
             (id, chain) == (base.entry, base.chain),
             "a snapshot at \(base.entry) with chain value \(base.chain), but the log has \(id) with \(chain)"
         )
-        try begin(after: base)
+        try begin(after: base, unlessPinned: true)
     }
 
     /// The same, if the base's entry is known to be the log's although it can't be read there.
-    func begin(after base: StoredSnapshot) throws(StorageError) {
+    func begin(after base: StoredSnapshot, unlessPinned: Bool = false) throws(StorageError) {
         try guarded { state throws(StorageError) in
             // Meanwhile the log may have been replaced by a snapshot, which goes on from a later base.
             guard base.entry.index > log.summary.base.index else { return }
+            if unlessPinned, shouldDelayTrim(through: base.entry.index) { return }
             try log.recordReset()
             try write(base, voidsThrough: nil, &state)
             try log.trim(to: base.entry, base.chain)
@@ -46,6 +47,31 @@ extension DataDirectory {
         try log.replaceAll(with: base.entry, base.chain, voiding: batch)
         published.withLock { $0.memberships = LoggedMemberships() }
         try remakeReserve(state)
+    }
+
+    /// Whether a backup still needs these entries, or they are too few to be worth a snapshot of this size. A trim is
+    /// never delayed while disk space is short.
+    package func shouldDelayTrim(through index: LogIndex, stateBytes: Int = 0) -> Bool {
+        let first = log.summary.base.index.next
+        let isPinned = published.withLock { $0.pinnedAfter ?? index } < index
+        let isCostly = stateBytes > 0 && first <= index && log.bytes(of: first...index) < 4 * stateBytes
+        return (isPinned || isCostly) && diskSpace.hasPlenty
+    }
+
+    /// Delays trims until `movePin` allows them. Waits for a trim in progress, and returns the resulting snapshot.
+    package func pinLog() throws(StorageError) -> StoredSnapshot? {
+        try guarded { _ in movePin(to: .zero) }
+        return base
+    }
+
+    /// Allows trims up to this entry; nil allows all.
+    package func movePin(to index: LogIndex?) { published.withLock { $0.pinnedAfter = index } }
+
+    /// Reserves the space for both copies of a snapshot, so that a full disk can still be trimmed. Works in steps,
+    /// between which the log can be written.
+    package func reserveSpace(forSnapshotOf bytes: Int) throws(StorageError) {
+        var hasGrown = true
+        while hasGrown { try guarded { _ throws(StorageError) in hasGrown = try reserve.grow(towards: 2 * bytes) } }
     }
 
     /// The cluster this node belongs to. Without one, it has no log.

@@ -19,6 +19,18 @@ struct ReserveFile: Sendable {
         }
     }
 
+    /// Extends the file by a few MiB. Returns false if it is large enough, or the disk is too full.
+    func grow(towards wanted: Int) throws(StorageError) -> Bool {
+        guard let size = try disk.size(Self.path), size < wanted else { return false }
+        let step = min(wanted - size, 4 << 20)
+        guard try disk.freeBytes() >= 2 * step else { return false }
+        let file = try disk.open(Self.path, creating: false)
+        defer { file.close() }
+        try file.write([UInt8](repeating: 0, count: step), at: size)
+        try file.sync()
+        return true
+    }
+
     /// Whether the file is there in its full size.
     var isMade: Bool { (try? disk.size(Self.path)) ?? 0 >= bytes }
 

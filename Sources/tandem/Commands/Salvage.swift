@@ -9,7 +9,7 @@ struct Salvage: ParsableCommand {
         abstract: "Recover the last remaining node by discarding corrupt log entries.",
         discussion: """
             Use this when a node's log is corrupt and no other node has a copy: /status keeps reporting the problem \
-            repairing, or the node exits at startup. If you have a backup of the data directory, restore it instead. \
+            repairing, or the node exits at startup. If you have a recent backup, consider tandem restore instead. \
             Otherwise, stop the node and run this command on its machine, as its user. The command scans the log and \
             reports the lost entries; --accept-loss discards them. All other messages keep their ids. Exit status 1: \
             nothing was changed.
@@ -82,6 +82,12 @@ struct Salvage: ParsableCommand {
                 "The retention limits may be lost too. They are disabled until you run tandem retention set."
             )
             lines.append("Token revocations may be lost too. Check GET /revocations and repeat any that are missing.")
+        }
+        if loss.mayHaveRecord {
+            lines.append(
+                "Changes to consumers, schedules and deletions may be lost too, so a consumer may skip or repeat "
+                    + "messages. Check tandem consumer list, and use tandem consumer seek to go back."
+            )
         }
         return lines.joined(separator: "\n")
     }

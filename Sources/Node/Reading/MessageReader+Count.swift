@@ -1,0 +1,56 @@
+import MessageIndex
+import Messaging
+import Raft
+import Storage
+
+extension MessageReader {
+    /// Without a recipient or sender, the index is scanned in full, so less than this is counted in the log instead.
+    private static let countedInLogBytes = 1 << 20
+
+    /// Counts the messages of the filter's recipient and sender that are neither expired nor deleted, up to `limit`.
+    /// The work is bounded, so the count is too low while the index is far behind the log.
+    package func count(
+        _ filter: MessageFilter,
+        after: UInt64,
+        through: UInt64,
+        limit: Int,
+        completion: @escaping @Sendable (Result<Int, ReadFailure>) -> Void
+    ) {
+        precondition(filter.since == nil, "the index can't count by time")
+        read(completion) { [self] in try count(filter, after: after, through: LogIndex(through), limit: limit) }
+    }
+
+    private func count(_ filter: MessageFilter, after: UInt64, through last: LogIndex, limit: Int) throws -> Int {
+        let (now, isDeleted) = (time.now, isDeleted)
+        var (position, count) = (LogIndex(max(after, floor)), 0)
+        if let view, case let indexed = min(view.position, last), position < indexed,
+            filter.namesParty || log.bytes(of: position.next...indexed) > Self.countedInLogBytes
+        {
+            var search = IndexQuery(
+                recipient: filter.recipient?.text,
+                sender: filter.sender?.text,
+                after: position.rawValue,
+                through: indexed.rawValue,
+                limit: limit,
+                now: now
+            )
+            (search.isDeleted, search.rowBudget) = (isDeleted, ScanBudget.entriesMax)
+            if let matches = try? view.view.search(search) {
+                (position, count) = (matches.stoppedAt.map { LogIndex($0) } ?? indexed, matches.ids.count)
+            } else {
+                view.recheck()
+            }
+        }
+        var budget = ScanBudget()
+        while count < limit, position < last, !budget.isSpent {
+            let entries = try log.entries(from: position.next, through: last, bytesMax: Self.scanStepBytes)
+            budget.spend(on: entries)
+            count += try entries.count { entry in
+                guard let message = try Self.message(entry) else { return false }
+                return filter.fits(message) && !message.hasExpired(at: now) && !isDeleted(message.id)
+            }
+            position = position.advanced(by: entries.count)
+        }
+        return min(count, limit)
+    }
+}

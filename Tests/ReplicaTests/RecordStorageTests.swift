@@ -1,0 +1,193 @@
+import Consumers
+import Messaging
+import Raft
+import Storage
+import XCTest
+
+@testable import Replica
+
+/// The consumer state in checkpoints and snapshots, and its effect on retention and disk space.
+final class RecordStorageTests: XCTestCase {
+    private let draft = Draft(sender: "a", recipient: "b", content: "private")
+    private var keeper: ConsumerChange {
+        var settings = ConsumerSettings()
+        settings.keep = true
+        return .create("keeper", settings)
+    }
+
+    private func primary() throws -> ReplicaOnPaper {
+        var replica = try ReplicaOnPaper(["a"], format: .third, segmentBytes: 4096)
+        replica.core.campaign()
+        try replica.settle()
+        return replica
+    }
+
+    func testEverySnapshotEqualsTheStateAtItsIndex() throws {
+        var replica = try primary()
+        var states: [LogIndex: [UInt8]] = [:]
+        for number in 1...120 {
+            let next = replica.applied.broker.appliedIndex + 1
+            if number % 20 == 0 {
+                replica.core.retention.forget(through: next - 9, replica.applied)
+            } else {
+                replica.append([draft], [.create(ExactText("c\(number)"), ConsumerSettings()), .deleteMessage(next)])
+            }
+            try replica.settle()
+            states[LogIndex(replica.applied.broker.appliedIndex)] = replica.applied.encodedAsBase
+        }
+        for through in [60, 130, 220] as [LogIndex] {
+            let base = try replica.trim(through: through)
+            XCTAssertEqual(base.state, states[base.entry.index])
+            XCTAssertGreaterThan(try ReplicatedState(base: base.state).consumers.consumerCount, 0)
+        }
+        XCTAssertEqual(try ReplicatedState(checkpoint: replica.applied.encodedAsCheckpoint), replica.applied)
+    }
+
+    func testAWitnessGetsNeitherRecordsNorTheirState() throws {
+        var replica = try primary()
+        for _ in 1...60 {
+            replica.append([], [.schedule(Schedule(draft, due: .latest))])
+            try replica.settle()
+        }
+        XCTAssertEqual(try replica.directory.log.entry(at: 60).withoutPayload.payload, [])
+        let witness = Membership.Member(id: "w", kind: .witness, incarnation: 7, url: "http://w")
+        let base = try replica.trim(through: 60, adding: [witness])
+        XCTAssertTrue(base.state.contains("private".utf8))
+        let stripped = try XCTUnwrap(replica.directory.base(for: witness.identity)).state
+        XCTAssertFalse(stripped.contains("private".utf8))
+        XCTAssertEqual(try replica.directory.base(for: replica.core.context.identity), base)
+        XCTAssertNil(try replica.directory.base(for: ReplicaOnPaper.peer))
+        let outcome = DiskWork.readBase(term: 2, to: "w", epoch: .initial, forWitness: true).run(in: replica.directory)
+        {}
+        guard case .sendToWitness(.installSnapshot(let install), _, _) = outcome else { return XCTFail("\(outcome)") }
+        XCTAssertEqual(install.snapshot.state, stripped)
+
+        var backup = try ReplicaOnPaper(["a", "b", "c"], format: .third)
+        let snapshot = Snapshot(
+            last: base.entry,
+            chain: base.chain,
+            membership: backup.core.node.membership,
+            state: base.state
+        )
+        backup.turn(ReplicaOnPaper.asked(.installSnapshot(InstallSnapshot(term: 2, snapshot: snapshot)), Told()))
+        try backup.settle()
+        XCTAssertEqual(backup.applied.encodedAsBase, base.state)
+    }
+
+    func testKeepHoldsAgeAndCountLimitsButNotTheSizeLimit() throws {
+        var replica = try primary()
+        replica.append([], [keeper, .ackThrough(ExactText("keeper"), 6)])
+        for _ in 1...10 { replica.append([draft], []) }
+        try replica.enforce(RetentionPolicy(maxAge: 1, maxMessages: 1))
+        XCTAssertEqual(replica.applied.broker.firstID, 7)
+        try replica.enforce(RetentionPolicy(maxBytes: 16))
+        XCTAssertEqual(replica.applied.broker.messageCount, 0)
+    }
+
+    func testAConsumerCreatedDuringARetentionCheckIsRespected() throws {
+        var replica = try primary()
+        replica.append([draft, draft], [])
+        try replica.settle()
+        replica.append([], [keeper])
+        replica.turn(.diskWork(.excess(4)))
+        try replica.settle()
+        XCTAssertEqual(replica.applied.broker.messageCount, 2)
+    }
+
+    func testALogOfOnlyRecordsIsTrimmedAndThenStopsGrowing() throws {
+        var replica = try primary()
+        for _ in 1...100 {
+            replica.append([], [.create("mailbox", ConsumerSettings())])
+            try replica.settle()
+        }
+        try replica.enforce(RetentionPolicy(maxAge: 1))
+        XCTAssertGreaterThan(replica.directory.log.summary.base.index, 60)
+        let last = replica.applied.broker.appliedIndex
+        try replica.enforce(nil)
+        XCTAssertEqual(replica.applied.broker.appliedIndex, last)
+        XCTAssertEqual(try ReplicatedState(base: replica.directory.base?.state).consumers.consumerCount, 1)
+    }
+
+    func testAnExpiredMessageGoesWithTheRecordOfItsBatch() throws {
+        var replica = try primary()
+        var draft = draft
+        draft.expires = .after(.seconds(1))
+        replica.append([draft], [keeper])
+        try replica.settle()
+        let check = RetentionCheck(
+            log: replica.directory.log,
+            broker: replica.applied.broker,
+            policy: RetentionPolicy(),
+            now: .latest
+        )
+        XCTAssertEqual(try check.excess(), 4)
+    }
+
+    func testWithKeepMessagesLeaveSpaceForAcknowledgements() throws {
+        var replica = try primary()
+        let space = DiskSpace(
+            segmentBytes: 8 << 20,
+            preparedBytes: 0,
+            freeBytes: 0,
+            acceptsProposals: true,
+            proposalBytes: 4 << 20
+        )
+        replica.turn(.diskSpace(space))
+        XCTAssertTrue(replica.core.disk.hasSpaceForClients)
+        replica.append([], [keeper])
+        try replica.settle()
+        XCTAssertFalse(replica.core.disk.hasSpaceForClients)
+        XCTAssertTrue(replica.core.disk.hasSpace(forRecords: 1000))
+    }
+
+    func testALargeStateReservesSpaceForItsSnapshot() throws {
+        var replica = try primary()
+        let large = Draft(sender: "a", recipient: "b", content: String(repeating: "x", count: 1 << 20))
+        replica.append([], [.schedule(Schedule(large, due: .latest))])
+        try replica.settle()
+        let before = try XCTUnwrap(replica.directory.diskSpace.freeBytes)
+        replica.runDiskWork()
+        XCTAssertGreaterThan(before - (try XCTUnwrap(replica.directory.diskSpace.freeBytes)), 1 << 20)
+    }
+}
+
+extension ReplicaOnPaper {
+    fileprivate var applied: ReplicatedState { core.applier.state }
+
+    fileprivate func append(_ drafts: [Draft], _ changes: [ConsumerChange]) {
+        let records = changes.isEmpty ? [] : [RecordPayload.unstamped(ConsumerRecord(changes).body)]
+        var payloads = Command.unstampedPayloads(of: drafts) + records
+        for position in payloads.indices { Command.stamp(&payloads[position], with: core.clock.stamp()) }
+        core.context.step(.propose(Proposal(ticket: Ticket(0), payloads: payloads, trailingRecords: records.count)))
+    }
+
+    fileprivate mutating func settle() throws {
+        turn()
+        try writeAll()
+    }
+
+    fileprivate mutating func runDiskWork() {
+        while !shell.work.isEmpty { turn(.diskWork(shell.work.removeFirst().run(in: directory) {})) }
+    }
+
+    fileprivate mutating func enforce(_ policy: RetentionPolicy?) throws {
+        if let policy { turn(.retain(policy) { _ in }) }
+        for _ in 1...4 {
+            turn(after: .seconds(2))
+            runDiskWork()
+            try settle()
+        }
+    }
+
+    fileprivate func trim(through last: LogIndex, adding members: [Membership.Member] = []) throws -> StoredSnapshot {
+        let base = try StoredSnapshot(
+            at: XCTUnwrap(directory.log.possibleBeginning(through: last)),
+            in: directory,
+            of: Self.cluster,
+            membership: Membership(core.node.membership.members + members, format: .third),
+            applied: applied
+        )
+        try directory.trim(to: base)
+        return base
+    }
+}
