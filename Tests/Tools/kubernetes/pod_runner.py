@@ -1,0 +1,145 @@
+"""Replaces the kubelet and cluster DNS: runs each scheduled pod's unchanged command as a local process.
+
+A pod gets its user, its volumes, a read-only root and a new IP address. A Service's name resolves to its ready pods.
+"""
+
+import base64
+import itertools
+import os
+import re
+import shutil
+import signal
+import time
+from pathlib import Path
+
+import requests
+from control_plane import CORE, NAMESPACE
+from harness import TANDEM, TIMEOUT, wait_until
+
+
+class Pod:
+    def __init__(self, api, manifest, number):
+        self.api, self.spec, self.name = api, manifest["spec"], manifest["metadata"]["name"]
+        [self.container] = self.spec["containers"]
+        self.ip = f"192.0.2.{number}"
+        self.is_ready = None
+        sandbox, network, user = api.sandbox, f"pod{number}", self.spec["securityContext"]
+        for command in [
+            f"netns add {network}",
+            f"link add {network} up master pods type veth peer eth0 netns {network}",
+            f"-n {network} address add {self.ip}/24 dev eth0",
+            f"-n {network} link set eth0 up",
+            f"-n {network} link set lo up",
+        ]:
+            sandbox.run("ip", *command.split())
+        root = "--proc /proc --dev /dev --dir /etc --dir /var/lib --dir /opt --ro-bind tandem /opt/tandem".split()
+        for path in ["/usr", "/bin", "/lib", "/lib64", "/etc/hosts", "/etc/host.conf", *swift_libraries(sandbox)]:
+            root += ["--dir", os.path.dirname(path), "--ro-bind-try", path, path]
+        for mount in self.container["volumeMounts"]:
+            root += ["--ro-bind" if mount.get("readOnly") else "--bind", self.volume(mount["name"]), mount["mountPath"]]
+        self.process = sandbox.start(
+            *["nsenter", f"--net=/run/netns/{network}", "bwrap", *root, "--remount-ro", "/", "setpriv"],
+            *[f"--reuid={user['runAsUser']}", f"--regid={user['runAsGroup']}", f"--groups={user['fsGroup']}"],
+            *["env", "--ignore-environment", *self.environment(), *self.container["command"]],
+        )
+
+    def environment(self):
+        values = {"PATH": "/opt:/usr/bin"}
+        for entry in self.container["env"]:
+            if "valueFrom" in entry:
+                assert entry["valueFrom"]["fieldRef"]["fieldPath"] == "metadata.name"
+            values[entry["name"]] = re.sub(
+                r"\$\((\w+)\)", lambda match: values[match[1]], entry.get("value", self.name)
+            )
+        return [f"{name}={value}" for name, value in values.items()]
+
+    def volume(self, name):
+        [volume] = [volume for volume in self.spec["volumes"] if volume["name"] == name]
+        files = {}
+        if secret := volume.get("secret"):
+            directory = self.api.sandbox.directory / f"{name}-{self.ip}"
+            files = self.api.call("GET", f"{CORE}/secrets/{secret['secretName']}")["data"]
+        else:
+            claim = self.api.items(f"{CORE}/persistentvolumeclaims")[volume["persistentVolumeClaim"]["claimName"]]
+            directory = self.api.sandbox.directory / claim["spec"]["volumeName"]
+        directory.mkdir(exist_ok=True)
+        os.chown(directory, 0, self.spec["securityContext"]["fsGroup"])
+        directory.chmod(0o2770)
+        for key, contents in files.items():
+            (directory / key).write_bytes(base64.b64decode(contents))
+            (directory / key).chmod(secret["defaultMode"])
+        return directory
+
+    def passes(self, probe):
+        target = self.container[probe]["httpGet"]
+        try:
+            return requests.get(f"http://{self.ip}:{target['port']}{target['path']}", timeout=TIMEOUT).ok
+        except requests.ConnectionError:
+            return False
+
+    def report_status(self):
+        assert self.process.poll() is None, f"{self.name} exited"
+        is_ready = all(map(self.passes, ["readinessProbe", "startupProbe", "livenessProbe"]))
+        if is_ready != self.is_ready:
+            self.is_ready = is_ready
+            conditions = [{"type": "Ready", "status": str(is_ready)}]
+            status = {"phase": "Running", "podIP": self.ip, "conditions": conditions}
+            self.api.call("PATCH", f"{CORE}/pods/{self.name}/status", {"status": status})
+
+    def terminate(self):
+        # bwrap does not forward signals.
+        os.kill(int(self.api.sandbox.run("pgrep", f"--parent={self.process.pid}")), signal.SIGTERM)
+        assert self.process.wait(TIMEOUT) == 0
+
+
+def swift_libraries(sandbox):
+    """The toolchain's directory, if the program does not contain the Swift runtime."""
+    return re.findall(r"=> (\S+)/libswiftCore", sandbox.run("ldd", TANDEM))
+
+
+class PodRunner:
+    def __init__(self, api):
+        self.api = api
+        self.pods = {}
+        self.numbers = itertools.count(2)
+        Path(shutil.copy(TANDEM, api.sandbox.directory / "tandem")).chmod(0o755)
+        self.hosts = api.sandbox.write("hosts", "127.0.0.1 localhost\n")
+        self.hosts.chmod(0o644)
+        assert api.sandbox.run("ip", "route") == "", "run this suite with Tests/Tools/phases/kubernetes"
+        api.sandbox.run("mount", "--bind", self.hosts, "/etc/hosts")
+        api.sandbox.run(*"ip link add pods up address 02:00:00:00:00:01 type bridge".split())
+        api.sandbox.run(*"ip address add 192.0.2.1/24 dev pods".split())
+
+    def run_until(self, description, condition):
+        def step():
+            self.update_pods()
+            self.update_names()
+            time.sleep(0.2)
+            return condition()
+
+        wait_until(description, step)
+
+    def update_pods(self):
+        for name, manifest in self.api.items(f"{CORE}/pods").items():
+            if "nodeName" not in manifest["spec"]:
+                continue
+            if "deletionTimestamp" in manifest["metadata"]:
+                if pod := self.pods.pop(name, None):
+                    pod.terminate()
+                self.api.call("DELETE", f"{CORE}/pods/{name}?gracePeriodSeconds=0")
+            elif name not in self.pods:
+                self.pods[name] = Pod(self.api, manifest, next(self.numbers))
+            else:
+                self.pods[name].report_status()
+
+    def update_names(self):
+        lines = ["127.0.0.1 localhost"]
+        for group in self.api.items(f"/apis/discovery.k8s.io/v1/namespaces/{NAMESPACE}/endpointslices").values():
+            service = f"{group['metadata']['labels']['kubernetes.io/service-name']}.{NAMESPACE}.svc"
+            for endpoint in group["endpoints"] or []:
+                if endpoint["conditions"]["ready"]:
+                    name = f"{endpoint['hostname']}.{service}" if "hostname" in endpoint else service
+                    lines.append(f"{endpoint['addresses'][0]} {name}")
+        # Overwrite in place, so that no lookup sees an empty file.
+        with self.hosts.open("r+") as file:
+            file.write("\n".join(lines).ljust(2048, "\n"))

@@ -1,0 +1,87 @@
+"""Checks deploy/monitoring with a Prometheus that scrapes a secured cluster as docs/monitoring.md describes."""
+
+import json
+import math
+import re
+
+import requests
+import yaml
+from harness import ROOT, TIMEOUT, kill, wait_for_http, wait_until
+from security.secured import Secret
+
+ALERTS = ROOT / "deploy/monitoring/alerts.yaml"
+RULES = [rule for group in yaml.safe_load(ALERTS.read_text())["groups"] for rule in group["rules"]]
+DASHBOARD = json.loads((ROOT / "deploy/monitoring/dashboard.json").read_text())
+
+
+class Prometheus:
+    def __init__(self, sandbox, secret, nodes):
+        config = yaml.safe_load(re.findall(r"(?s)```yaml\n(.*?)```", (ROOT / "docs/monitoring.md").read_text())[0])
+        [job] = config["scrape_configs"]
+        job["static_configs"] = [{"targets": [node.address for node in nodes]}]
+        config |= {"global": {"scrape_interval": "1s", "evaluation_interval": "1s"}, "rule_files": [str(ALERTS)]}
+        path = sandbox.write("prometheus.yaml", yaml.safe_dump(config))
+        sandbox.write("prometheus.token", secret.token("new", "prometheus", "--scope=status"))
+        self.address = f"127.0.0.1:{sandbox.port()}"
+        options = [f"--config.file={path}", f"--web.listen-address={self.address}", "--storage.tsdb.path=metrics"]
+        sandbox.start("prometheus", *options)
+        wait_for_http(f"http://{self.address}/-/ready")
+
+    def get(self, path, parameters=None):
+        response = requests.get(f"http://{self.address}/api/v1/{path}", parameters, timeout=TIMEOUT)
+        assert response.ok, response.text
+        return response.json()["data"]
+
+    def series(self, query):
+        """The labels of each result that has a finite value."""
+        query = query.replace("$job", "tandem").replace("$__rate_interval", "1m")
+        results = self.get("query", {"query": query})["result"]
+        return [result["metric"] for result in results if math.isfinite(float(result["value"][1]))]
+
+    def alerts(self):
+        """Includes alerts whose delay has not passed yet."""
+        return {alert["labels"]["alertname"] for alert in self.get("alerts")["alerts"]}
+
+
+def test_every_alert_has_a_test_and_a_remedy():
+    names = [rule["alert"] for rule in RULES]
+    tests = yaml.safe_load((ROOT / "Tests/Tools/monitoring/alerts-test.yaml").read_text())["tests"]
+    assert set(names) <= {test["name"] for test in tests}
+    assert re.findall(r"(?m)^### (.+)", (ROOT / "docs/alerts.md").read_text()) == names
+    for rule in RULES:
+        assert rule["annotations"]["runbook_url"] == f"docs/alerts.md#{rule['alert'].lower()}"
+
+
+def test_queries_return_data_and_an_outage_raises_alerts(sandbox, report):
+    secret = Secret(sandbox)
+    nodes = secret.cluster("--hold=200ms")
+    prometheus = Prometheus(sandbox, secret, nodes)
+    wait_until("the first scrapes", lambda: len(prometheus.series("up == 1")) == len(nodes))
+
+    def wait_for_data(query):
+        return wait_until(query, lambda: prometheus.series(query) or nodes[0].send("hello"))
+
+    targets = [target for panel in DASHBOARD["panels"] for target in panel.get("targets", [])]
+    for target in targets:
+        for labels in wait_for_data(target["expr"]):
+            assert set(re.findall(r"{{(\w+)}}", target.get("legendFormat", ""))) <= set(labels), target
+    [(metric, label)] = re.findall(r"label_values\((\w+), (\w+)\)", json.dumps(DASHBOARD["templating"]))
+    assert prometheus.get(f"label/{label}/values", {"match[]": metric}) == ["tandem"]
+
+    outage = {"TandemNoPrimary", "TandemNodeDown", "TandemNodeNotReady", "TandemProblem", "TandemRequestErrors"}
+    wait_until("no alerts", lambda: not outage & prometheus.alerts())
+    # promtool's invented series cannot reveal a rule that names a metric which nodes do not export.
+    for rule in RULES:
+        for metric in re.findall(r"(?:tandem|process)_\w+", rule["expr"]):
+            wait_for_data(metric)
+
+    for node in nodes[1:]:
+        kill(node.process)
+
+    def has_outage_alerts():
+        nodes[0].request("GET", "/messages")
+        return outage <= prometheus.alerts()
+
+    wait_until("the alerts of a lost majority", has_outage_alerts)
+    assert [rule["health"] for rule in prometheus.get("rules")["groups"][0]["rules"]] == ["ok"] * len(RULES)
+    report(f"{len(targets)} dashboard queries returned data, and {len(RULES)} rules were evaluated")

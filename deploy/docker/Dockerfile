@@ -1,0 +1,31 @@
+# Builds Tandem from source. In the repository root, run:
+#   docker build --file deploy/docker/Dockerfile --tag tandem .
+
+FROM docker.io/library/swift:6.3-bookworm AS build
+WORKDIR /src
+COPY deploy/lib.sh deploy/
+RUN bash -c 'source deploy/lib.sh && need_packages "${build_packages[@]}" build-essential debhelper'
+COPY . .
+RUN --mount=type=cache,id=tandem,target=/src/.build-package,sharing=locked deploy/package --output /dist
+
+FROM docker.io/library/debian:12-slim
+LABEL org.opencontainers.image.title="Tandem" \
+      org.opencontainers.image.description="Fault-tolerant messaging server with an HTTP/JSON API" \
+      org.opencontainers.image.licenses="Apache-2.0"
+# The slim image would discard the licenses in /usr/share/doc. New volumes inherit the owner of their mount point.
+RUN --mount=type=bind,from=build,source=/dist,target=/dist \
+    apt-get update && \
+    DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
+        -o 'DPkg::Options::=--path-include=/usr/share/doc/tandem/*' ca-certificates curl /dist/tandem_*.deb && \
+    apt-get clean && rm -rf /var/lib/apt/lists/* && \
+    groupmod --gid 10001 tandem && usermod --uid 10001 tandem && \
+    install -d -o tandem -g tandem -m 750 /var/lib/tandem /etc/tandem
+# Kubernetes can enforce runAsNonRoot only for a numeric user.
+USER 10001:10001
+WORKDIR /var/lib/tandem
+# A subdirectory, because the root of a volume can belong to another user and contain lost+found.
+ENV TANDEM_DATA=/var/lib/tandem/data TANDEM_LISTEN=0.0.0.0:12345
+VOLUME /var/lib/tandem
+EXPOSE 12345
+ENTRYPOINT ["tandem"]
+CMD ["serve"]

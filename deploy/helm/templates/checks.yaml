@@ -1,0 +1,28 @@
+{{- /* Rejects values that the schema cannot check. Renders nothing. */}}
+{{- $name := include "tandem.name" . }}
+{{- if not (regexMatch "^[a-z][-a-z0-9]{0,46}$" $name) }}
+{{- fail (printf "Choose another release name: %s must start with a letter, and have no dots and at most 47 characters." $name) }}
+{{- end }}
+{{- if not .Values.image.repository }}
+{{- fail "Set image.repository to the image that you built from deploy/docker/Dockerfile." }}
+{{- end }}
+{{- if eq (empty .Values.secret.contents) (empty .Values.secret.existing) }}
+{{- fail "Run `tandem secret new tandem.secret`, then pass either --set-file secret.contents=tandem.secret or --set secret.existing=NAME." }}
+{{- end }}
+{{- range keys .Values.env }}
+{{- if regexMatch "^TANDEM_(ID|LISTEN|ADVERTISE|DATA|SECRET|HOST|VOTER|WITNESS|JOIN|REJOIN|LEARNER)$" . }}
+{{- fail (printf "Remove env.%s: the chart controls this option. See the values hosts, secret, voters and readReplicas." .) }}
+{{- end }}
+{{- end }}
+
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $voters := dig "metadata" "annotations" "tandem/voters" $.Values.voters . | int }}
+{{- $ready := dig "status" "readyReplicas" 0 . | int }}
+{{- if ne $voters (int $.Values.voters) }}
+{{- fail (printf "The number of voters is fixed at installation. Set voters=%d, and use readReplicas to add nodes." $voters) }}
+{{- end }}
+{{- /* A rolling update ignores the disruption budget, and can restart a ready pod before an unready one. */}}
+{{- if and (eq $.Values.updateStrategy "RollingUpdate") (lt $ready $voters) (eq $ready (div $voters 2 | add1 | int)) }}
+{{- fail (printf "Only %d of %d voters are ready, so a rolling update could lose the majority. Repair the others first, or set updateStrategy=OnDelete and delete the unready pods first." $ready $voters) }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,61 @@
+image:
+  # Required: where you pushed the image of deploy/docker/Dockerfile.
+  repository: ""
+  # Default: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# The file from `tandem secret new`. Set exactly one of these values.
+secret:
+  # Use --set-file secret.contents=tandem.secret.
+  contents: ""
+  # The name of your own Secret, with the key tandem.secret.
+  existing: ""
+
+# 1, 3, 5 or 7. Fixed at installation.
+voters: 3
+# Nodes that store all messages but do not vote.
+readReplicas: 0
+
+# "required" gives each voter its own machine. "preferred" also works with fewer machines, as in kind or minikube.
+spread: required
+# With OnDelete, a pod gets new settings only when you delete it.
+updateStrategy: RollingUpdate
+
+# Each node's volume. Fixed at installation.
+storage:
+  size: 10Gi
+  # Default: the cluster's default storage class.
+  className: ""
+
+# A node derives its memory budget from the memory limit. A CPU limit would delay heartbeats.
+resources:
+  requests: { cpu: 250m, memory: 1Gi }
+  limits: { memory: 1Gi }
+
+service:
+  type: ClusterIP
+  annotations: {}
+# Additional names for the nodes' certificates, such as that of a load balancer.
+hosts: []
+clusterDomain: cluster.local
+
+# Other options of `tandem serve`, such as TANDEM_RETAIN_AGE: 7d.
+env: {}
+# /readyz?exclude=leader keeps serving stale reads while there is no primary.
+readinessPath: /readyz
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+# For example, a certificate for TANDEM_TLS_CERT.
+extraVolumes: []
+extraVolumeMounts: []

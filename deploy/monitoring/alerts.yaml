@@ -1,0 +1,117 @@
+# Prometheus alert rules for Tandem. Give each cluster its own job, with "tandem" in its name. See docs/alerts.md.
+groups:
+  - name: tandem
+    rules:
+      - alert: TandemNoPrimary
+        expr: |
+          max by (job) (tandem_primary) == 0
+          or max by (job) (up{job=~".*tandem.*"}) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has no reachable primary"
+          description: Writes are failing. Start the stopped nodes, or repair the network.
+          runbook_url: docs/alerts.md#tandemnoprimary
+
+      - alert: TandemNodeDown
+        expr: up{job=~".*tandem.*"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}"
+          description: Start the node. If it is running, check Prometheus's CA file and token.
+          runbook_url: docs/alerts.md#tandemnodedown
+
+      - alert: TandemNodeNotReady
+        expr: tandem_ready == 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is not ready"
+          description: See the failing check at http://{{ $labels.instance }}/readyz?verbose.
+          runbook_url: docs/alerts.md#tandemnodenotready
+
+      - alert: TandemCriticalProblem
+        expr: tandem_problem{name=~"degraded|disk-full|history-differs|promoted-apart"} == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.name }}"
+          description: >-
+            See the problem in `tandem status`, and its remedy at http://{{ $labels.instance }}/problems/{{ $labels.name }}.
+          runbook_url: docs/alerts.md#tandemcriticalproblem
+
+      - alert: TandemProblem
+        expr: tandem_problem{name!~"degraded|disk-full|history-differs|promoted-apart"} == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.name }}"
+          description: >-
+            See the problem in `tandem status`, and its remedy at http://{{ $labels.instance }}/problems/{{ $labels.name }}.
+          runbook_url: docs/alerts.md#tandemproblem
+
+      - alert: TandemFrequentElections
+        expr: max by (job) (tandem_term) - max by (job) (tandem_term offset 15m) > 7
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} keeps electing a new primary"
+          description: Check for restarts, CPU throttling and packet loss, or raise --election-timeout.
+          runbook_url: docs/alerts.md#tandemfrequentelections
+
+      - alert: TandemReplicationLag
+        expr: max by (job, member) (tandem_member_lag_entries) > 10000
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.member }} is {{ $value | humanize }} entries behind"
+          description: Check the member's disk and network, or remove it if it will not return.
+          runbook_url: docs/alerts.md#tandemreplicationlag
+
+      - alert: TandemSlowDisk
+        expr: histogram_quantile(0.99, rate(tandem_sync_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The fsync p99 of {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: Move other workloads off the disk, or use a faster one.
+          runbook_url: docs/alerts.md#tandemslowdisk
+
+      - alert: TandemDiskWillFill
+        expr: predict_linear(tandem_storage_free_bytes[6h], 24 * 3600) < 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within a day"
+          description: Add space, or limit the log with `tandem retention set`.
+          runbook_url: docs/alerts.md#tandemdiskwillfill
+
+      - alert: TandemRequestErrors
+        expr: |
+          sum by (job) (rate(tandem_http_requests_total{path=~"/(messages|consumers).*", status=~"5.."}[5m]))
+          / sum by (job) (rate(tandem_http_requests_total{path=~"/(messages|consumers).*"}[5m])) > 0.05
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} fail"
+          description: Run `tandem status`, and look up the error type that clients receive.
+          runbook_url: docs/alerts.md#tandemrequesterrors
+
+      - alert: TandemMemoryBudgetExhausted
+        expr: tandem_memory_waiting_requests > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Requests are waiting for memory on {{ $labels.instance }}"
+          description: Raise --max-memory, or send smaller batches.
+          runbook_url: docs/alerts.md#tandemmemorybudgetexhausted
+
+      - alert: TandemFileDescriptorsLow
+        expr: process_open_fds / process_max_fds > 0.8 and tandem_ready
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
+          description: Raise the limit on open files, or find the client that leaks connections.
+          runbook_url: docs/alerts.md#tandemfiledescriptorslow
