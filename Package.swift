@@ -51,7 +51,7 @@ let package = Package(
         // What replicas decide outside of Raft: the same in the server and in the simulator.
         .target(
             name: "Replica",
-            dependencies: ["Coding", "Consumers", "Messaging", "Raft", "Storage", collections],
+            dependencies: ["Coding", "Consumers", "Messaging", "Raft", "Storage", collections, heap],
             swiftSettings: rules
         ),
         .target(name: "SimulatedDisk", dependencies: ["Raft", "Storage"], swiftSettings: rules),
@@ -123,6 +123,7 @@ let package = Package(
         // One test target for each of them.
         .testTarget(name: "RaftTests", dependencies: ["Raft"], swiftSettings: rules),
         .testTarget(name: "MessagingTests", dependencies: ["Messaging"], swiftSettings: rules),
+        .testTarget(name: "ConsumersTests", dependencies: ["Consumers", "Messaging", "Raft"], swiftSettings: rules),
         .testTarget(name: "SecurityTests", dependencies: ["Messaging", "Security"], swiftSettings: rules),
         .testTarget(
             name: "ReplicaTests",

@@ -16,6 +16,7 @@ package final class ReplicaCore: ReplicaComponent {
     let retention: RetentionController
     package let applier: LogApplier
     package let requests: RequestCoordinator
+    package let consumers: ConsumerCoordinator
     private let members: MembershipMonitor
     package let receiver: RPCReceiver
 
@@ -73,6 +74,7 @@ package final class ReplicaCore: ReplicaComponent {
         retention = RetentionController(context, clock: clock)
         applier = LogApplier(state, clock: clock, keys: keys, retention: retention)
         requests = RequestCoordinator(applier: applier, peers: peers, disk: disk)
+        consumers = ConsumerCoordinator(requests)
         members = MembershipMonitor(requests)
         receiver = RPCReceiver(clock: clock, peers: peers, disk: disk, members: members)
         clock.merge(max(broker.latestStamp, latest ?? .zero))
@@ -101,6 +103,7 @@ package final class ReplicaCore: ReplicaComponent {
         case .read(let read): requests.ask(read)
         case .whenApplied(let waiter): requests.add(waiter)
         case .awaitPrimary(let waiter): requests.add(waiter)
+        case .consumers(let input): consumers.handle(input)
         case .transfer(let target, let completion): requests.transfer(to: target, completion)
         case .change(let change, let completion): requests.changeMembership(change, completion)
         case .promote(let promotion, let completion): requests.promote(promotion, completion)
@@ -135,6 +138,7 @@ package final class ReplicaCore: ReplicaComponent {
         if members.check() { drainReady() }
         if retention.check(applier.state, isInstallingSnapshot: applier.isInstallingSnapshot) { drainReady() }
         if requests.retryHeld() { advance() }
+        if consumers.endTurn() { advance() }
         requests.endTurn()
         checkHistory()
         if let fault = node.fault { context.fail(fault.description) }
@@ -142,17 +146,20 @@ package final class ReplicaCore: ReplicaComponent {
 
     /// When the next turn is due if nothing arrives before.
     package var nextDeadline: Instant {
-        applier.hasBacklog ? now : min(nodeDeadline, requests.waiting.nextDeadline ?? nodeDeadline)
+        guard !applier.hasBacklog, !requests.needsTurn else { return now }
+        return min(nodeDeadline, requests.waiting.nextDeadline ?? nodeDeadline, consumers.nextDeadline)
     }
 
     /// Shuts down: rejects all waiting requests, and saves a checkpoint for the next boot.
     package func shutDown() {
+        consumers.rejectAll()
         requests.rejectAll()
         receiver.rejectAll()
         if context.failure == nil { applier.saveCheckpoint() }
     }
 
     private func advance() {
+        requests.needsTurn = false
         drainReady()
         if applier.applyBacklog(unblocked: { requests.hold($0) }) { requests.settleDecided() }
     }

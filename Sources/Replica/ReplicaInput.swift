@@ -8,6 +8,7 @@ package enum ReplicaInput: Sendable {
     case read(ClientRead)
     case whenApplied(AppliedWaiter)
     case awaitPrimary(PrimaryWaiter)
+    indirect case consumers(ConsumerInput)
 
     case transfer(to: NodeID?, completion: @Sendable (TransferOutcome) -> Void)
     case change(MembershipChange, completion: @Sendable (MembershipOutcome) -> Void)

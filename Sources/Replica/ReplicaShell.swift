@@ -34,6 +34,12 @@ package protocol ReplicaShell: AnyObject {
     /// Publishes the ids of deleted messages, which readers skip.
     func hide(_ deleted: IDSet)
 
+    /// Publishes the applied consumer state.
+    func publish(_ consumers: ConsumerSnapshot)
+
+    /// Reads messages in the background. Exactly one `ConsumerInput` with this token reports the result.
+    func readCandidates(_ read: CandidateRead, token: UInt64)
+
     /// Says how far entries are applied.
     ///
     /// - Parameter messages: the messages since the last call; nil if nobody wanted them.

@@ -15,11 +15,15 @@ final class RecordingShell: ReplicaShell {
     private var revocations = RevocationList()
     /// What was enforced when readers were last told of applied entries.
     var revokedAtAdvance = RevocationList()
+    var reads: [(read: CandidateRead, token: UInt64)] = []
+    var consumers = ConsumerSnapshot()
     var warnings: [String] = []
 
     func send(_ message: OutboundRPC) { sent.append(message) }
     func write(_ persist: Persist) { written.append(persist) }
     func begin(_ work: DiskWork) { self.work.append(work) }
+    func readCandidates(_ read: CandidateRead, token: UInt64) { reads.append((read, token)) }
+    func publish(_ consumers: ConsumerSnapshot) { self.consumers = consumers }
     func reportCorruption() {}
     func ask(whoIsAt url: String) {}
     var wantsMessages: Bool { false }

@@ -10,7 +10,7 @@ final class BoundaryTests: XCTestCase {
         let allowed: [String: Set<String>] = [
             "Raft": ["CChecksum", "Coding", "DequeModule", "HeapModule"], "Messaging": ["Coding"], "Coding": [],
             "Consumers": ["Coding", "DequeModule", "Messaging"],
-            "Replica": ["Coding", "Consumers", "DequeModule", "Messaging", "Raft", "Storage"],
+            "Replica": ["Coding", "Consumers", "DequeModule", "HeapModule", "Messaging", "Raft", "Storage"],
             "Simulation": [
                 "Consumers", "DequeModule", "HeapModule", "Messaging", "Raft", "Replica", "SimulatedDisk", "Storage",
                 "Synchronization",

@@ -246,7 +246,7 @@ package final class MessageReader: Sendable {
         }
     }
 
-    private func entry(at id: UInt64) throws -> Entry? {
+    func entry(at id: UInt64) throws -> Entry? {
         guard id > floor else { return nil }
         return try log.entries(from: LogIndex(id), through: LogIndex(id), bytesMax: 1).first
     }

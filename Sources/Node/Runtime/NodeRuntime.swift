@@ -26,6 +26,8 @@ package final class NodeRuntime: Sendable {
     let inbox = Inbox<ThreadInput>()
     let answers = DeferredCompletions()
     let published: PublishedStatus
+    let publishedConsumers = PublishedConsumers()
+    let lastConsumerCall = Atomic<UInt64>(0)
     let feed: MessageFeed
     let throttle: WriteThrottle
     private let tlsMaintenance = TLSMaintenance()
@@ -189,6 +191,7 @@ package final class NodeRuntime: Sendable {
             view: view,
             feed: feed,
             revocations: published.revocations,
+            consumers: publishedConsumers,
             reader: reader,
             ownAddress: AddressProbe(own: bootstrap.own, start: directory.recovered.boots.latest, client: client),
             inbox: inbox,

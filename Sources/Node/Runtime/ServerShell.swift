@@ -16,6 +16,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
     private let view: BackgroundIndexer?
     private let feed: MessageFeed
     private let revocations: PublishedRevocations
+    private let consumers: PublishedConsumers
     let reader: MessageReader
     private let ownAddress: AddressProbe
     let inbox: Inbox<ThreadInput>
@@ -34,6 +35,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
         view: BackgroundIndexer?,
         feed: MessageFeed,
         revocations: PublishedRevocations,
+        consumers: PublishedConsumers,
         reader: MessageReader,
         ownAddress: AddressProbe,
         inbox: Inbox<ThreadInput>,
@@ -45,6 +47,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
         self.view = view
         self.feed = feed
         self.revocations = revocations
+        self.consumers = consumers
         self.reader = reader
         self.ownAddress = ownAddress
         self.inbox = inbox
@@ -96,6 +99,23 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
 
     func hide(_ deleted: IDSet) { reader.hide(deleted) }
     func enforce(_ list: RevocationList) { revocations.publish(list) }
+
+    func publish(_ snapshot: ConsumerSnapshot) { consumers.publish(snapshot) }
+
+    func readCandidates(_ read: CandidateRead, token: UInt64) {
+        reader.candidates(read) { [inbox, logger] result in
+            if case .failure(.storage(let reason)) = result {
+                logger.error("can't read messages for a consumer", metadata: ["reason": "\(reason)"])
+            }
+            let input: ConsumerInput =
+                switch result {
+                case .success(let candidates): .candidates(token: token, candidates)
+                case .failure(.repairing): .readFailed(token: token, .repairing)
+                case .failure: .readFailed(token: token, .overloaded)
+                }
+            inbox.send(.replica(.consumers(input)))
+        }
+    }
 
     func advance(to index: UInt64, _ messages: [Message]?) {
         feed.advance(to: index, messages)

@@ -92,6 +92,7 @@ extension ThreadInput {
         switch self {
         case .replica(.write(let write)): write.holdUntil
         case .replica(.read(let read)): read.holdUntil
+        case .replica(.consumers(.call(let call))): call.holdUntil
         case .replica(.whenApplied(let waiter)): waiter.until
         case .replica(.awaitPrimary(let waiter)): waiter.until
         default: nil
@@ -104,6 +105,8 @@ extension ThreadInput {
         case .replica(.read(let read)): read.completion(.notAccepted(reason))
         case .replica(.whenApplied(let waiter)): waiter.completion(false)
         case .replica(.awaitPrimary(let waiter)): waiter.completion(nil)
+        case .replica(.consumers(.call(let call))): call.completion(.notAccepted(reason))
+        case .replica(.consumers(.inspect(let completion))): completion(nil)
         case .replica(.transfer(_, let completion)): completion(.notAccepted(reason))
         case .replica(.change(_, let completion)): completion(.notAccepted(reason))
         case .replica(.promote(_, let completion)): completion(.notAccepted(reason))

@@ -3,7 +3,7 @@ extension RaftNode {
     mutating func propose(_ proposal: Proposal) {
         precondition(!proposal.payloads.isEmpty, "proposal \(proposal.ticket.rawValue) is empty")
         let bytes = proposal.payloads.reduce(0) { $0 + $1.count + Entry.overhead }
-        if let rejection = rejection(of: proposal, bytes: bytes) {
+        if let rejection = rejection(copies: proposal.copies, bytes: bytes) {
             return settled.append(.rejected(proposal.ticket, rejection))
         }
         let first = log.lastIndex.next
@@ -28,17 +28,17 @@ extension RaftNode {
     }
 
     /// Refuses at once a proposal that could only wait. The client can then try another node, or the same one later.
-    private func rejection(of proposal: Proposal, bytes: Int) -> Rejection? {
+    package func rejection(copies wanted: Int, bytes: Int) -> Rejection? {
         guard let leadership else { return .notLeader(leader: election.leader) }
         guard transfer == nil else { return .transferring }
         guard isQuorumAvailable, canCommit(leadership) else { return .noQuorum }
         // A witness votes but holds no messages: it is no copy.
         let copies = leadership.peers.count { isCopyAvailable($0, leadership) } + (isVoter ? 1 : 0)
-        guard copies >= proposal.copies else { return .tooFewCopies(available: copies) }
+        guard copies >= wanted else { return .tooFewCopies(available: copies) }
         // A14: a leader that can't commit must not collect proposals without limit.
         let isFirst = proposals.current.isEmpty
         guard isFirst || proposals.bytes + bytes <= settings.uncommittedBytesMax else { return .overloaded }
-        guard proposal.copies <= copiesOfACommit || mayAwaitCopies(bytes: bytes) else { return .overloaded }
+        guard wanted <= copiesOfACommit || mayAwaitCopies(bytes: bytes) else { return .overloaded }
         return nil
     }
 
@@ -52,6 +52,8 @@ extension RaftNode {
 
     /// The memory of the entries that this node proposed and does not know to be committed.
     package var uncommittedBytes: Int { proposals.bytes }
+
+    package var lastIndex: LogIndex { log.lastIndex }
 
     var isQuorumAvailable: Bool {
         guard let leadership, leadersDoubt == nil else { return false }

@@ -12,15 +12,16 @@ package final class KeyTracker: ReplicaComponent {
 
     init(_ context: ReplicaContext, applied: LogIndex) { (self.context, unloadedThrough) = (context, applied) }
 
-    func admit(_ write: ClientWrite, under key: IdempotencyKey, applied: UInt64)
+    func admit(_ write: ClientWrite?, under key: IdempotencyKey, applied: UInt64)
         -> WriteDeduplicator<ClientWrite>.KeyStatus
     {
         writes.admit(key, write, leadingSince: node.leadingSince, applied: applied)
     }
 
-    // These three return the duplicate writes that no longer have to wait for the original.
+    // These return the duplicate writes that no longer have to wait for the original.
     func apply(_ entry: Entry) throws -> [ClientWrite] { try writes.apply(entry.payload, at: entry.index.rawValue) }
-    func release(_ write: ClientWrite) -> [ClientWrite] { write.key.map { writes.refuse($0) } ?? [] }
+    func release(_ write: ClientWrite) -> [ClientWrite] { release(key: write.key) }
+    func release(key: IdempotencyKey?) -> [ClientWrite] { key.map { writes.refuse($0) } ?? [] }
     func checkLeadership() -> [ClientWrite] { writes.lead(since: node.leadingSince) }
 
     func forget(through id: UInt64) { writes.forget(through: id) }

@@ -11,7 +11,7 @@ package final class RequestCoordinator: ReplicaComponent {
     let retention: RetentionController
     private let clock: ClockMonitor
     private let keys: KeyTracker
-    private let disk: DiskSpaceMonitor
+    let disk: DiskSpaceMonitor
     package private(set) var waiting = WaitingClients()
     private(set) var commitTimes = LatencyHistogram()
     /// Whether peers can no longer reach this node, so that missing entries will not arrive.
@@ -19,6 +19,8 @@ package final class RequestCoordinator: ReplicaComponent {
     /// Results that wait until their entries are applied.
     private var settling: Deque<RequestResult> = []
     private var lastClaim: Claim?
+    /// Whether settling a request has stepped the node, which then needs another turn.
+    var needsTurn = false
 
     init(applier: LogApplier, peers: RPCSender, disk: DiskSpaceMonitor) {
         (self.applier, self.peers, self.disk) = (applier, peers, disk)
@@ -93,14 +95,19 @@ package final class RequestCoordinator: ReplicaComponent {
         guard isFreeingSpace, disk.diskSpace.lacking == nil, now < write.holdUntil, waiting.heldCount < settings.heldMax
         else {
             let bytes = write.payloads.reduce(0) { $0 + $1.count + Entry.overhead }
-            if let successor = disk.recordRefusal(bytes: bytes) { transfer(to: successor) { _ in } }
-            return refuse(write, disk.diskSpace.lacking == nil ? .diskFull : .overloaded)
+            return refuse(write, recordLackOfSpace(bytes: bytes))
         }
         // Its key is free again until the write is proposed.
         hold(keys.release(write))
         var write = write
         write.awaitsSpace = true
         waiting.heldWrites.append(write)
+    }
+
+    /// Returns the reason to give the client, and transfers leadership if another voter has the space.
+    func recordLackOfSpace(bytes: Int) -> NotAccepted {
+        if let successor = disk.recordRefusal(bytes: bytes) { transfer(to: successor) { _ in } }
+        return disk.diskSpace.lacking == nil ? .diskFull : .overloaded
     }
 
     /// Refuses a write that was about to be proposed.
@@ -129,7 +136,7 @@ package final class RequestCoordinator: ReplicaComponent {
         }
     }
 
-    private func reasonNotToHold(until deadline: Instant) -> NotAccepted? {
+    func reasonNotToHold(until deadline: Instant) -> NotAccepted? {
         if context.isRemoved { return .removed }
         if node.role != .leader, !peers.mayHaveQuorum { return .noQuorum }
         if now >= deadline { return .noPrimary }
@@ -172,17 +179,22 @@ package final class RequestCoordinator: ReplicaComponent {
             case .promote(let completion, let mayLackAfter):
                 completion(promoted(mayLackAfter: mayLackAfter))
             case .directive(let completion): completion(.set)
+            case .callback(let callback): callback(requestResult)
             case .read, .transfer, nil: break
             }
         case .readable(let ticket, let index):
-            guard case .read(let read) = waiting.take(ticket) else { return }
-            serve(read, through: index)
+            switch waiting.take(ticket) {
+            case .read(let read): serve(read, through: index)
+            case .callback(let callback): callback(requestResult)
+            default: break
+            }
         case .overwritten(let ticket):
             switch waiting.take(ticket) {
             case .write(let write, _), .repeated(let write): write.completion(.notAccepted(.overwritten))
             case .change(let completion): completion(.notAccepted(.overwritten))
             case .promote(let completion, _): completion(.notAccepted(.overwritten))
             case .directive(let completion): completion(.notAccepted(.overwritten))
+            case .callback(let callback): callback(requestResult)
             case .read, .transfer, nil: break
             }
         case .transferred(let ticket, let successor):
@@ -190,11 +202,11 @@ package final class RequestCoordinator: ReplicaComponent {
             completion(.transferred(to: successor))
         case .rejected(let ticket, let rejection):
             guard let asked = waiting.take(ticket) else { return }
-            refuse(asked, rejection)
+            refuse(asked, ticket, rejection)
         }
     }
 
-    private func refuse(_ asked: WaitingClients.Submitted, _ rejection: Rejection) {
+    private func refuse(_ asked: WaitingClients.Submitted, _ ticket: Ticket, _ rejection: Rejection) {
         switch asked {
         case .write(let write, _):
             hold(keys.release(write))
@@ -209,6 +221,7 @@ package final class RequestCoordinator: ReplicaComponent {
         case .change(let completion): completion(membershipOutcome(rejection))
         case .promote(let completion, _): completion(promotionOutcome(rejection))
         case .directive(let completion): completion(.notAccepted(NotAccepted(rejection) ?? notPrimary))
+        case .callback(let callback): callback(.rejected(ticket, rejection))
         }
     }
 
@@ -273,7 +286,7 @@ package final class RequestCoordinator: ReplicaComponent {
         for asked in waiting.asked.values {
             switch asked {
             // These may still take effect, so their outcome is unknown.
-            case .write, .repeated, .promote, .directive, .transfer, .change: break
+            case .write, .repeated, .promote, .directive, .transfer, .change, .callback: break
             case .read(let read): read.completion(.notAccepted(.stopping))
             }
         }

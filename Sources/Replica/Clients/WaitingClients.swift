@@ -14,6 +14,8 @@ package struct WaitingClients {
         case change(@Sendable (MembershipOutcome) -> Void)
         case promote(@Sendable (PromotionOutcome) -> Void, mayLackAfter: LogIndex?)
         case directive(@Sendable (DirectiveOutcome) -> Void)
+        /// A request of another component. The callback may step the node.
+        case callback((RequestResult) -> Void)
     }
 
     /// Requests that were given to the node and are not settled yet.
@@ -59,7 +61,7 @@ package struct WaitingClients {
             case .repeated(var write):
                 write.payloads = []
                 asked[ticket] = .repeated(write)
-            case .read, .transfer, .change, .promote, .directive, nil: break
+            case .read, .transfer, .change, .promote, .directive, .callback, nil: break
             }
         }
         fresh.removeAll(keepingCapacity: true)

@@ -62,14 +62,14 @@ package struct WriteDeduplicator<Waiting> {
     /// - Parameter write: kept while another one with the same key is under way.
     package mutating func admit(
         _ key: IdempotencyKey,
-        _ write: Waiting,
+        _ write: Waiting?,
         leadingSince index: LogIndex?,
         applied: UInt64
     ) -> KeyStatus {
         guard isReady(leadingSince: index, applied: applied) else { return .unknown }
         if let ids = stored[key] { return .stored(ids) }
         guard inFlight[key] == nil else {
-            inFlight[key]?.append(write)
+            if let write { inFlight[key]?.append(write) }
             return .inFlight
         }
         inFlight[key] = []

@@ -1,4 +1,6 @@
 package import Consumers
+package import Messaging
+package import Raft
 
 /// How a consumer request ended.
 package enum ConsumerOutcome: Sendable {
@@ -7,4 +9,56 @@ package enum ConsumerOutcome: Sendable {
     case failure(ConsumerError)
     /// Nothing changed, and the request is safe to retry.
     case notAccepted(NotAccepted)
+}
+
+/// A client's validated consumer request.
+package struct ConsumerCall: Sendable {
+    /// Unique in this process. Waiting lease requests are served in this order.
+    let id: UInt64
+    let request: ConsumerRequest
+    /// Set only if the request stores messages.
+    let key: IdempotencyKey?
+    let copies: Int
+    /// When to refuse the request if no primary is known by then.
+    package let holdUntil: Instant
+    package let completion: @Sendable (ConsumerOutcome) -> Void
+    /// The approximate size of the request's messages in the log.
+    let messageBytes: Int
+    /// For a lease request, the consumer and the end of the wait.
+    private(set) var lease: (consumer: ExactText, until: Instant)?
+
+    package init(
+        id: UInt64,
+        request: ConsumerRequest,
+        key: IdempotencyKey? = nil,
+        copies: Int = 1,
+        now: Instant,
+        hold: Duration,
+        completion: @escaping @Sendable (ConsumerOutcome) -> Void
+    ) {
+        var sizes: [Int] = []
+        switch request {
+        case .schedule(let drafts): sizes = drafts.map { $0.draft.contentBytes + 2 * Draft.partyBytesMax }
+        case .consumer(_, .ack(_, let send), _), .consumer(_, .ackThrough(_, _, let send), _): sizes = send.map(\.count)
+        case .consumer(let name, .lease(_, _, let wait), _): lease = (name, now + wait)
+        case .consumer, .cancelScheduled, .deleteMessage: break
+        }
+        (self.id, self.request, self.copies, self.completion) = (id, request, copies, completion)
+        (self.key, holdUntil) = (sizes.isEmpty ? nil : key, now + hold)
+        messageBytes = sizes.reduce(0) { $0 + $1 + Entry.overhead }
+    }
+
+    /// Completes a lease request without messages.
+    func completeEmpty() { completion(.success(.leased([]), copies: 1)) }
+}
+
+/// The inputs of a replica that concern consumers.
+package enum ConsumerInput: Sendable {
+    case call(ConsumerCall)
+    case cancelLease(UInt64)
+    /// Asks for the applied state.
+    case inspect(@Sendable (ConsumerSnapshot?) -> Void)
+    /// The result of `ReplicaShell.readCandidates`.
+    case candidates(token: UInt64, Candidates)
+    case readFailed(token: UInt64, NotAccepted)
 }

@@ -54,6 +54,8 @@ package final class DiskSpaceMonitor: ReplicaComponent {
         hasSpace(for: write.payloads.reduce(node.uncommittedBytes + recordHeadroom) { $0 + $1.count + Entry.overhead })
     }
 
+    func hasSpace(forMessages bytes: Int) -> Bool { hasSpace(forRecords: bytes + recordHeadroom) }
+
     /// Whether a proposal that ends with a record fits.
     func hasSpace(forRecords bytes: Int) -> Bool { hasSpace(for: node.uncommittedBytes + bytes + Entry.overhead) }
 

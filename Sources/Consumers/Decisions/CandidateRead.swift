@@ -1,0 +1,27 @@
+package import Messaging
+
+/// A read of committed messages that a consumer may lease next. The shell runs it off the replica's thread.
+package struct CandidateRead: Hashable, Sendable {
+    package enum Selection: Hashable, Sendable {
+        /// The first messages in the range that match the filter.
+        case unread(after: UInt64, through: UInt64, limit: Int)
+        /// Open messages, in ascending order.
+        case ids([UInt64])
+    }
+
+    let consumer: ExactText
+    package let filter: ConsumerFilter
+    package let selection: Selection
+
+    /// A read may end once its messages have this many bytes.
+    package static let bytesMax = 1 << 20
+}
+
+/// The result of a `CandidateRead`.
+package struct Candidates: Sendable {
+    var messages: [Message]
+    /// The last id that was checked. Selected messages up to here that are missing are expired, deleted or removed.
+    var through: UInt64
+
+    package init(_ messages: [Message], through: UInt64) { (self.messages, self.through) = (messages, through) }
+}

@@ -1,0 +1,63 @@
+import Messaging
+
+/// Decisions to propose as one atomic batch. The replies are valid once it and all earlier batches are committed.
+package struct ConsumerBatch {
+    package typealias Reply = (call: UInt64, result: Result<ConsumerResult, ConsumerError>)
+
+    /// Stamped messages followed by records. Empty if the decisions changed nothing.
+    package var payloads: [[UInt8]]
+    package var recordCount: Int
+    package var replies: [Reply]
+}
+
+/// Collects decisions until their log indexes are known.
+struct PendingBatch {
+    private var messages: [[UInt8]] = []
+    private var schedules: [(schedule: Schedule, key: StoredKey?)] = []
+    private var body: [UInt8] = []
+    private var payloadBytes = 0
+    private var senders: [(call: UInt64, messages: Range<Int>)] = []
+    private var schedulers: [(call: UInt64, schedules: Range<Int>)] = []
+    var replies: [ConsumerBatch.Reply] = []
+
+    var byteCount: Int { payloadBytes + body.count }
+    var isEmpty: Bool { byteCount == 0 && replies.isEmpty }
+    var isFull: Bool { byteCount >= 256 << 10 || messages.count + schedules.count >= ConsumerLimits.batchMax }
+
+    mutating func add(_ change: ConsumerChange) { ConsumerRecord.append(change, to: &body) }
+
+    mutating func send(_ payloads: [[UInt8]], for call: UInt64? = nil) {
+        if let call { senders.append((call, messages.count..<messages.count + payloads.count)) }
+        messages += payloads
+        payloadBytes = payloads.reduce(payloadBytes) { $0 + $1.count }
+    }
+
+    mutating func schedule(_ new: [Schedule], key: IdempotencyKey?, for call: UInt64) {
+        let first = schedules.count
+        schedules += new.map { ($0, nil) }
+        schedules[first].key = key.map { StoredKey(key: $0, count: UInt32(new.count)) }
+        schedulers.append((call, first..<schedules.count))
+        payloadBytes = new.reduce(payloadBytes) { $0 + $1.encodedSize }
+    }
+
+    /// Lays out the entries from index `first`: messages, a record for each schedule, and one for all other changes.
+    func finish(at first: UInt64, stamp: () -> HybridTimestamp, numbered: (Schedule, UInt64) -> Void) -> ConsumerBatch {
+        var (payloads, replies) = (messages, replies)
+        for (schedule, key) in schedules {
+            numbered(schedule, first + UInt64(payloads.count))
+            payloads.append(RecordPayload.unstamped(ConsumerRecord([.schedule(schedule)]).body, key: key))
+        }
+        if !body.isEmpty { payloads.append(RecordPayload.unstamped(body)) }
+        let stamps = payloads.indices.map { _ in stamp() }
+        for offset in payloads.indices { Command.stamp(&payloads[offset], with: stamps[offset]) }
+        for (call, range) in senders {
+            let ids = first + UInt64(range.lowerBound)...first + UInt64(range.upperBound - 1)
+            replies.append((call, .success(.sent(ids: ids, stamps: Array(stamps[range])))))
+        }
+        for (call, range) in schedulers {
+            let drafts = range.map { schedules[$0].schedule.decoded(number: first + UInt64(messages.count + $0)) }
+            replies.append((call, .success(.scheduled(drafts))))
+        }
+        return ConsumerBatch(payloads: payloads, recordCount: payloads.count - messages.count, replies: replies)
+    }
+}

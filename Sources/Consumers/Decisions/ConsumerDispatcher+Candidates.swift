@@ -1,0 +1,63 @@
+import DequeModule
+import Messaging
+
+// Fills the queues: from newly applied messages while a consumer keeps up, and by reads otherwise.
+extension ConsumerDispatcher {
+    /// Offers an applied message to the active consumers. Messages must be observed in order.
+    package func observe(_ payload: [UInt8], id: UInt64) {
+        // A read reports a payload that can't be decoded.
+        guard let (sender, recipient) = try? Command.parties(of: payload) else { return missed(through: id) }
+        var message: Message?
+        queues.forEach(matchingSender: sender, recipient: recipient) { queue in
+            if !queue.isBehind, id > queue.scanned, queue.unread.count < queue.prefetch, queue.mayPrefetch {
+                if message == nil, case .message(let draft, let hlc)? = try? Command(payload: payload) {
+                    message = Message(draft, id: id, hlc: hlc)
+                }
+                if let message { queue.append(CollectionOfOne(message), through: id) }
+            }
+            queue.lastMatch = id
+            if !queue.waiters.isEmpty { queues.wake(queue) }
+        }
+    }
+
+    /// Reports that messages up to this id were applied without being observed.
+    package func missed(through id: UInt64) {
+        for queue in queues.all {
+            queue.lastMatch = id
+            queues.wake(queue)
+        }
+    }
+
+    func read(_ selection: CandidateRead.Selection, for queue: DeliveryQueue) {
+        guard !queue.isReading else { return }
+        queue.isReading = true
+        reads.append(CandidateRead(consumer: queue.name, filter: queue.filter, selection: selection))
+    }
+
+    func readUnread(for queue: DeliveryQueue) {
+        read(.unread(after: queue.scanned, through: queue.lastMatch, limit: queue.prefetch), for: queue)
+    }
+
+    package func complete(_ read: CandidateRead, with found: Candidates) {
+        guard let queue = queues[read.consumer], queue.filter == read.filter else { return }
+        queue.isReading = false
+        queues.wake(queue)
+        switch read.selection {
+        case .unread(let after, _, _):
+            // A seek or an ack may have moved the queue during the read.
+            if after == queue.scanned { queue.append(found.messages, through: found.through) }
+        case .ids(let ids):
+            func isWanted(_ id: UInt64) -> Bool { state.open[queue.name]?.byID[id]?.state ?? .leased != .leased }
+            for message in found.messages where isWanted(message.id) { queue.load(message) }
+            let gone = ids.filter { $0 <= found.through && queue.loaded[$0] == nil && isWanted($0) }
+            if !gone.isEmpty { write(.close(queue.name, gone, isAck: false)) }
+        }
+    }
+
+    /// Returns the lease requests that fail with the read.
+    package func fail(_ read: CandidateRead) -> [UInt64] {
+        guard let queue = queues[read.consumer], queue.filter == read.filter else { return [] }
+        (queue.isReading, queue.wasUsed) = (false, true)
+        return queue.takeWaiters()
+    }
+}

@@ -1,0 +1,58 @@
+package import Consumers
+package import Messaging
+import Raft
+package import Replica
+import Synchronization
+
+extension NodeRuntime: ConsumerService {
+    @discardableResult
+    package func perform(
+        _ request: ConsumerRequest,
+        key: IdempotencyKey?,
+        copies: Int,
+        hold: Duration,
+        completion: @escaping @Sendable (ConsumerOutcome) -> Void
+    ) -> UInt64 {
+        let id = lastConsumerCall.add(1, ordering: .relaxed).newValue
+        do {
+            try request.validate()
+            let call = ConsumerCall(
+                id: id,
+                request: request,
+                key: key,
+                copies: copies,
+                now: Clocks.monotonic(),
+                hold: hold,
+                completion: answers.holding(completion)
+            )
+            inbox.send(.replica(.consumers(.call(call))))
+        } catch {
+            completion(.failure(error))
+        }
+        return id
+    }
+
+    package func cancelLease(_ call: UInt64) { inbox.send(.replica(.consumers(.cancelLease(call)))) }
+
+    package func consumers(completion: @escaping @Sendable (ConsumerSnapshot?) -> Void) {
+        inbox.send(.replica(.consumers(.inspect(completion))))
+    }
+
+    package var recentConsumers: ConsumerSnapshot { publishedConsumers.snapshot }
+
+    package func schedules(
+        _ numbers: ClosedRange<UInt64>,
+        completion: @escaping @Sendable (Result<[ScheduledDraft], ReadFailure>) -> Void
+    ) {
+        reader.read(completion) { [reader] in try reader.schedules(numbers) }
+    }
+}
+
+/// Makes the applied consumer state available to all threads.
+final class PublishedConsumers: Sendable {
+    private let latest = Mutex(ConsumerSnapshot())
+
+    var snapshot: ConsumerSnapshot { latest.withLock { $0 } }
+
+    func publish(_ snapshot: ConsumerSnapshot) { latest.withLock { $0 = snapshot } }
+}

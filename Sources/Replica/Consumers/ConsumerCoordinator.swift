@@ -1,0 +1,102 @@
+package import Consumers
+import Messaging
+import Raft
+
+/// Routes consumer requests: to a `ConsumerSession` while this node is the primary, and back to the client otherwise.
+package final class ConsumerCoordinator: ReplicaComponent {
+    let context: ReplicaContext
+    private let requests: RequestCoordinator
+    private var applier: LogApplier { requests.applier }
+    private var session: ConsumerSession?
+    /// Requests that arrived in this turn, or wait for a primary or for a request with the same key.
+    private var held: [ConsumerCall] = []
+    /// What the next session must respect. The indexes count only within the same leadership.
+    private var previous: (leadingSince: LogIndex, lastProposed: UInt64, lastRead: UInt64)?
+    /// The applied index at the end of the last turn.
+    private var seen: UInt64 = 0
+    private var published = (index: UInt64(0), isEmpty: true)
+    private var nextPublication = Instant.zero
+
+    /// After each publication, the next change to the state copies parts of it.
+    private static let publicationInterval = Duration.milliseconds(50)
+
+    init(_ requests: RequestCoordinator) { (context, self.requests) = (requests.context, requests) }
+
+    package var snapshot: ConsumerSnapshot { ConsumerSnapshot(applier.consumers, log: LogExtent(applier.broker)) }
+
+    private var isUnused: Bool { held.isEmpty && session == nil && published.isEmpty && applier.consumers.isEmpty }
+
+    func handle(_ input: ConsumerInput) {
+        switch input {
+        case .call(let call):
+            if held.count < settings.heldMax { held.append(call) } else { call.completion(.notAccepted(.overloaded)) }
+        case .cancelLease(let id):
+            session?.cancelLease(id)
+            if let position = held.firstIndex(where: { $0.id == id && $0.lease != nil }) {
+                held.remove(at: position).completeEmpty()
+            }
+        case .inspect(let completion): completion(snapshot)
+        case .candidates(let token, let candidates): session?.completeRead(token, with: candidates)
+        case .readFailed(let token, let reason): session?.failRead(token, reason)
+        }
+    }
+
+    /// Decides this turn's requests and timers. Returns whether it stepped the Raft node.
+    func endTurn() -> Bool {
+        guard !isUnused else { return false }
+        seen = applier.broker.appliedIndex
+        if published.index != seen, now >= nextPublication {
+            (published, nextPublication) = ((seen, applier.consumers.isEmpty), now + Self.publicationInterval)
+            shell.publish(snapshot)
+        }
+        if session?.isOver == true { endSession() }
+        if session == nil { startSession() }
+        let hasStepped = session?.run(&held) ?? false
+        held.removeAll { call in
+            guard let reason = reasonToRefuse(call) else { return false }
+            call.completion(.notAccepted(reason))
+            return true
+        }
+        return hasStepped
+    }
+
+    var nextDeadline: Instant {
+        guard !isUnused else { return .never }
+        guard seen == applier.broker.appliedIndex, session?.isOver != true else { return now }
+        let next = min(session?.nextDeadline ?? .never, published.index == seen ? .never : nextPublication)
+        return held.reduce(next) { min($0, $1.holdUntil) }
+    }
+
+    func rejectAll() {
+        endSession()
+        for call in held { call.completion(.notAccepted(.stopping)) }
+        held = []
+    }
+
+    /// A session starts once the applied state includes every record in the log.
+    private func startSession() {
+        guard let since = node.leadingSince, node.membership.format >= .third else { return }
+        let lastRecord = previous.flatMap { $0.leadingSince == since ? $0.lastProposed : nil } ?? since.rawValue
+        guard seen >= lastRecord else { return }
+        session = ConsumerSession(requests, leadingSince: since, lastRead: previous?.lastRead ?? 0)
+    }
+
+    private func endSession() {
+        guard let ended = session else { return }
+        previous = (ended.leadingSince, ended.lastProposed, ended.lastRead)
+        session = nil
+        held = ended.unfinishedCalls + held
+    }
+
+    private func reasonToRefuse(_ call: ConsumerCall) -> NotAccepted? {
+        if let primary = requests.peers.otherPrimary { return .notPrimary(primary) }
+        if node.role == .leader, node.membership.format < .third {
+            return .notKnownToAll("A consumer, scheduled message or deletion")
+        }
+        return requests.reasonNotToHold(until: call.holdUntil)
+    }
+}
+
+extension Instant {
+    static let never = Instant(nanoseconds: .max)
+}

@@ -1,0 +1,67 @@
+import Consumers
+import DequeModule
+import Raft
+
+/// Delays each reply until the state that it was decided on is committed.
+struct ConsumerReplies {
+    typealias Decided = (call: ConsumerCall, result: Result<ConsumerResult, ConsumerError>)
+
+    private let requests: RequestCoordinator
+    /// Replies that changed nothing, each with the last proposed entry at the time.
+    private var unconfirmed: Deque<(decided: Decided, index: UInt64)> = []
+
+    init(_ requests: RequestCoordinator) { self.requests = requests }
+
+    var count: Int { unconfirmed.count }
+    var unconfirmedCalls: [ConsumerCall] { unconfirmed.map(\.decided.call) }
+
+    mutating func hold(_ replies: [Decided], until index: UInt64) { unconfirmed += replies.map { ($0, index) } }
+
+    /// Starts a read barrier for the replies whose entries are applied. It proves that no newer primary exists.
+    mutating func confirm(applied: UInt64) {
+        var ready: [Decided] = []
+        while let first = unconfirmed.first, first.index <= applied { ready.append(unconfirmed.removeFirst().decided) }
+        if !ready.isEmpty { requests.context.step(.read(ticket(for: ready))) }
+    }
+
+    /// Replies to a request whose idempotency key names these entries.
+    func replay(_ ids: ClosedRange<UInt64>, to call: ConsumerCall) {
+        let indexes = LogIndex(ids.lowerBound)...LogIndex(ids.upperBound)
+        requests.awaitCopies(of: indexes, (call, .success(.repeated(ids: ids))))
+    }
+
+    /// The ticket for the proposal or read barrier that the replies wait for.
+    func ticket(for replies: [Decided]) -> Ticket {
+        requests.register(
+            .callback { [unowned requests] outcome in
+                for reply in replies { requests.complete(reply, after: outcome) }
+            }
+        )
+    }
+}
+
+extension RequestCoordinator {
+    fileprivate func complete(_ reply: ConsumerReplies.Decided, after outcome: RequestResult) {
+        let call = reply.call
+        switch (outcome, reply.result) {
+        case (.rejected(_, let rejection), _): call.completion(.notAccepted(NotAccepted(rejection) ?? notPrimary))
+        case (.overwritten, _), (.transferred, _): call.completion(.notAccepted(.overwritten))
+        case (_, .failure(let error)): call.completion(.failure(error))
+        case (.committed(_, let indexes, let copies), .success(let result)):
+            guard copies >= call.copies else { return awaitCopies(of: indexes, reply) }
+            call.completion(.success(result, copies: copies))
+        case (.readable(_, let index), .success(let result)):
+            guard call.copies <= 1 else { return awaitCopies(of: index...index, reply) }
+            call.completion(.success(result, copies: 1))
+        }
+    }
+
+    /// Each request waits separately for extra copies, so that it does not delay the others in its batch.
+    fileprivate func awaitCopies(of indexes: ClosedRange<LogIndex>, _ reply: ConsumerReplies.Decided) {
+        // A former primary can't count copies, so the outcome stays unknown.
+        guard context.node.role == .leader else { return }
+        let ticket = register(.callback { [unowned self] in complete(reply, after: $0) })
+        context.step(.confirm(ticket, indexes, copies: reply.call.copies))
+        needsTurn = true
+    }
+}

@@ -1,0 +1,207 @@
+import Consumers
+import HeapModule
+import Messaging
+import Raft
+
+/// Connects a `ConsumerDispatcher` to Raft and the shell, until the leadership ends or a proposal is rejected.
+final class ConsumerSession: ReplicaComponent {
+    private struct WaitDeadline: Comparable {
+        var at: Instant
+        var call: UInt64
+        /// Whether the request fails at this time, instead of only ending its wait.
+        var isFinal = false
+
+        static func < (left: Self, right: Self) -> Bool { (left.at, left.call) < (right.at, right.call) }
+    }
+
+    let context: ReplicaContext
+    let leadingSince: LogIndex
+    private let requests: RequestCoordinator
+    private let dispatcher: ConsumerDispatcher
+    private var replies: ConsumerReplies
+    /// The requests that the dispatcher has not replied to. Between turns, these are waiting lease requests.
+    private var calls: [UInt64: ConsumerCall] = [:]
+    private var waits = Heap<WaitDeadline>()
+    private var reads: [UInt64: CandidateRead] = [:]
+    private(set) var lastRead: UInt64
+    private(set) var lastProposed: UInt64
+    private var observed: UInt64
+    private var nextSweep = Instant.zero
+    /// When the dispatcher may try again, after the cluster could not accept its work.
+    private var pausedUntil = Instant.zero
+    private var wasRejected = false
+
+    private static let readsMax = 8
+    private static let waitingMax = 100_000
+    private static let pause = Duration.milliseconds(20)
+    /// How long a lease request may wait for a read after its wait has ended.
+    private static let readGrace = Duration.seconds(2)
+    /// A request of this size is proposed without earlier ones, to stay within the size limit of an append.
+    private static let largeBytes = 64 << 10
+
+    init(_ requests: RequestCoordinator, leadingSince: LogIndex, lastRead: UInt64) {
+        (context, self.requests, self.leadingSince, self.lastRead) = (
+            requests.context, requests, leadingSince, lastRead
+        )
+        let applier = requests.applier
+        (lastProposed, observed) = (applier.broker.appliedIndex, applier.broker.appliedIndex)
+        replies = ConsumerReplies(requests)
+        dispatcher = ConsumerDispatcher(
+            applier.consumers,
+            stamp: applier.clock.stamp,
+            hasSpace: requests.disk.hasSpace(forMessages:)
+        )
+    }
+
+    private var applier: LogApplier { requests.applier }
+
+    var isOver: Bool { node.leadingSince != leadingSince || wasRejected && now >= pausedUntil }
+
+    /// The requests that changed nothing and can be decided again.
+    var unfinishedCalls: [ConsumerCall] { (calls.values + replies.unconfirmedCalls).sorted { $0.id < $1.id } }
+
+    var nextDeadline: Instant {
+        guard !wasRejected else { return pausedUntil }
+        // The sweep also bounds the effect of a wall clock change on a long timer.
+        let work = dispatcher.idleTime.map { max(now + min($0, settings.tuning.retentionCheck), pausedUntil) }
+        return min(work ?? .never, waits.min?.at ?? .never, nextSweep)
+    }
+
+    /// Runs one turn, and removes the requests that it takes. Returns whether it stepped the Raft node.
+    func run(_ arrived: inout [ConsumerCall]) -> Bool {
+        guard !wasRejected else { return false }
+        let submitted = requests.waiting.submittedCount
+        observeApplied()
+        let time = Timestamp(millisecondsSinceEpoch: applier.clock.state.milliseconds(at: now, wall: context.wall))
+        dispatcher.begin(at: time, log: LogExtent(applier.broker), lastIndex: node.lastIndex.rawValue)
+        if now >= nextSweep {
+            nextSweep = now + settings.tuning.retentionCheck
+            if observed >= lastProposed { dispatcher.share(applier.consumers) }
+            dispatcher.sweep()
+        }
+        let count = arrived.count
+        if !arrived.isEmpty, !node.isTransferring { arrived = arrived.filter { !take($0) } }
+        let hasDecided = arrived.count != count
+        endWaits()
+        if !wasRejected, dispatcher.idleTime == .zero {
+            let mayWork = obstacle(bytes: 0, copies: 1) == nil
+            if mayWork { dispatcher.advance() } else { pausedUntil = now + Self.pause }
+            if mayWork || hasDecided { propose() }
+        }
+        for id in dispatcher.takeEmptyLeases() { calls.removeValue(forKey: id)?.completeEmpty() }
+        while reads.count < Self.readsMax, let read = dispatcher.takeRead() {
+            lastRead += 1
+            reads[lastRead] = read
+            shell.readCandidates(read, token: lastRead)
+        }
+        replies.confirm(applied: observed)
+        return requests.waiting.submittedCount != submitted
+    }
+
+    private func observeApplied() {
+        let applied = applier.broker.appliedIndex
+        defer { observed = applied }
+        guard observed < applied, dispatcher.wantsMessages else { return }
+        guard let entries = node.entries(in: LogIndex(observed + 1)...LogIndex(applied)) else {
+            return dispatcher.missed(through: applied)
+        }
+        for entry in entries where entry.kind == .command {
+            dispatcher.observe(entry.payload, id: entry.index.rawValue)
+        }
+    }
+
+    // MARK: Deciding
+
+    /// Returns false if the request must be held.
+    private func take(_ call: ConsumerCall) -> Bool {
+        if dispatcher.isBatchFull || call.messageBytes >= Self.largeBytes { propose() }
+        guard !wasRejected else { return false }
+        switch call.key.map({ applier.keys.admit(nil, under: $0, applied: observed) }) ?? .new {
+        case .inFlight, .unknown: return false
+        case .stored(let ids): replies.replay(ids, to: call)
+        case .new:
+            if let reason = obstacle(to: call) {
+                releaseKey(of: call)
+                call.completion(.notAccepted(reason))
+                break
+            }
+            calls[call.id] = call
+            if let lease = call.lease { waits.insert(WaitDeadline(at: max(lease.until, now), call: call.id)) }
+            if !dispatcher.decide(call.request, key: call.key, for: call.id) { releaseKey(of: call) }
+        }
+        return true
+    }
+
+    private func releaseKey(of call: ConsumerCall) { requests.hold(applier.keys.release(key: call.key)) }
+
+    private func obstacle(to call: ConsumerCall) -> NotAccepted? {
+        if call.lease != nil && calls.count >= Self.waitingMax || replies.count >= Self.waitingMax {
+            return .overloaded
+        }
+        // Unlike an ack's messages, schedules don't help to drain a queue, so they can't use the space kept for that.
+        if case .schedule = call.request, !requests.disk.hasSpace(forMessages: call.messageBytes) { return .diskFull }
+        return obstacle(bytes: call.messageBytes, copies: call.copies)
+    }
+
+    /// Why a proposal would be rejected. Checking before each decision makes it rare that one must be undone.
+    private func obstacle(bytes: Int, copies: Int) -> NotAccepted? {
+        let bytes = bytes + dispatcher.pendingBytes + Entry.overhead
+        if let rejection = node.rejection(copies: copies, bytes: bytes) { return NotAccepted(rejection) ?? .noPrimary }
+        guard requests.claim == nil else { return .removed }
+        return requests.disk.hasSpace(forRecords: bytes) ? nil : requests.recordLackOfSpace(bytes: bytes)
+    }
+
+    private func propose() {
+        guard !wasRejected, let batch = dispatcher.takeBatch() else { return }
+        let decided = batch.replies.compactMap { id, result in calls.removeValue(forKey: id).map { ($0, result) } }
+        guard !batch.payloads.isEmpty else { return replies.hold(decided, until: lastProposed) }
+        if let reason = obstacle(bytes: batch.payloads.reduce(0) { $0 + $1.count + Entry.overhead }, copies: 1) {
+            // The dispatcher's state includes the batch, so a new session must start from the applied state.
+            (wasRejected, pausedUntil) = (true, now + Self.pause)
+            for (call, result) in decided {
+                if case .success = result { releaseKey(of: call) }
+                call.completion(.notAccepted(reason))
+            }
+            return
+        }
+        lastProposed = node.lastIndex.rawValue + UInt64(batch.payloads.count)
+        let ticket = replies.ticket(for: decided)
+        context.step(.propose(Proposal(ticket: ticket, payloads: batch.payloads, trailingRecords: batch.recordCount)))
+        if node.lastIndex.rawValue != lastProposed { context.fail("Raft rejected a proposal that it had admitted") }
+    }
+
+    // MARK: Waiting lease requests
+
+    private func endWaits() {
+        // Most requests are served long before their deadline, and their entries would accumulate.
+        if waits.count > 2 * calls.count + 1024 { waits = Heap(waits.unordered.filter { calls[$0.call] != nil }) }
+        while let next = waits.min, next.at <= now || calls[next.call] == nil {
+            waits.removeMin()
+            guard let lease = calls[next.call]?.lease else { continue }
+            if next.isFinal {
+                withdraw(next.call)?.completion(.notAccepted(obstacle(bytes: 0, copies: 1) ?? .overloaded))
+            } else {
+                dispatcher.endWait(of: next.call, on: lease.consumer)
+                waits.insert(WaitDeadline(at: now + Self.readGrace, call: next.call, isFinal: true))
+            }
+        }
+        // A node that is shutting down must not keep its clients waiting.
+        if requests.isLeaving { for id in calls.keys.sorted() { cancelLease(id) } }
+    }
+
+    private func withdraw(_ id: UInt64) -> ConsumerCall? {
+        guard let lease = calls[id]?.lease, dispatcher.withdraw(id, from: lease.consumer) else { return nil }
+        return calls.removeValue(forKey: id)
+    }
+
+    func cancelLease(_ id: UInt64) { withdraw(id)?.completeEmpty() }
+
+    func completeRead(_ token: UInt64, with candidates: Candidates) {
+        if let read = reads.removeValue(forKey: token) { dispatcher.complete(read, with: candidates) }
+    }
+
+    func failRead(_ token: UInt64, _ reason: NotAccepted) {
+        guard let read = reads.removeValue(forKey: token) else { return }
+        for id in dispatcher.fail(read) { calls.removeValue(forKey: id)?.completion(.notAccepted(reason)) }
+    }
+}

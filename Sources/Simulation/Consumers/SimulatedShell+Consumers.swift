@@ -1,0 +1,48 @@
+import Consumers
+import Messaging
+import Raft
+import Replica
+import Storage
+
+extension SimulatedShell {
+    func publish(_ consumers: ConsumerSnapshot) {}
+
+    func readCandidates(_ read: CandidateRead, token: UInt64) {
+        process.runOnDisk { [self] in
+            do {
+                process.report(.consumers(.candidates(token: token, try candidates(read))))
+            } catch let error as StorageError {
+                if error.isCorruption { reportCorruption() }
+                process.report(.consumers(.readFailed(token: token, .repairing)))
+            }
+        }
+    }
+
+    /// Checks only a few entries at a time, so that incomplete results are common.
+    private func candidates(_ read: CandidateRead) throws -> Candidates {
+        let floor = max(directory.log.summary.base.index.rawValue, replica?.broker.forgottenThrough ?? 0)
+        let (ids, limit): ([UInt64], Int) =
+            switch read.selection {
+            case .unread(let after, let through, let limit):
+                (Array((min(max(after, floor) + 1, through)...through).prefix(64)), limit)
+            case .ids(let ids): (ids, 2)
+            }
+        var (messages, through) = ([Message](), UInt64(0))
+        for id in ids where messages.count < limit {
+            through = id
+            guard id > floor, let message = Message(try directory.log.entry(at: LogIndex(id))) else { continue }
+            if read.filter.matches(sender: message.sender, recipient: message.recipient) { messages.append(message) }
+        }
+        return Candidates(messages, through: through)
+    }
+}
+
+extension Message {
+    /// Nil if the entry is not a message.
+    init?(_ entry: Entry) {
+        guard entry.kind == .command, case .message(let draft, let hlc)? = try? Command(payload: entry.payload) else {
+            return nil
+        }
+        self.init(draft, id: entry.index.rawValue, hlc: hlc)
+    }
+}

@@ -1,0 +1,125 @@
+import Consumers
+import Messaging
+import Raft
+import Storage
+import XCTest
+
+@testable import Replica
+
+/// A single primary with the consumer "q" for the recipient "q".
+final class ConsumerFixture {
+    var replica: ReplicaOnPaper
+    private(set) var lastCall: UInt64 = 0
+
+    init(
+        retention: RetentionPolicy? = nil,
+        _ configure: (inout ConsumerSettings) -> Void = { _ in }
+    ) throws {
+        replica = try ReplicaOnPaper(["a"], format: .third, retention: retention)
+        replica.core.campaign()
+        try settle()
+        var settings = ConsumerSettings(recipient: "q")
+        configure(&settings)
+        try run(.put(settings))
+    }
+
+    var consumer: Consumer? { replica.core.consumers.snapshot["q"] }
+
+    func messages(to recipient: String) throws -> [Message] {
+        let broker = replica.core.applier.broker
+        return try (broker.keptAfter + 1...broker.appliedIndex).compactMap { id in
+            let entry = try replica.directory.log.entry(at: LogIndex(id))
+            guard entry.kind == .command, case .message(let draft, let hlc) = try Command(payload: entry.payload),
+                draft.recipient == recipient
+            else { return nil }
+            return Message(draft, id: id, hlc: hlc)
+        }
+    }
+
+    /// Completes all writes and background work.
+    func settle(after time: Duration = .zero) throws {
+        replica.turn(after: time)
+        for _ in 0..<1000 {
+            try replica.writeAll()
+            if let work = replica.shell.work.popLast() {
+                replica.turn(.diskWork(work.run(in: replica.directory) {}))
+            } else if let (read, token) = replica.shell.reads.popLast() {
+                replica.turn(.consumers(.candidates(token: token, try candidates(read))))
+            } else if replica.core.nextDeadline <= replica.now {
+                replica.turn()
+            } else {
+                return
+            }
+        }
+        XCTFail("the replica never becomes idle")
+    }
+
+    private func candidates(_ read: CandidateRead) throws -> Candidates {
+        let all = try messages(to: "q")
+        switch read.selection {
+        case .ids(let ids): return Candidates(all.filter { ids.contains($0.id) }, through: .max)
+        case .unread(let after, let through, let limit):
+            let found = all.filter { $0.id > after && $0.id <= through }
+            return Candidates(Array(found.prefix(limit)), through: found.count > limit ? found[limit - 1].id : through)
+        }
+    }
+
+    func call(_ request: ConsumerRequest, key: IdempotencyKey? = nil, _ told: Told<ConsumerOutcome>) -> ReplicaInput {
+        lastCall += 1
+        let call = ConsumerCall(id: lastCall, request: request, key: key, now: replica.now, hold: .seconds(1)) {
+            told.record($0)
+        }
+        return .consumers(.call(call))
+    }
+
+    /// Runs one turn, without completing its writes.
+    func start(_ operation: ConsumerOperation) -> Told<ConsumerOutcome> {
+        let told = Told<ConsumerOutcome>()
+        replica.turn(call(.consumer("q", operation), told))
+        return told
+    }
+
+    @discardableResult
+    func request(_ request: ConsumerRequest, key: IdempotencyKey? = nil) throws -> Result<ConsumerResult, ConsumerError>
+    {
+        let told = Told<ConsumerOutcome>()
+        replica.turn(call(request, key: key, told))
+        try settle()
+        return try XCTUnwrap(told.results.first, "\(told.all)")
+    }
+
+    @discardableResult
+    func run(_ operation: ConsumerOperation) throws -> Result<ConsumerResult, ConsumerError> {
+        try request(.consumer("q", operation))
+    }
+
+    func lease(_ max: Int = 10) throws -> [Lease] {
+        let told = start(.lease(max: max))
+        try settle()
+        return try XCTUnwrap(told.leased).map(\.lease)
+    }
+
+    @discardableResult
+    func send(_ count: Int, to recipient: String = "q", expires: Expiry? = nil) throws -> [UInt64] {
+        let draft = Draft(sender: "s", recipient: recipient, content: "job", expires: expires)
+        let payloads = Command.unstampedPayloads(of: Array(repeating: draft, count: count))
+        let first = replica.core.node.lastIndex.rawValue + 1
+        replica.turn(.write(ClientWrite(payloads: payloads, key: nil, copies: 1, holdUntil: replica.now) { _ in }))
+        try settle()
+        return Array(first..<first + UInt64(count))
+    }
+}
+
+extension Told<ConsumerOutcome> {
+    var results: [Result<ConsumerResult, ConsumerError>] {
+        all.compactMap {
+            switch $0 {
+            case .success(let result, _): .success(result)
+            case .failure(let error): .failure(error)
+            case .notAccepted: nil
+            }
+        }
+    }
+
+    var leased: [LeasedMessage]? { if case .success(.leased(let messages)) = results.first { messages } else { nil } }
+}
