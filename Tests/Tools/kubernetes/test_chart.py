@@ -9,7 +9,7 @@ import yaml
 from control_plane import CORE, NAMESPACE, ControlPlane
 from harness import ROOT, TANDEM, TIMEOUT, kill
 from pod_runner import PodRunner
-from security.secured import Secret
+from secured import Secret
 
 CHART = ROOT / "deploy/helm"
 IMAGE = "--set=image.repository=localhost/tandem"

@@ -7,7 +7,7 @@ import re
 import requests
 import yaml
 from harness import ROOT, TIMEOUT, kill, wait_for_http, wait_until
-from security.secured import Secret
+from secured import Secret
 
 ALERTS = ROOT / "deploy/monitoring/alerts.yaml"
 RULES = [rule for group in yaml.safe_load(ALERTS.read_text())["groups"] for rule in group["rules"]]
