@@ -1,4 +1,4 @@
-"""Measures Tandem on this machine, beside comparable systems (`peers`) or by itself (`growth`, `security`).
+"""Measures Tandem on this machine, beside comparable systems (`peers`) or by itself.
 
 All servers and the load share this machine, so compare the figures of one run only. The tables are Markdown.
 """
@@ -12,9 +12,11 @@ import sys
 import tempfile
 import time
 
+from cost import counts
 from growth import Growth
 from loads import Programs
 from peers import Peers
+from reads import read_throughput
 from security import comparison
 from servers import Failure, Tandem
 
@@ -40,7 +42,7 @@ def main():
     )
     parser.add_argument("--binary", type=pathlib.Path, required=True, help=argparse.SUPPRESS)
     kinds = parser.add_subparsers(dest="kind", required=True)
-    peers = kinds.add_parser("peers", help="the same work for Tandem, etcd, NATS, Redis and nginx with nchan, in turn")
+    peers = kinds.add_parser("peers", help="the same work for Tandem, etcd, NATS, Redis, nchan and floor.c, in turn")
     peers.add_argument("row", nargs="*", help='rows that have one of these texts, such as "etcd" (all)')
     peers.add_argument("--rounds", type=int, default=5, help="the figures are medians of so many rounds (5)")
     growth = kinds.add_parser("growth", help="with more clients, batches, bytes, nodes and stored messages, and idle")
@@ -48,7 +50,12 @@ def main():
     growth.add_argument("--stored-max", type=int, default=10_000_000, help="most messages stored (10000000)")
     security = kinds.add_parser("security", help="throughput and failover with and without TLS and tokens")
     security.add_argument("--rounds", type=int, default=5, help="rounds, each with three failovers per mode (5)")
-    for kind in (peers, growth, security):
+    reads = kinds.add_parser("reads", help="throughput of reads by id, by recipient and by page")
+    reads.add_argument("--rounds", type=int, default=5, help="the figures are medians of this many rounds (5)")
+    cost = kinds.add_parser("cost", help="instructions and allocations per message, counted with valgrind")
+    cost.add_argument("row", nargs="*", help='rows that contain one of these texts, such as "batches" (all)')
+    cost.add_argument("--top", type=int, default=0, help="also list this many of the most expensive functions (0)")
+    for kind in (peers, growth, reads, security):
         kind.add_argument("--seconds", type=int, default=5, help="how long each measurement takes (5)")
     options = parser.parse_args()
 
@@ -59,6 +66,10 @@ def main():
             lines = Peers(Programs(folder), options.seconds).table(options.row, options.rounds)
         elif options.kind == "security":
             lines = comparison(options.seconds, options.rounds)
+        elif options.kind == "reads":
+            lines = read_throughput(options.seconds, options.rounds)
+        elif options.kind == "cost":
+            lines = counts(Programs(folder), options.row, options.top)
         else:
             lines = Growth(options.seconds, options.stored_max).tables(options.curve)
         for line in lines:

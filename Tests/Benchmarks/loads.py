@@ -78,13 +78,16 @@ class Programs:
     def __init__(self, folder):
         self.folder = pathlib.Path(folder)
 
-    def begin(self, name, *arguments):
+    def compiled(self, name):
         program = self.folder / name
         if not program.exists():
-            libraries = {"nats": ["-lnats"], "redis": ["-lhiredis"]}.get(name, [])
+            libraries = {"nats": ["-lnats"], "redis": ["-lhiredis"], "floor": ["-lmicrohttpd", "-lcurl"]}.get(name, [])
             source = SOURCES / f"{name}.c"
             subprocess.run(["cc", "-O2", source, "-o", program, *libraries, "-lpthread"], check=True)
-        command = [program, *[str(argument) for argument in arguments]]
+        return program
+
+    def begin(self, name, *arguments):
+        command = [self.compiled(name), *[str(argument) for argument in arguments]]
         return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
     @staticmethod

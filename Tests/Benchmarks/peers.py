@@ -6,7 +6,7 @@ import statistics
 import time
 
 import loads
-from servers import Etcd, Nats, Nchan, Redis, Tandem
+from servers import Etcd, Floor, Nats, Nchan, Redis, Tandem
 
 STREAMS = 1000
 # Streams are open, and the first events through them, before the load begins.
@@ -25,12 +25,18 @@ class Peers:
             "256 clients, NATS": (lambda: self.tandem(256), lambda: self.nats(256)),
             "pair, 256 clients, Redis": (lambda: self.tandem(256, voters=2), self.redis),
             "batches of 100, NATS": (lambda: self.tandem(4, batch=100), lambda: self.nats(0)),
+            "64 clients, floor": (lambda: self.tandem(64), lambda: self.floor(64)),
+            "256 clients, floor": (lambda: self.tandem(256), lambda: self.floor(256)),
             "1000 event streams, nchan": (self.tandem_streams, self.nchan_streams),
         }
 
     def tandem(self, clients, voters=3, batch=1):
         with Tandem(voters) as cluster:
             return loads.tandem(cluster.url, clients, self.seconds, batch=batch)
+
+    def floor(self, clients):
+        with Floor(self.programs.compiled("floor")) as cluster:
+            return loads.tandem(cluster.url, clients, self.seconds)
 
     def etcd(self, clients):
         with Etcd() as cluster:
@@ -65,6 +71,7 @@ class Peers:
     def lacking(row):
         """The Debian packages that this row needs and that are not installed."""
         needed = {
+            "floor": {"gcc": "cc"},
             "etcd": {"etcd-server": "etcd"},
             "NATS": {"nats-server": "nats-server", "libnats-dev": "/usr/include/nats/nats.h"},
             "Redis": {"redis-server": "redis-server", "libhiredis-dev": "/usr/include/hiredis/hiredis.h"},

@@ -5,6 +5,7 @@ import os
 import pathlib
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 import time
@@ -102,6 +103,28 @@ class Tandem(Servers):
             if self.status(url).get("state") == "leader":
                 return name
         return None
+
+
+class Floor(Servers):
+    """floor.c, which does only the network and disk work of a write."""
+
+    port = 14700
+    url = f"http://127.0.0.1:{port}"
+
+    def __init__(self, program, nodes=3):
+        super().__init__()
+        self.program = program
+        self.ports = range(self.port, self.port + nodes)
+
+    def start(self):
+        for name, port in zip("abc", self.ports):
+            self.run(name, self.program, port, self.folder / name, *(self.ports[1:] if name == "a" else []))
+        self.wait(lambda: all(self.is_listening(port) for port in self.ports))
+
+    @staticmethod
+    def is_listening(port):
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
 class Etcd(Servers):

@@ -1,0 +1,130 @@
+"""Counts the user-space instructions and allocations per message with callgrind.
+
+Timings on a shared machine vary by 15%. These counts show a change of 2%.
+"""
+
+import collections
+import contextlib
+import http.client
+import json
+import re
+import shutil
+import socket
+import subprocess
+
+from servers import Failure, Floor, Tandem
+
+ALLOCATOR = re.compile(r"(malloc|calloc|realloc|posix_memalign|aligned_alloc|memalign)('\d+)?")
+# Under callgrind, a node is too slow for the default timeouts.
+TIMEOUTS = ["--heartbeat=1s", "--election-timeout=10s", "--request-timeout=50s", "--max-clock-offset=10s"]
+
+
+def traced(folder, name, arguments):
+    options = ["--tool=callgrind", "--compress-strings=no", "--fair-sched=yes", f"--callgrind-out-file={folder}/out"]
+    return ["valgrind", *options, *arguments] if name == "a" else arguments
+
+
+class TracedTandem(Tandem):
+    def run(self, name, *arguments):
+        super().run(name, *traced(self.folder, name, arguments), *TIMEOUTS)
+
+    def find_primary(self):
+        return "a" if super().find_primary() == "a" else None
+
+
+class TracedFloor(Floor):
+    def run(self, name, *arguments):
+        super().run(name, *traced(self.folder, name, arguments))
+
+
+def send(connections, rounds, batch):
+    """Sends one request on each connection in each round, and returns the number of messages."""
+    head = "POST /messages HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n"
+    sent = 0
+    for _ in range(rounds):
+        for connection in connections:
+            messages = [
+                {"sender": f"user{n % 100}", "recipient": f"user{n * 7919 % 10000}", "content": "x" * 100}
+                for n in range(sent, sent + batch)
+            ]
+            body = json.dumps(messages if batch > 1 else messages[0], separators=(",", ":"))
+            connection.sendall(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
+            sent += batch
+        for connection in connections:
+            response = http.client.HTTPResponse(connection)
+            response.begin()
+            text = response.read()
+            if response.status != 201:
+                raise Failure(f"a write failed: {text!r}")
+    return sent
+
+
+class Profile:
+    """Each function's own instructions, those including its callees, and how often it was called."""
+
+    def __init__(self, path):
+        self.own: collections.Counter[str] = collections.Counter()
+        self.inclusive: collections.Counter[str] = collections.Counter()
+        self.calls: collections.Counter[str] = collections.Counter()
+        function, callee, in_call = "", "", False
+        for line in path.read_text(errors="replace").splitlines():
+            if line.startswith("fn="):
+                function = line[3:]
+            elif line.startswith("cfn="):
+                callee = line[4:]
+            elif line.startswith("calls="):
+                self.calls[callee] += int(line[6:].split()[0])
+                in_call = True
+            elif line and line[0] in "0123456789+-*":
+                cost = int([*line.split(), "0"][1])
+                self.inclusive[function] += cost
+                self.own[function] += 0 if in_call else cost
+                in_call = False
+        # callgrind counts each byte of `rep stosb` as an instruction.
+        self.instructions = sum(cost for name, cost in self.own.items() if "memset" not in name)
+        self.allocations = sum(count for name, count in self.calls.items() if ALLOCATOR.fullmatch(name))
+
+    def functions(self, top, messages):
+        rows = "".join(
+            f"{cost / messages:9.0f} {self.own[name] / messages:8.0f} {self.calls[name] / messages:8.2f}  {name}\n"
+            for name, cost in self.inclusive.most_common(top)
+        )
+        return subprocess.check_output(["swift", "demangle", "--simplified"], input=rows, text=True, timeout=60)
+
+
+def measure(servers, clients, batch):
+    def control(option):
+        command = ["callgrind_control", option, str(servers.processes["a"].pid)]
+        subprocess.run(command, capture_output=True, check=True, timeout=60)
+
+    with servers, contextlib.ExitStack() as stack:
+        address = ("127.0.0.1", int(servers.url.rsplit(":", 1)[1]))
+        connections = [stack.enter_context(socket.create_connection(address, 60)) for _ in range(clients)]
+        send(connections, 5, batch)
+        control("--zero")
+        messages = send(connections, min(500, 6400 // (clients * batch)), batch)
+        control("--dump")
+        return Profile(servers.folder / "out.1"), messages
+
+
+def counts(programs, wanted, top):
+    """Yields a table, and then the `top` most expensive functions of each row."""
+    if not shutil.which("valgrind"):
+        raise Failure("valgrind is missing: apt-get install valgrind")
+    rows = {
+        "floor, 1 node, 64 clients": (lambda: TracedFloor(programs.compiled("floor"), 1), 64, 1),
+        "1 node, 64 clients": (lambda: TracedTandem(1), 64, 1),
+        "1 node, batches of 100": (lambda: TracedTandem(1), 1, 100),
+        "3 nodes, 1 client": (lambda: TracedTandem(3), 1, 1),
+    }
+    yield "| per message, on the primary | instructions | allocations |"
+    yield "|---|---|---|"
+    details = []
+    for row, (servers, clients, batch) in rows.items():
+        if wanted and not any(part in row for part in wanted):
+            continue
+        profile, messages = measure(servers(), clients, batch)
+        yield f"| {row} | {profile.instructions / messages:,.0f} | {profile.allocations / messages:.1f} |"
+        if top:
+            details.append(f"\n{row}\ninclusive      own    calls\n{profile.functions(top, messages)}")
+    yield from details
