@@ -71,11 +71,15 @@ let package = Package(
         .target(name: "CMicroHTTPD", linkerSettings: [.linkedLibrary("microhttpd")]),
         .target(
             name: "HTTPServer",
-            dependencies: ["CMicroHTTPD", "Security", "Threads", collections, httpTypes, logging],
+            dependencies: ["CMicroHTTPD", "Coding", "Security", "Threads", collections, httpTypes, logging],
             swiftSettings: rules
         ),
         .target(name: "CCurl", linkerSettings: [.linkedLibrary("curl")]),
-        .target(name: "HTTPClient", dependencies: ["CCurl", "Threads", collections, httpTypes], swiftSettings: rules),
+        .target(
+            name: "HTTPClient",
+            dependencies: ["CCurl", "Coding", "Threads", collections, httpTypes],
+            swiftSettings: rules
+        ),
         .target(
             name: "Node",
             dependencies: [
@@ -255,6 +259,13 @@ let package = Package(
         .testTarget(name: "TidyTests", dependencies: ["ProcessTestSupport"], swiftSettings: rules),
     ]
 )
+
+// Dynamic exclusivity checks cost an optimized server about 5% of its instructions. Debug builds, which the tests use,
+// and the modules of the client libraries keep them.
+let serverModules: Set<String> = ["Gateway", "HTTPServer", "Node", "Raft", "Replica", "Storage"]
+for target in package.targets where serverModules.contains(target.name) {
+    target.swiftSettings?.append(.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)))
+}
 
 // Only `deploy/test fuzz` sets this variable. Modules without a parser are not instrumented, to save build time.
 if Context.environment["TANDEM_BUILD_FUZZER"] != nil {

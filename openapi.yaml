@@ -1229,13 +1229,13 @@ paths:
       tags: [internal]
       summary: Append log entries, or send a heartbeat.
       requestBody:
-        description: A heartbeat or an append, with its CRC-32C in `Content-Digest`. Until the receiver has sent `Accept-Post`, binary appends are labeled `application/json`.
+        description: A heartbeat or an append. It is JSON, with its CRC-32C in `Content-Digest`, until the receiver has advertised the compact encoding in `Accept-Post`.
         required: true
         content:
           application/json:
             schema: { type: object }
-          application/vnd.tandem.append:
-            schema: { type: string, format: binary, description: 'A JSON header followed by binary log entries. See docs/replication.md.' }
+          application/vnd.tandem.rpc:
+            schema: { type: string, format: binary, description: 'A binary header, log entries and a checksum. See docs/replication.md.' }
       responses: &peerResponses
         '200':
           description: The RPC reply.
@@ -1247,6 +1247,8 @@ paths:
           content:
             application/json:
               schema: { type: object }
+            application/vnd.tandem.rpc:
+              schema: { type: string, format: binary, description: 'Only in response to a request of this type.' }
         '400': { $ref: '#/components/responses/BadRequest' }
         '403': { $ref: '#/components/responses/Forbidden' }
         '408': { $ref: '#/components/responses/RequestTimeout' }

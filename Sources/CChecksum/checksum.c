@@ -29,7 +29,7 @@ static uint64_t word_at(const uint8_t *bytes) {
   return word;
 }
 
-static uint32_t by_tables(uint32_t remainder, const uint8_t *bytes, size_t count) {
+__attribute__((noinline)) static uint32_t by_tables(uint32_t remainder, const uint8_t *bytes, size_t count) {
   pthread_once(&tables_once, make_tables);
   for (; count >= 8; bytes += 8, count -= 8) {
     uint64_t mixed = word_at(bytes) ^ remainder;
@@ -52,6 +52,13 @@ __attribute__((target("sse4.2"))) static uint32_t by_instruction(uint32_t remain
   }
   remainder = (uint32_t)wide;
   for (; count > 0; bytes++, count--) remainder = __builtin_ia32_crc32qi(remainder, *bytes);
+  return remainder;
+}
+
+__attribute__((target("sse4.2"))) static uint32_t by_instruction_of_number(uint32_t remainder, uint64_t number,
+                                                                           size_t count) {
+  if (count == 8) return (uint32_t)__builtin_ia32_crc32di(remainder, number);
+  for (; count > 0; number >>= 8, count--) remainder = __builtin_ia32_crc32qi(remainder, (uint8_t)number);
   return remainder;
 }
 
@@ -87,6 +94,9 @@ uint32_t cchecksum_crc32c(uint32_t remainder, const uint8_t *bytes, size_t count
 }
 
 uint32_t cchecksum_crc32c_number(uint32_t remainder, uint64_t number, size_t count) {
+#if defined(__x86_64__)
+  if (has_instruction()) return by_instruction_of_number(remainder, number, count);
+#endif
   uint8_t bytes[8];
   for (int place = 0; place < 8; place++) bytes[place] = (uint8_t)(number >> (8 * place));
   return cchecksum_crc32c(remainder, bytes, count);

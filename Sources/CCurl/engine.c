@@ -61,7 +61,8 @@ ccurl_engine *ccurl_engine_new(int wake, long idle_connections_max) {
   engine->timer_due = NEVER;
   engine->multi = curl_multi_init();
   engine->epoll = epoll_create1(EPOLL_CLOEXEC);
-  struct epoll_event event = {.events = EPOLLIN, .data.fd = wake};
+  /* Edge-triggered: every write is an event, so the counter never needs to be read. */
+  struct epoll_event event = {.events = EPOLLIN | EPOLLET, .data.fd = wake};
   if (!engine->multi || engine->epoll < 0 || epoll_ctl(engine->epoll, EPOLL_CTL_ADD, wake, &event) != 0) {
     int error = errno;
     ccurl_engine_free(engine);
@@ -114,11 +115,7 @@ void ccurl_engine_wait(ccurl_engine *engine, int timeout_ms) {
   int count = epoll_wait(engine->epoll, events, EVENTS_PER_WAIT, wait_ms(engine, timeout_ms));
   for (int place = 0; place < count; place++) {
     int ready = events[place].data.fd;
-    if (ready == engine->wake) {
-      eventfd_t ignored;
-      eventfd_read(ready, &ignored);
-      continue;
-    }
+    if (ready == engine->wake) continue;
     /* Errors are passed as readiness: libcurl then meets them in send or recv and learns what they are. */
     int what = 0;
     if (events[place].events & (EPOLLIN | EPOLLHUP | EPOLLERR)) what |= CURL_CSELECT_IN;

@@ -224,15 +224,9 @@ struct MHD_Response *cmicrohttpd_streamed_reply(int64_t length, void *stream, cm
   return response;
 }
 
-void cmicrohttpd_add_headers(struct MHD_Response *reply, const uint8_t *packed, size_t packed_bytes) {
-  const char *name = (const char *)packed;
-  const char *end = name + packed_bytes;
-  while (name < end) {
-    const char *value = name + strlen(name) + 1;
-    /* The library refuses only line breaks, which no HTTPField has. */
-    MHD_add_response_header(reply, name, value);
-    name = value + strlen(value) + 1;
-  }
+void cmicrohttpd_add_header(struct MHD_Response *reply, const char *name, const char *value) {
+  /* The library refuses only line breaks, which no HTTPField has. */
+  MHD_add_response_header(reply, name, value);
 }
 
 bool cmicrohttpd_queue(struct MHD_Connection *connection, unsigned int status, struct MHD_Response *reply) {

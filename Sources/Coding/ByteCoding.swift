@@ -3,7 +3,7 @@ extension [UInt8] {
     /// Appends the lowest `count` bytes of a number.
     @inlinable package mutating func append(littleEndian value: UInt64, bytes count: Int) {
         Swift.withUnsafeBytes(of: value.littleEndian) {
-            append(contentsOf: UnsafeRawBufferPointer(rebasing: $0[..<count]))
+            append(bytes: UnsafeRawBufferPointer(rebasing: $0[..<count]).assumingMemoryBound(to: UInt8.self))
         }
     }
 
@@ -15,7 +15,7 @@ extension [UInt8] {
     @inlinable package mutating func append(_ text: String, lengthBytes: Int) {
         precondition(text.utf8.count >> (8 * lengthBytes) == 0, "the text is too long for its length prefix")
         append(littleEndian: UInt64(text.utf8.count), bytes: lengthBytes)
-        append(contentsOf: text.utf8)
+        append(text)
     }
 
     /// The integer at `offset`, which must end within the array.
@@ -43,25 +43,27 @@ extension [UInt8] {
 
     /// Reads a little-endian number of 1 to 8 bytes.
     @inlinable @inline(__always) package mutating func number(bytes count: Int) throws(ByteCodingError) -> UInt64 {
-        let start = try skip(count)
-        var value: UInt64 = 0
-        for offset in 0..<count { value |= UInt64(bytes[start + offset]) &<< UInt64(8 * offset) }
-        return value
+        let start = try skip(count) - bytes.startIndex
+        return bytes.withUnsafeBufferPointer { bytes in
+            var value: UInt64 = 0
+            for offset in 0..<count { value |= UInt64(bytes[start &+ offset]) &<< UInt64(8 * offset) }
+            return value
+        }
     }
 
     /// Reads length-prefixed UTF-8.
-    @inlinable package mutating func text(lengthBytes: Int) throws(ByteCodingError) -> String {
+    @inlinable @inline(__always) package mutating func text(lengthBytes: Int) throws(ByteCodingError) -> String {
         try text(length: Int(try number(bytes: lengthBytes)))
     }
 
     @inlinable package mutating func text(length: Int) throws(ByteCodingError) -> String {
         let bytes = try take(length)
-        if let text = String(validating: bytes, as: UTF8.self) { return text }
+        if let text = bytes.withUnsafeBufferPointer({ String(utf8: $0) }) { return text }
         throw ByteCodingError("the text at byte \(bytes.startIndex) is not UTF-8")
     }
 
     /// Skips a length-prefixed field.
-    @inlinable package mutating func skip(lengthBytes: Int) throws(ByteCodingError) {
+    @inlinable @inline(__always) package mutating func skip(lengthBytes: Int) throws(ByteCodingError) {
         _ = try skip(Int(try number(bytes: lengthBytes)))
     }
 
@@ -71,7 +73,7 @@ extension [UInt8] {
     }
 
     /// Returns the previous position.
-    @inlinable mutating func skip(_ count: Int) throws(ByteCodingError) -> Int {
+    @inlinable @inline(__always) mutating func skip(_ count: Int) throws(ByteCodingError) -> Int {
         guard 0...(bytes.endIndex - position) ~= count else { throw truncated }
         defer { position += count }
         return position

@@ -53,6 +53,7 @@ package struct JSONScanner {
     private mutating func element(membersMax: Int) throws(JSONSyntaxError) -> JSONDocument {
         guard next == UInt8(ascii: "{") else { return .other(try value()) }
         var members: [JSONDocument.Member] = []
+        members.reserveCapacity(min(membersMax, 4))
         try object { scanner, name throws(JSONSyntaxError) in
             let value = try scanner.value()
             if members.count < membersMax { members.append(JSONDocument.Member(name: name, value: value)) }
@@ -184,19 +185,19 @@ package struct JSONScanner {
 extension JSONScanner {
     private mutating func string() throws(JSONSyntaxError) -> String {
         let start = position
-        position += 1
-        let first = position
-        var allBits: UInt8 = 0
-        while let byte = next, byte != UInt8(ascii: "\""), byte != UInt8(ascii: "\\"), byte >= 0x20 {
-            allBits |= byte
-            position += 1
+        let end = bytes.withUnsafeBufferPointer { $0.endOfPlainJSON(from: start + 1) }
+        position = end
+        guard take(UInt8(ascii: "\"")) else { return try restOfString(from: start) }
+        return bytes.withUnsafeBufferPointer {
+            String(decoding: UnsafeBufferPointer(rebasing: $0[(start + 1)..<end]), as: UTF8.self)
         }
-        if next == UInt8(ascii: "\"") {
-            position += 1
-            let utf8 = bytes[first..<position - 1]
-            // ASCII is valid as it is.
-            return allBits < 0x80 ? String(decoding: utf8, as: UTF8.self) : try text(utf8, at: start)
-        }
+    }
+
+    /// Continues a string that has escape sequences or is not ASCII.
+    @inline(never) private mutating func restOfString(from start: Int) throws(JSONSyntaxError) -> String {
+        let first = start + 1
+        while let byte = next, byte != UInt8(ascii: "\""), byte != UInt8(ascii: "\\"), byte >= 0x20 { position += 1 }
+        if take(UInt8(ascii: "\"")) { return try text(bytes[first..<position - 1], at: start) }
         var unescaped = Array(bytes[first..<position])
         while let byte = next {
             if byte < 0x20 { throw error("a control character in a string must be escaped") }
@@ -211,7 +212,7 @@ extension JSONScanner {
     }
 
     private func text(_ utf8: ArraySlice<UInt8>, at start: Int) throws(JSONSyntaxError) -> String {
-        guard let text = String(validating: utf8, as: UTF8.self) else {
+        guard let text = utf8.withUnsafeBufferPointer({ String(utf8: $0) }) else {
             throw error("the string is not UTF-8", at: start)
         }
         return text

@@ -1,9 +1,5 @@
 /// Writes JSON directly into a byte buffer.
 extension [UInt8] {
-    @inlinable package mutating func append(_ text: String) { append(contentsOf: text.utf8) }
-
-    package mutating func append(decimal number: UInt64) { append(contentsOf: String(number).utf8) }
-
     /// Starts a member of the open object, after a comma unless it is the first.
     package mutating func append(jsonKey name: String) {
         if last != UInt8(ascii: "{") { append(UInt8(ascii: ",")) }
@@ -24,43 +20,36 @@ extension [UInt8] {
     /// line there, and would cut a message in two.
     package mutating func append(json text: String) {
         append(UInt8(ascii: "\""))
-        let start = count
-        append(contentsOf: text.utf8)
-        // The copy is looked through, because an array is read faster than a string.
-        var position = start
-        while position < count, !Self.isEscaped(self[position]) { position += 1 }
-        if position < count {
-            let rest = Array(self[position...])
-            removeSubrange(position...)
-            append(escaping: rest)
-        }
+        append(jsonCharacters: text)
         append(UInt8(ascii: "\""))
     }
 
+    /// Like `append(json:)`, without the quotes.
+    package mutating func append(jsonCharacters text: String) { text.withBytes { append(escaping: $0) } }
+
     /// Appends text that is already compact JSON, with Unicode's line ends escaped as in `append(json:)`.
     package mutating func append(compactJSON text: String) {
-        guard text.utf8.contains(where: { $0 == 0xC2 || $0 == 0xE2 }) else { return append(text) }
-        append(escaping: Array(text.utf8), onlyLineEnds: true)
+        text.withBytes { append(escaping: $0, onlyLineEnds: true) }
     }
 
-    /// Whether a character that may be escaped begins here.
-    private static func isEscaped(_ byte: UInt8) -> Bool {
-        byte < 0x20 || byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") || byte == 0xC2 || byte == 0xE2
-    }
-
-    private mutating func append(escaping text: [UInt8], onlyLineEnds: Bool = false) {
-        var position = 0
+    @inline(__always)
+    private mutating func append(escaping text: UnsafeBufferPointer<UInt8>, onlyLineEnds: Bool = false) {
+        var (copied, position) = (0, text.endOfPlainJSON(from: 0))
         while position < text.count {
             let byte = text[position]
             let mayEndLine = byte == 0xC2 || byte == 0xE2
             if mayEndLine, let end = Self.lineEnds.first(where: { text[position...].starts(with: $0.bytes) }) {
+                append(bytes: UnsafeBufferPointer(rebasing: text[copied..<position]))
                 append(end.escaped)
-                position += end.bytes.count
-            } else {
-                if onlyLineEnds { append(byte) } else { append(escaped: byte) }
-                position += 1
+                copied = position + end.bytes.count
+            } else if byte < 0x80, !onlyLineEnds {
+                append(bytes: UnsafeBufferPointer(rebasing: text[copied..<position]))
+                append(escaped: byte)
+                copied = position + 1
             }
+            position = text.endOfPlainJSON(from: position + 1)
         }
+        append(bytes: UnsafeBufferPointer(rebasing: text[copied...]))
     }
 
     /// U+0085, U+2028 and U+2029.
@@ -75,8 +64,7 @@ extension [UInt8] {
         case 0x0A: append("\\n")
         case 0x0D: append("\\r")
         case 0x09: append("\\t")
-        case 0..<0x20: append(control: byte)
-        default: append(byte)
+        default: append(control: byte)
         }
     }
 

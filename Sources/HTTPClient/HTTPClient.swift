@@ -60,7 +60,7 @@ package final class HTTPClient: Sendable {
     /// Sends a request like `send`, and returns a call by which it can be given up.
     package func begin(_ request: HTTPClientRequest, completion: @escaping Completion) -> HTTPClientCall {
         let id = lastID.wrappingAdd(1, ordering: .relaxed).newValue
-        let job = Job(id: id, request: request, deadline: .now + request.timeout, completion: completion)
+        let job = Job(id: id, request: request, completion: completion)
         switch inbox.map({ $0.start(job) }) ?? .closed {
         case nil: break
         case .closed:

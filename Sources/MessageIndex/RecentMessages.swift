@@ -39,10 +39,10 @@ struct RecentMessages: Sendable {
     }
 
     private mutating func place(of name: ExactText) -> Int32 {
-        if let known = places[name] { return known }
-        let place = Int32(names.count)
-        names.append(name)
-        places[name] = place
+        let next = Int32(names.count)
+        // Modifying access inserts the default, so that a new name is hashed only once.
+        let place = { (place: inout Int32) in place }(&places[name, default: next])
+        if place == next { names.append(name) }
         return place
     }
 

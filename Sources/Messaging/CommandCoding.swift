@@ -32,7 +32,7 @@ extension Command {
 
     /// The payloads of messages that are written together under one key.
     package static func unstampedPayloads(of drafts: [Draft], key: IdempotencyKey? = nil) -> [[UInt8]] {
-        var payloads = drafts.map(unstampedPayload)
+        var payloads = drafts.indices.map { unstampedPayload(of: drafts[$0]) }
         if let key, !payloads.isEmpty { append(StoredKey(key: key, count: UInt32(drafts.count)), to: &payloads[0]) }
         return payloads
     }
@@ -99,7 +99,9 @@ extension Command {
         }
         guard try reader.number(bytes: 1) == UInt64(messageKind) else { return nil }
         _ = try reader.number(bytes: 8)
-        for lengthBytes in [2, 2, 4] { try reader.skip(lengthBytes: lengthBytes) }
+        try reader.skip(lengthBytes: 2)
+        try reader.skip(lengthBytes: 2)
+        try reader.skip(lengthBytes: 4)
         return reader
     }
 

@@ -1,3 +1,5 @@
+import Coding
+
 /// A message as a client sends it, before the cluster gave it an id and a time.
 package struct Draft: Hashable, Sendable {
     package var sender: String
@@ -82,6 +84,7 @@ package struct Draft: Hashable, Sendable {
         let bytes = name.utf8
         if bytes.isEmpty { return "is empty; it must have 1 to \(partyBytesMax) bytes" }
         if bytes.count > partyBytesMax { return "has \(bytes.count) bytes; at most \(partyBytesMax) are allowed" }
+        if name.withBytes({ $0.allSatisfy { $0 >= 0x20 && $0 < 0x7F } }) { return nil }
         // Unicode's control characters, of which there will never be others.
         if name.unicodeScalars.contains(where: { $0.value < 0x20 || (0x7F...0x9F).contains($0.value) }) {
             return "contains a control character"

@@ -1,3 +1,5 @@
+import Coding
+
 /// One reading of the hybrid logical clock: wall milliseconds in the upper 48 bits, a counter in the lower 16.
 ///
 /// Readings are ordered as numbers; where the counter overflows it carries into the milliseconds
@@ -28,8 +30,9 @@ public struct HybridTimestamp: Hashable, Comparable, Sendable {
 extension HybridTimestamp: LosslessStringConvertible {
     /// 16 hexadecimal digits: text order is clock order.
     public var description: String {
-        let digits = String(rawValue, radix: 16)
-        return String(repeating: "0", count: 16 - digits.utf8.count) + digits
+        var text: [UInt8] = []
+        text.append(hexadecimal: rawValue)
+        return String(decoding: text, as: UTF8.self)
     }
 
     /// Reads what `description` writes; nil for anything else.

@@ -5,20 +5,20 @@ extension [UInt8] {
     package mutating func append(json message: Message, embeddingJSON: Bool = false) {
         append("{\"id\":")
         append(decimal: message.id)
-        append(",\"sender\":")
-        append(json: message.sender)
-        append(",\"recipient\":")
-        append(json: message.recipient)
-        append(",\"content\":")
+        append(",\"sender\":\"")
+        append(jsonCharacters: message.sender)
+        append("\",\"recipient\":\"")
+        append(jsonCharacters: message.recipient)
+        append("\",\"content\":")
         if embeddingJSON, message.isJSON { append(compactJSON: message.content) } else { append(json: message.content) }
         if !message.extras.isEmpty { append(members: message.extras) }
         append(",\"timestamp\":\"")
-        append(contentsOf: message.timestamp.description.utf8)
+        message.timestamp.write(to: &self)
         append("\",\"hlc\":\"")
-        append(contentsOf: message.hlc.description.utf8)
+        append(hexadecimal: message.hlc.rawValue)
         if let moment = message.expires {
             append("\",\"expires\":\"")
-            append(contentsOf: moment.description.utf8)
+            moment.write(to: &self)
         }
         append("\"}")
     }

@@ -1,3 +1,5 @@
+import Coding
+
 /// A moment in wall-clock time, in whole milliseconds since 1970-01-01T00:00:00Z.
 ///
 /// Written as RFC 3339 in UTC with milliseconds, for example `2026-11-23T18:36:54.120Z`.
@@ -22,29 +24,32 @@ public struct Timestamp: Hashable, Comparable, Sendable {
 extension Timestamp: CustomStringConvertible {
     /// RFC 3339, UTC, milliseconds: always 24 characters, so that text order is time order.
     public var description: String {
-        let (days, millisecondOfDay) = millisecondsSinceEpoch.quotientAndRemainder(dividingBy: 86_400_000)
-        let date = CivilDate(daysSinceEpoch: Int(days))
-        let second = Int(millisecondOfDay / 1000)
         var text: [UInt8] = []
-        text.reserveCapacity(24)
-        Self.append(date.year, digits: 4, then: "-", to: &text)
-        Self.append(date.month, digits: 2, then: "-", to: &text)
-        Self.append(date.day, digits: 2, then: "T", to: &text)
-        Self.append(second / 3600, digits: 2, then: ":", to: &text)
-        Self.append(second / 60 % 60, digits: 2, then: ":", to: &text)
-        Self.append(second % 60, digits: 2, then: ".", to: &text)
-        Self.append(Int(millisecondOfDay % 1000), digits: 3, then: "Z", to: &text)
+        write(to: &text)
         return String(decoding: text, as: UTF8.self)
     }
 
-    private static func append(_ value: Int, digits: Int, then separator: Unicode.Scalar, to text: inout [UInt8]) {
-        var divisor = 1
-        for _ in 1..<digits { divisor *= 10 }
-        while divisor > 0 {
-            text.append(UInt8(ascii: "0") + UInt8(value / divisor % 10))
-            divisor /= 10
+    func write(to bytes: inout [UInt8]) {
+        let (days, millisecondOfDay) = millisecondsSinceEpoch.quotientAndRemainder(dividingBy: 86_400_000)
+        let date = CivilDate(daysSinceEpoch: Int(days))
+        let second = Int(millisecondOfDay / 1000)
+        bytes.append(count: 24) { text in
+            @inline(__always) func put(_ value: Int, at places: Range<Int>, then separator: Unicode.Scalar) {
+                var rest = UInt32(truncatingIfNeeded: value)
+                for place in places.reversed() {
+                    text[place] = UInt8(ascii: "0") + UInt8(rest % 10)
+                    rest /= 10
+                }
+                text[places.upperBound] = UInt8(ascii: separator)
+            }
+            put(date.year, at: 0..<4, then: "-")
+            put(date.month, at: 5..<7, then: "-")
+            put(date.day, at: 8..<10, then: "T")
+            put(second / 3600, at: 11..<13, then: ":")
+            put(second / 60 % 60, at: 14..<16, then: ":")
+            put(second % 60, at: 17..<19, then: ".")
+            put(Int(millisecondOfDay % 1000), at: 20..<23, then: "Z")
         }
-        text.append(UInt8(ascii: separator))
     }
 }
 

@@ -3,7 +3,7 @@
 ///
 /// Deterministic: equal restored states, seeds, events and times give equal outputs. It can't be copied, because
 /// reading one property would otherwise copy all of them.
-package struct RaftNode: ~Copyable, Sendable {
+package struct RaftNode: ~Copyable {
     package let identity: MemberIdentity
     package let settings: RaftSettings
     package let cluster: ClusterID
@@ -18,7 +18,9 @@ package struct RaftNode: ~Copyable, Sendable {
     var hardState: HardState
     var hardStateDurability = HardStateDurability.durable
     var log: RaftLog
-    var memberships: MembershipHistory
+    var memberships: MembershipHistory { didSet { ownKind = membership.kind(of: identity) } }
+    /// This node's kind in the latest membership; nil if it is not a member.
+    private(set) var ownKind: Membership.Member.Kind?
     var election: RaftElection
     /// The highest entry known to be committed. It is not stored: a node that starts learns most of it again.
     package internal(set) var commit: LogIndex
@@ -91,6 +93,7 @@ package struct RaftNode: ~Copyable, Sendable {
         self.random = random
         forwardedReads = ForwardedReads(firstRound: Self.firstReadRound(seed: seed))
         doubt = restored.oddHistory.map { SuspectedMismatch(difference: $0, term: .zero) }
+        ownKind = membership.kind(of: identity)
         haltIfPayloadsAreMissing()
         if log.lastEntry.term > hardState.term {
             halt(

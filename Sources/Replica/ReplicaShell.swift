@@ -45,6 +45,9 @@ package protocol ReplicaShell: AnyObject {
     /// - Parameter messages: the messages since the last call; nil if nobody wanted them.
     func advance(to index: UInt64, _ messages: [Message]?)
 
+    /// Offers the entries that the next `advance` covers, so that the message index need not read them from disk.
+    func offer(_ applied: [Entry])
+
     /// Says that messages up to `id` are no longer given to anybody, and that entries up to `entry` are no longer
     /// needed.
     func forget(through id: UInt64, upTo entry: LogIndex)

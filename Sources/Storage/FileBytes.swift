@@ -5,7 +5,7 @@ extension [UInt8] {
     func word(at offset: Int) -> UInt64 { littleEndian(at: offset) }
 
     mutating func appendZeros(_ count: Int) {
-        append(contentsOf: [UInt8](repeating: 0, count: count))
+        append(contentsOf: repeatElement(0, count: count))
     }
 
     /// The offset of the last byte other than zero at or after `start`; nil if there is none.

@@ -1,3 +1,4 @@
+import Coding
 import FoundationEssentials
 import Messaging
 import Raft
@@ -45,6 +46,9 @@ struct PeerTarget: FuzzTarget {
             (PeerPath.snapshot, envelope(#"\#(last),"chain":1,"state":"","membership":"\#(base64(membership))"}"#)),
             (PeerPath.repair, envelope(#"{"first":1,"last":2}"#)),
             (PeerPath.form, Array(form.utf8)),
+            ("frame", compact(heartbeat)),
+            ("frame", compact(#"\#(append),"entryBytes":\#(entries.count)}}"#) + entries),
+            ("reply", compactReply),
             ("entries", entries),
             ("command", command),
             ("directive", retain.payload),
@@ -59,6 +63,9 @@ struct PeerTarget: FuzzTarget {
         guard let end = input.firstIndex(of: 0x0A) else { throw Rejected() }
         let body = Array(input[(end + 1)...])
         switch String(decoding: input[..<end], as: UTF8.self) {
+        case "frame": try parse(Array("\(PeerPath.replicate)\n".utf8) + withChecksum(body))
+        case "reply":
+            _ = try CompactFrame.decode(ReplyEnvelope<ReplicateReplyBody>.self, from: withChecksum(body)).0.body?.reply
         case "entries":
             guard let entries = EntryCoding.decode(body[...]) else { throw Rejected() }
             precondition(EntryCoding.encode(entries) == body, "the entries changed in a round trip")
@@ -85,6 +92,27 @@ struct PeerTarget: FuzzTarget {
             "boot":1,"knownBoot":1,"hlc":"0000000000000001","body":\(body)}
             """
         return Array(json.utf8)
+    }
+
+    /// Compact inputs lack their checksum, which no mutation would get right.
+    private func compact(_ body: String) -> [UInt8] {
+        let request = try? WireJSON.decode(RequestEnvelope<ReplicateBody>.self, from: envelope(body))
+        guard let request, let frame = try? CompactFrame.encode(request) else { preconditionFailure("invalid seed") }
+        return frame.dropLast(4)
+    }
+
+    private var compactReply: [UInt8] {
+        let body = ReplicateReplyBody(Heartbeat.Reply(term: 1, round: 1))
+        let reply = ReplyEnvelope(from: member, hlc: .zero, diskFull: false, body: body)
+        guard let frame = try? CompactFrame.encode(reply) else { preconditionFailure("invalid seed") }
+        return frame.dropLast(4)
+    }
+
+    private func withChecksum(_ bytes: [UInt8]) -> [UInt8] {
+        var (frame, checksum) = (bytes, CRC32C())
+        checksum.update(bytes)
+        frame.append(littleEndian: checksum.value)
+        return frame
     }
 
     private func base64(_ bytes: [UInt8]) -> String { Data(bytes).base64EncodedString() }

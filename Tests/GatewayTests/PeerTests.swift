@@ -39,7 +39,7 @@ class PeerTests: GatewayTestCase {
 
     func testOnlyReplicateAdvertisesAndAcceptsBinaryAppends() async throws {
         replica.update { $0.peerResponse = .answer(Array("{}".utf8), sender: "b") }
-        let type = "application/vnd.tandem.append"
+        let type = "application/vnd.tandem.rpc"
         for path in PeerPath.all {
             let plain = try await ask(.post, path, Self.json, "{}")
             XCTAssertEqual(plain.header("Accept-Post"), path == "/replicate" ? "application/json, \(type)" : nil)

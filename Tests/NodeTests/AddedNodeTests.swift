@@ -168,9 +168,9 @@ final class AddedNodeTests: XCTestCase {
     /// Whether it says that it takes no part yet, when it is sent a heartbeat for this node.
     private func isUnavailable(_ replica: NodeRuntime, heartbeatTo node: NodeID, _ incarnation: UInt64) throws -> Bool {
         let envelope = RequestEnvelope(
-            cluster: cluster.description,
-            from: WireIdentity(MemberIdentity(id: "a", incarnation: Incarnation(1))),
-            to: WireIdentity(MemberIdentity(id: node, incarnation: Incarnation(incarnation))),
+            cluster: cluster,
+            from: MemberIdentity(id: "a", incarnation: Incarnation(1)),
+            to: MemberIdentity(id: node, incarnation: Incarnation(incarnation)),
             hlc: .zero,
             body: ReplicateBody()
         )

@@ -34,8 +34,8 @@ final class ReplicationFormatTests: XCTestCase {
     }
 
     func testTheMediaTypeIsUsedOnlyWhileThePeerAdvertisesIt() {
-        let type = AppendMediaType()
-        let current = HTTPClientResponse(status: .ok, headers: HTTPFields([AppendMediaType.advertisement]), body: [])
+        let type = CompactMediaType()
+        let current = HTTPClientResponse(status: .ok, headers: HTTPFields([CompactMediaType.advertisement]), body: [])
         for downgrade in [nil, HTTPClientResponse(status: .ok, headers: [:], body: [])] {
             type.record(current, from: 1)
             XCTAssertTrue(type.isAccepted(by: 1))

@@ -85,9 +85,9 @@ final class StampTests: XCTestCase {
             let hlc = HybridTimestamp(millisecondsSinceEpoch: Clocks.wallMilliseconds() + milliseconds)
             let body = try WireJSON.encode(
                 RequestEnvelope(
-                    cluster: try XCTUnwrap(identity.cluster).description,
-                    from: WireIdentity(MemberIdentity(id: "z", incarnation: 5)),
-                    to: WireIdentity(receiver),
+                    cluster: try XCTUnwrap(identity.cluster),
+                    from: MemberIdentity(id: "z", incarnation: 5),
+                    to: receiver,
                     hlc: hlc,
                     body: VoteBody(RequestVote(term: 1, isPreVote: true, lastEntry: .zero))
                 )

@@ -218,6 +218,11 @@ final class WireCodingTests: XCTestCase {
         let here = InboundRPC.Receiver(cluster: cluster, member: receiver)
         let decoded = try decode(path, try encoded(body, to: receiver) + bytes, for: here).get()
         XCTAssertEqual(decoded.request, request, line: line)
+        if path == PeerPath.replicate {
+            let envelope = RequestEnvelope(cluster: cluster, from: sender, to: receiver, hlc: .zero, body: body)
+            let frame = try CompactFrame.encode(envelope, entries: XCTUnwrap(EntryCoding.decode(bytes[...])))
+            XCTAssertEqual(try decode(path, frame, for: here).get().request, request, line: line)
+        }
         XCTAssertEqual(decoded.from, sender, line: line)
         XCTAssertEqual(decoded.hlc, HybridTimestamp(rawValue: 77), line: line)
     }
@@ -229,9 +234,9 @@ final class WireCodingTests: XCTestCase {
     ) throws -> [UInt8] {
         try WireJSON.encode(
             RequestEnvelope(
-                cluster: cluster.description,
-                from: WireIdentity(sender),
-                to: WireIdentity(receiver),
+                cluster: cluster,
+                from: sender,
+                to: receiver,
                 epoch: epoch,
                 hlc: HybridTimestamp(rawValue: 77),
                 body: body
@@ -240,6 +245,7 @@ final class WireCodingTests: XCTestCase {
     }
 
     private func roundTrip<Value: WireValue>(_ value: Value) throws -> Value {
-        try WireJSON.decode(Value.self, from: try WireJSON.encode(value))
+        let (compact, _) = try CompactFrame.decode(Value.self, from: CompactFrame.encode(value))
+        return try WireJSON.decode(Value.self, from: try WireJSON.encode(compact))
     }
 }

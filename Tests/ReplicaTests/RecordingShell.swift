@@ -27,6 +27,7 @@ final class RecordingShell: ReplicaShell {
     func reportCorruption() {}
     func ask(whoIsAt url: String) {}
     var wantsMessages: Bool { false }
+    func offer(_ applied: [Entry]) {}
     func advance(to index: UInt64, _ messages: [Message]?) { revokedAtAdvance = revocations }
     func hide(_ deleted: IDSet) {}
     func enforce(_ revocations: RevocationList) { self.revocations = revocations }

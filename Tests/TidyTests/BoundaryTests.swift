@@ -89,7 +89,7 @@ final class BoundaryTests: XCTestCase {
         case "HTTPServer": file.name.hasPrefix("MHD")
         case "HTTPClient": file.name.hasPrefix("Curl")
         case "Security": file.name.hasPrefix("TLS")
-        case "Threads": ["Semaphore.swift", "ThreadStart.swift"].contains(file.name)
+        case "Threads": ["Semaphore.swift", "ThreadStart.swift", "WakeBatch.swift"].contains(file.name)
         default: false
         }
     }

@@ -125,8 +125,8 @@ typedef void (*cmicrohttpd_stream_released)(void *stream);
 struct MHD_Response *cmicrohttpd_streamed_reply(int64_t length, void *stream, cmicrohttpd_stream_read read,
                                                 cmicrohttpd_stream_released released);
 
-/* `packed` has names and values by turns, each with a NUL at its end. */
-void cmicrohttpd_add_headers(struct MHD_Response *reply, const uint8_t *packed, size_t packed_bytes);
+/* Both strings are copied. */
+void cmicrohttpd_add_header(struct MHD_Response *reply, const char *name, const char *value);
 /* Queues the reply and gives up the caller's hold on it. False: the library took it not. */
 bool cmicrohttpd_queue(struct MHD_Connection *connection, unsigned int status, struct MHD_Response *reply);
 

@@ -8,6 +8,10 @@
    Swift's Glibc module leaves pthread_setname_np out. */
 void cthreads_name_current(const char *name);
 
+/* A pointer of which each thread has its own, initially null. Swift has no thread-local variables. */
+void *cthreads_local(void);
+void cthreads_set_local(void *value);
+
 /* A POSIX semaphore that starts at zero. Swift's Glibc module leaves sem_clockwait out, and sem_timedwait counts on the
    wall clock. */
 struct cthreads_semaphore;

@@ -13,7 +13,7 @@ struct PeerHandler: Sendable {
         let exchange = call.exchange
         let request = exchange.request
         let isReplicate = request.path == PeerPath.replicate
-        let isBinary = isReplicate && request.header(.contentType) == AppendMediaType.name
+        let isBinary = isReplicate && request.header(.contentType) == CompactMediaType.name
         if !isBinary || request.contentCoding != nil { try MediaType.requireJSON(request) }
         exchange.park(until: limit) {
             Problem(.timedOut, "The node timed out while processing the request.").response(instance: nil, outcome: nil)
@@ -23,11 +23,14 @@ struct PeerHandler: Sendable {
             switch response {
             case .answer(let body, let sender):
                 exchange.tagConnection(sender.rawValue)
+                guard !CompactFrame.matches(body) else {
+                    return exchange.respond(Response(status: .ok, headers: CompactMediaType.headers, body: body))
+                }
                 var headers: HTTPFields = [
                     .contentType: MediaType.json, .cacheControl: "no-store",
                     ContentDigest.fieldName: ContentDigest.fieldValue(of: body),
                 ]
-                if isReplicate && !isBinary { headers.append(AppendMediaType.advertisement) }
+                if isReplicate { headers.append(CompactMediaType.advertisement) }
                 exchange.respond(Response(status: .ok, headers: headers, body: body))
             case .malformed(let reason): exchange.refuse(Problem(.badRequest, reason))
             case .foreign(let reason): exchange.refuse(Problem(.foreignPeer, reason))

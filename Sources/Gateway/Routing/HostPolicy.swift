@@ -1,10 +1,13 @@
 import HTTPServer
 import HTTPTypes
+import Synchronization
 
 /// The host names under which a node answers. A malicious web page can make its own name point to any address that its
 /// reader can reach (DNS rebinding), but can't change `Host`. So addresses in `Host` are always allowed.
-package struct HostPolicy: Sendable {
+package final class HostPolicy: Sendable {
     private let names: Set<String>
+    /// Most requests repeat the host of the previous one.
+    private let lastAllowed = Mutex("")
 
     /// - Parameter names: names in addition to `localhost`; `*` allows every one. A port beside a name does not count.
     package init(names: [String]) {
@@ -20,7 +23,7 @@ package struct HostPolicy: Sendable {
     /// - Parameter host: the header field; nil or empty if the client has no name for the node. A browser always sends
     ///   one.
     func check(_ host: String?) throws(Problem) {
-        guard let host, !host.isEmpty else { return }
+        guard let host, !host.isEmpty, lastAllowed.withLock({ $0 != host }) else { return }
         let name = Self.name(ofAuthority: host)
         guard names.contains(name) || names.contains("*") || Self.isAddress(name) else {
             throw Problem(
@@ -28,6 +31,7 @@ package struct HostPolicy: Sendable {
                 "The host \(host) is not allowed. Use the node's IP address, or start the node with --host \(name)."
             )
         }
+        lastAllowed.withLock { $0 = host }
     }
 
     /// Whether it is an IPv4 address, or an IPv6 address with or without brackets and zone.

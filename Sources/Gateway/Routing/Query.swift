@@ -29,6 +29,7 @@ package struct Query: Sendable {
 
     /// The value of a parameter that may be given once.
     func one(_ name: String) throws(Problem) -> String? {
+        if parameters.isEmpty { return nil }
         let values = all(name)
         guard values.count <= 1 else {
             throw Problem(

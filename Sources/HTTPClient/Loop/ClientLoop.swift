@@ -56,7 +56,7 @@ struct ClientLoop {
     }
 
     private mutating func admit(_ job: Job) {
-        guard let origin = job.request.origin, !job.request.url.utf8.contains(0) else {
+        guard let origin = job.request.origin else {
             let message = "\(job.request.url) is not an absolute http or https URL"
             return complete(job, .failure(HTTPClientError(.invalidURL, message, mayHaveBeenReceived: false)))
         }

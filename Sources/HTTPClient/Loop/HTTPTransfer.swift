@@ -21,7 +21,9 @@ final class HTTPTransfer {
     /// For smaller bodies, reserving room costs more than it saves.
     private static let smallBodyBytesMax = 4 << 10
 
-    private(set) var job: Job
+    let job: Job
+    /// Differs from the request of the job after a redirect.
+    private(set) var request: HTTPClientRequest
     let origin: Substring
     var phase = Phase.waiting
     /// Nil if the client has no TLS settings.
@@ -41,12 +43,11 @@ final class HTTPTransfer {
 
     init(job: Job, origin: Substring, call: HTTPClientCall, now: ContinuousClock.Instant) {
         self.job = job
+        request = job.request
         self.origin = origin
         self.call = call
         lastProgress = now
     }
-
-    var request: HTTPClientRequest { job.request }
 
     var isWaiting: Bool {
         if case .waiting = phase { return true }
@@ -92,16 +93,16 @@ final class HTTPTransfer {
         guard request.redirectsMax > 0, [307, 308].contains(response.status.code),
             let location = response.headers[.location], location.hasPrefix("http://") || location.hasPrefix("https://")
         else { return false }
-        (job.request.url, job.request.address) = (location, nil)
-        job.request.redirectsMax -= 1
-        job.request.headers[.authorization] = nil
+        (request.url, request.address) = (location, nil)
+        request.redirectsMax -= 1
+        request.headers[.authorization] = nil
         (head, body, uploadedCount) = (ResponseHead(), [], 0)
         return true
     }
 
     func receive(headLine: some BidirectionalCollection<UInt8>) -> Bool {
         progress()
-        isTooLarge = !head.append(line: headLine)
+        isTooLarge = !head.append(line: headLine, parsing: !request.discardsResponseHeaders)
         return !isTooLarge
     }
 

@@ -32,9 +32,10 @@ struct HostQueues {
 
     /// Notes that a running request is over. Returns the one that takes its place.
     mutating func release(_ origin: Substring) -> UInt64? {
-        if let next = hosts[origin]?.waiting.popFirst() { return next }
-        guard let running = hosts[origin]?.running else { preconditionFailure("no request runs for \(origin)") }
-        if running > 1 { hosts[origin]?.running = running - 1 } else { hosts[origin] = nil }
+        guard let place = hosts.index(forKey: origin) else { preconditionFailure("no request runs for \(origin)") }
+        if let next = hosts.values[place].waiting.popFirst() { return next }
+        hosts.values[place].running -= 1
+        if hosts.values[place].running == 0 { hosts.remove(at: place) }
         return nil
     }
 

@@ -1,15 +1,23 @@
 import Synchronization
+import Threads
 
 /// A request on its way to the client's thread.
-struct Job: Sendable {
+final class Job: Sendable {
     let id: UInt64
-    var request: HTTPClientRequest
+    let request: HTTPClientRequest
     let deadline: ContinuousClock.Instant
     let completion: @Sendable (Result<HTTPClientResponse, HTTPClientError>) -> Void
+
+    init(id: UInt64, request: HTTPClientRequest, completion: @escaping HTTPClient.Completion) {
+        self.id = id
+        self.request = request
+        deadline = .now + request.timeout
+        self.completion = completion
+    }
 }
 
 /// Commands from any thread for the client's thread.
-final class JobInbox: Sendable {
+final class JobInbox: Sendable, Wakeable {
     enum Command: Sendable {
         case start(Job)
         case cancel(id: UInt64)
@@ -34,7 +42,6 @@ final class JobInbox: Sendable {
         /// Returns whether the thread must be woken.
         mutating func add(_ command: Command) -> Bool {
             commands.append(command)
-            defer { isAsleep = false }
             return isAsleep
         }
     }
@@ -58,7 +65,7 @@ final class JobInbox: Sendable {
             wakes = state.add(.start(job))
             return nil
         }
-        if wakes { wake.signal() }
+        if wakes { WakeBatch.wake(self) }
         return refusal
     }
 
@@ -68,7 +75,15 @@ final class JobInbox: Sendable {
 
     private func send(_ command: Command) {
         let wakes = state.withLock { state in state.isClosing ? false : state.add(command) }
-        if wakes { wake.signal() }
+        if wakes { WakeBatch.wake(self) }
+    }
+
+    func wakeReceiver() {
+        let wasAsleep = state.withLock { state in
+            defer { state.isAsleep = false }
+            return state.isAsleep
+        }
+        if wasAsleep { wake.signal() }
     }
 
     func close() {

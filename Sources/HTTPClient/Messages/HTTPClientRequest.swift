@@ -21,6 +21,8 @@ package struct HTTPClientRequest: Sendable {
     package var responseBytesMax: Int
     /// Called with `Content-Length` before the body is received. If it returns false, the response is too large.
     package var admitsResponse: (@Sendable (_ bytes: Int) -> Bool)?
+    /// Whether the response may omit its headers, which saves parsing them.
+    package var discardsResponseHeaders = false
     /// How many redirects are followed. 0: a redirect is a response like any other.
     package var redirectsMax: Int
     /// Whether the server may get this request twice. When a kept-alive connection ends before a byte of the answer
@@ -75,13 +77,17 @@ package struct HTTPClientRequest: Sendable {
 
     /// Scheme, host and port of `url`: what requests must share to share a connection. Nil if `url` is not absolute.
     var origin: Substring? {
-        let bytes = url.utf8
-        guard let colon = bytes.firstIndex(of: UInt8(ascii: ":")), bytes[colon...].starts(with: "://".utf8) else {
-            return nil
+        var url = url
+        let length = url.withUTF8 { bytes -> Int? in
+            let slash = UInt8(ascii: "/")
+            guard let colon = bytes.firstIndex(of: UInt8(ascii: ":")), colon + 2 < bytes.count,
+                bytes[colon + 1] == slash, bytes[colon + 2] == slash, !bytes.contains(0)
+            else { return nil }
+            let authority = bytes[(colon + 3)...].prefix {
+                $0 != slash && $0 != UInt8(ascii: "?") && $0 != UInt8(ascii: "#")
+            }
+            return authority.isEmpty ? nil : authority.endIndex
         }
-        let authority = bytes.index(colon, offsetBy: 3)
-        let delimiters = "/?#".utf8
-        let end = bytes[authority...].firstIndex(where: delimiters.contains) ?? bytes.endIndex
-        return authority < end ? url[..<end] : nil
+        return length.map { url[..<url.utf8.index(url.startIndex, offsetBy: $0)] }
     }
 }

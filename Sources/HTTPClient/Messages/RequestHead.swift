@@ -1,3 +1,4 @@
+import Coding
 import HTTPTypes
 
 /// The header fields of a request, in the form that libcurl takes. Pure.
@@ -16,16 +17,16 @@ enum RequestHead {
             if name == .contentLength || name == .transferEncoding || name == .expect { continue }
             hasAccept = hasAccept || name == .accept
             hasContentType = hasContentType || name == .contentType
-            lines.append(contentsOf: name.rawName.utf8)
-            lines.append(contentsOf: field.value.isEmpty ? ";".utf8 : ": ".utf8)
-            lines.append(contentsOf: field.value.utf8)
+            lines.append(name.rawName)
+            lines.append(field.value.isEmpty ? ";" : ": ")
+            lines.append(field.value)
             lines.append(0)
         }
-        if let host { lines.append(contentsOf: "Host: \(host)\0".utf8) }
-        if !hasAccept { lines.append(contentsOf: "Accept:\0".utf8) }
+        if let host { lines.append("Host: \(host)\0") }
+        if !hasAccept { lines.append("Accept:\0") }
         if sendsBody {
-            if !hasContentType { lines.append(contentsOf: "Content-Type:\0".utf8) }
-            lines.append(contentsOf: "Expect:\0".utf8)
+            if !hasContentType { lines.append("Content-Type:\0") }
+            lines.append("Expect:\0")
         }
         return lines
     }

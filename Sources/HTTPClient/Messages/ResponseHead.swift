@@ -14,9 +14,10 @@ struct ResponseHead {
     ///
     /// A status line starts over, because interim responses (100, 103) and followed redirects have heads of their own.
     /// Lines after the end of the head are trailers, and dropped. So are lines that are not valid fields.
-    mutating func append(line: some BidirectionalCollection<UInt8>) -> Bool {
+    mutating func append(line: some BidirectionalCollection<UInt8>, parsing: Bool) -> Bool {
         byteCount += line.count
         guard byteCount <= Self.bytesMax else { return false }
+        guard parsing else { return true }
         let text = line.prefix { $0 != UInt8(ascii: "\r") && $0 != UInt8(ascii: "\n") }
         if text.starts(with: "HTTP/".utf8) {
             let code = text.drop { $0 != UInt8(ascii: " ") }.dropFirst().prefix(3)
@@ -41,6 +42,9 @@ struct ResponseHead {
         let isSpace = { (byte: UInt8) in byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") }
         let value = text[text.index(after: colon)...].drop(while: isSpace)
         let end = value.lastIndex { !isSpace($0) }.map { value.index(after: $0) } ?? value.startIndex
-        return HTTPField(name: name, value: value[..<end])
+        let bytes = value[..<end]
+        // HTTPTypes validates bytes much more slowly than a string.
+        guard bytes.allSatisfy({ $0 < 0x80 }) else { return HTTPField(name: name, value: bytes) }
+        return HTTPField(name: name, value: String(decoding: bytes, as: UTF8.self))
     }
 }

@@ -1,5 +1,3 @@
-import HTTPTypes
-
 /// The place of a connection in its loop, distinct from earlier connections in the same place.
 struct ConnectionID: Equatable, Sendable {
     let slot: Int
@@ -34,22 +32,6 @@ final class Connection {
         case streamWaiting
     }
 
-    /// The head of a request, kept while its body arrives.
-    struct Head {
-        let method: HTTPRequest.Method
-        let target: RequestTarget
-        let headers: HeaderBlock
-
-        var summary: RequestSummary {
-            RequestSummary(
-                method: method.rawValue,
-                target: target.raw,
-                accept: headers.value(.accept) ?? "",
-                origin: headers.value(.origin)
-            )
-        }
-    }
-
     let id: ConnectionID
     let library: MHDConnection
     let socket: Socket
@@ -63,9 +45,9 @@ final class Connection {
     var phase = Phase.idle
     /// Whether a refusal was sent without the library. Nothing more is sent then, and no handler sees the request.
     var hasLastWords = false
-    /// The request's target as sent; nil if it is too long.
-    var target: [UInt8]?
-    var head: Head?
+    /// The request's target, or why it is refused.
+    var target: Result<RequestTarget, Refusal>?
+    var head: RequestHead?
     var admission: Admission?
     var intake: RequestIntake?
     /// Set while `handling`, `parked` or `resuming`.

@@ -2,17 +2,9 @@ import HTTPTypes
 
 extension ConnectionLoop {
     /// Asks the owner about a request, once. If this returns false, the connection is set up to discard the body.
-    func admitsBody(of head: Connection.Head, _ inspected: InspectedHead, on connection: Connection) -> Bool {
+    func admitsBody(of head: RequestHead, _ inspected: InspectedHead, on connection: Connection) -> Bool {
         guard let admit = environment.configuration.admit, connection.admission == nil else { return true }
-        let admission = admit(
-            Request(
-                method: head.method,
-                target: head.target,
-                headers: head.headers,
-                body: [],
-                transport: connection.transport
-            )
-        )
+        let admission = admit(Request(head: head, body: [], transport: connection.transport))
         connection.admission = admission
         if admission.keepsBody { return true }
         connection.intake = RequestIntake(announcedBytes: nil, bodyBytesMax: environment.bodyBytesMax, keepsBody: false)

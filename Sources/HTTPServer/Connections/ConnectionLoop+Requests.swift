@@ -7,7 +7,12 @@ extension ConnectionLoop {
     func requestBegan(_ connection: Connection, target: some Collection<UInt8>) {
         environment.counters.requests.add(1)
         connection.phase = .awaitingHead
-        connection.target = target.count <= environment.configuration.urlBytesMax ? Array(target) : nil
+        do throws(RequestTarget.Malformed) {
+            let fits = target.count <= environment.configuration.urlBytesMax
+            connection.target = fits ? .success(try RequestTarget(target)) : .failure(.urlTooLong)
+        } catch {
+            connection.target = .failure(.badRequest(error.reason))
+        }
         receive(on: connection, until: now + receiveTimeout)
         // The library is about to parse the parameters into its memory of 32 KiB, and gives no useful error if that is
         // not enough.
@@ -89,17 +94,11 @@ extension ConnectionLoop {
         _ connection: Connection,
         method: HTTPRequest.Method?,
         _ inspected: InspectedHead
-    ) throws(Refusal) -> Connection.Head {
-        guard let targetBytes = connection.target else { throw .urlTooLong }
+    ) throws(Refusal) -> RequestHead {
+        guard let target = try connection.target?.get() else { preconditionFailure("headers without a request line") }
         if let refusal = inspected.refusal { throw refusal }
         guard let method else { throw .badRequest("The method is not a valid HTTP token.") }
-        let target: RequestTarget
-        do throws(RequestTarget.Malformed) {
-            target = try RequestTarget(targetBytes)
-        } catch {
-            throw .badRequest(error.reason)
-        }
-        return Connection.Head(method: method, target: target, headers: HeaderBlock(packed: inspected.packed))
+        return RequestHead(method: method, target: target, headers: HeaderBlock(packed: inspected.packed))
     }
 
     /// Why a body of this length can't be taken; nil if it can.
@@ -152,15 +151,13 @@ extension ConnectionLoop {
         }
     }
 
-    private func handle(_ connection: Connection, _ head: Connection.Head, _ body: [UInt8]) -> Bool {
+    private func handle(_ connection: Connection, _ head: RequestHead, _ body: [UInt8]) -> Bool {
         let reservation = connection.reservation.take()
         reservation?.correct(to: body.count * environment.configuration.bodyCopies)
         // The body of a read has no meaning, and a stream would hold its memory for ever.
         let dropsBody = reservation != nil && [.get, .head].contains(head.method)
         let request = Request(
-            method: head.method,
-            target: head.target,
-            headers: head.headers,
+            head: head,
             body: dropsBody ? [] : body,
             reservation: dropsBody ? nil : reservation,
             transport: connection.transport,
@@ -177,8 +174,7 @@ extension ConnectionLoop {
         connection.phase = .handling
         connection.exchange = exchange
         environment.handler(exchange)
-        let refusal = environment.refusal
-        if isStopping { _ = exchange.conclude(fallback: { refusal(.answerTimeout, nil) }) }
+        if isStopping { _ = exchange.conclude { [refusal = environment.refusal] in refusal(.answerTimeout, nil) } }
         switch exchange.handlerReturned() {
         case .reply(let answer):
             return reply(connection, answer)
@@ -246,8 +242,8 @@ extension ConnectionLoop {
     }
 
     private func replyTimeout(_ bytes: Int) -> Duration {
-        let seconds = Double(bytes) / Double(environment.configuration.replyBytesPerSecondMin)
-        return isDraining ? sendingTimeout : sendingTimeout + .seconds(seconds)
+        let milliseconds = 1000 * bytes / environment.configuration.replyBytesPerSecondMin
+        return isDraining ? sendingTimeout : sendingTimeout + .milliseconds(milliseconds)
     }
 
     /// How long a client may take none of the bytes sent to it. While the server drains, how long it may take for all

@@ -1,4 +1,5 @@
 import Logging
+import Threads
 
 /// Serves connections on one thread: drives a libmicrohttpd daemon, takes answers from its inbox, and keeps every
 /// deadline. Everything here happens on that thread. Other threads reach it only through the ``LoopInbox``.
@@ -40,6 +41,7 @@ final class ConnectionLoop {
     var headerScratch: [UInt8]
     /// Connections that the library has been given but has not opened yet, by the descriptor it got.
     var arriving: [Int32: (incoming: IncomingConnection, tunnel: Tunnel?)] = [:]
+    private let wakes = WakeBatch()
     private var messages: [LoopMessage] = []
 
     init(_ environment: Environment) throws(HTTPServerError) {
@@ -87,7 +89,8 @@ final class ConnectionLoop {
         passDeadlines()
         tunnels.closeExpired(at: now)
         // This comes last, because resumed connections continue here, and the library's timeout does not include them.
-        if !daemon.run() {
+        wakes.collect {
+            guard !daemon.run() else { return }
             environment.logger.critical("libmicrohttpd failed to run", metadata: ["loop": "\(environment.kind)"])
         }
     }

@@ -3,10 +3,12 @@
 /// a heap operation every few seconds, not one for each request.
 struct DeadlineHeap {
     private struct Entry {
-        var time: ContinuousClock.Instant
+        /// Since `origin`. Unlike an instant, a duration has a layout that the compiler knows.
+        var time: Duration
         var slot: Int
     }
 
+    private let origin = ContinuousClock.now
     private var entries: [Entry] = []
     /// For each slot, its index in `entries`, or -1.
     private var positions: [Int] = []
@@ -14,10 +16,11 @@ struct DeadlineHeap {
     var count: Int { entries.count }
 
     /// The earliest time at which a connection must be checked.
-    var first: ContinuousClock.Instant? { entries.first?.time }
+    var first: ContinuousClock.Instant? { entries.first.map { origin + $0.time } }
 
     /// Makes sure that `slot` is checked at `time` or earlier.
-    mutating func lower(_ slot: Int, to time: ContinuousClock.Instant) {
+    mutating func lower(_ slot: Int, to instant: ContinuousClock.Instant) {
+        let time = instant - origin
         while positions.count <= slot { positions.append(-1) }
         let position = positions[slot]
         if position < 0 {
@@ -32,7 +35,7 @@ struct DeadlineHeap {
 
     /// Removes and returns the slot with the earliest time, if that has come.
     mutating func popDue(_ now: ContinuousClock.Instant) -> Int? {
-        guard let first = entries.first, first.time <= now else { return nil }
+        guard let first = entries.first, first.time <= now - origin else { return nil }
         remove(first.slot)
         return first.slot
     }
@@ -63,7 +66,7 @@ struct DeadlineHeap {
         var parent = start
         while true {
             var least = parent
-            for child in [2 * parent + 1, 2 * parent + 2]
+            for child in (2 * parent + 1)..<(2 * parent + 3)
             where child < entries.count && entries[child].time < entries[least].time {
                 least = child
             }

@@ -1,8 +1,9 @@
 import Synchronization
+import Threads
 
 /// Messages from other threads to a loop's thread.
 enum LoopMessage: Sendable {
-    case serve(IncomingConnection)
+    indirect case serve(IncomingConnection)
     /// This parked exchange was answered.
     case answered(Exchange)
     /// The deadline of this parked exchange has changed.
@@ -23,24 +24,36 @@ enum LoopMessage: Sendable {
 typealias LoopInbox = ThreadInbox<LoopMessage>
 
 /// Passes messages to a thread that waits on descriptors. A batch of messages costs one wake-up.
-final class ThreadInbox<Message: Sendable>: Sendable {
+final class ThreadInbox<Message: Sendable>: Sendable, Wakeable {
     let event: WakeEvent
-    private let messages = Mutex<[Message]>([])
+    private let state = Mutex((messages: [Message](), isRaised: false))
 
     init() throws(HTTPServerError) {
         event = try WakeEvent()
     }
 
     func post(_ message: Message) {
-        let wasEmpty = messages.withLock { messages in
-            messages.append(message)
-            return messages.count == 1
+        let isRaised = state.withLock { state in
+            state.messages.append(message)
+            return state.isRaised
         }
-        if wasEmpty { event.raise() }
+        if !isRaised { WakeBatch.wake(self) }
+    }
+
+    func wakeReceiver() {
+        let mustRaise = state.withLock { state in
+            guard !state.isRaised, !state.messages.isEmpty else { return false }
+            state.isRaised = true
+            return true
+        }
+        if mustRaise { event.raise() }
     }
 
     /// Swaps the waiting messages for `emptied`, whose memory is used again.
     func take(into emptied: inout [Message]) {
-        messages.withLock { messages in swap(&messages, &emptied) }
+        state.withLock { state in
+            swap(&state.messages, &emptied)
+            state.isRaised = false
+        }
     }
 }

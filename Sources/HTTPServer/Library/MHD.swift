@@ -1,5 +1,6 @@
 // Part of the C wall: the daemon and its callbacks, which only unwrap and forward.
 import CMicroHTTPD
+import Glibc
 import HTTPTypes
 
 /// A libmicrohttpd daemon. Its ``ConnectionLoop`` makes, runs and stops it on one thread.
@@ -95,10 +96,7 @@ struct MHDRequestLine {
 
     /// nil if the method is not a token.
     var parsedMethod: HTTPRequest.Method? {
-        switch String(cString: method) {
-        case "GET": .get
-        case "POST": .post
-        case let other: HTTPRequest.Method(rawValue: other)
-        }
+        if strcmp(method, "POST") == 0 { return .post }
+        return strcmp(method, "GET") == 0 ? .get : HTTPRequest.Method(rawValue: String(cString: method))
     }
 }

@@ -81,19 +81,13 @@ struct MHDConnection {
     }
 
     private func addHeaders(of response: Response, to reply: OpaquePointer, serverName: String, closes: Bool) {
-        // The fields go over in one piece: C would get each Swift string as a copy in memory of its own.
-        var packed: [UInt8] = []
-        packed.reserveCapacity(256)
+        // Passing a short string directly to C would allocate a copy.
         func add(_ name: String, _ value: String) {
-            packed.append(contentsOf: name.utf8)
-            packed.append(0)
-            packed.append(contentsOf: value.utf8)
-            packed.append(0)
+            name.withCString { name in value.withCString { cmicrohttpd_add_header(reply, name, $0) } }
         }
         for field in response.headers where !Response.isFraming(field.name) { add(field.name.rawName, field.value) }
         if !serverName.isEmpty { add("Server", serverName) }
         if closes { add("Connection", "close") }
-        packed.withUnsafeBufferPointer { cmicrohttpd_add_headers(reply, $0.baseAddress, $0.count) }
     }
 }
 

@@ -15,7 +15,7 @@ package enum Admission: Sendable {
     /// Like `accept`, but discards the body as it arrives.
     case acceptWithoutBody((any Sendable)?)
     /// Discards the body and sends this response instead of calling the handler.
-    case refuse(Response)
+    indirect case refuse(Response)
 
     var keepsBody: Bool { if case .accept = self { true } else { false } }
 

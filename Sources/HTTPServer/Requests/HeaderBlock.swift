@@ -1,14 +1,20 @@
+import Coding
 import HTTPTypes
-import Synchronization
 
 /// A request's headers as the C wall packed them: for each, two 16-bit little-endian lengths, the name and the value.
 /// They stay packed because most handlers need only one or two.
-final class HeaderBlock: Sendable {
+struct HeaderBlock: Sendable {
     private let packed: [UInt8]
-    private let built = Mutex<HTTPFields?>(nil)
+    /// A bit for the length of each name, modulo 64. It rules out most absent headers without a search.
+    private var nameLengths: UInt64 = 0
 
     init(packed: [UInt8]) {
         self.packed = packed
+        var next = 0
+        while let entry = entry(at: next) {
+            nameLengths |= 1 &<< UInt64(entry.name.count)
+            next = entry.value.upperBound
+        }
     }
 
     /// Packs headers in the same form as the C wall.
@@ -21,28 +27,24 @@ final class HeaderBlock: Sendable {
             }
             packed += name + value
         }
-        self.packed = packed
-    }
-
-    var fields: HTTPFields {
-        built.withLock { built in
-            if let built { return built }
-            let fields = unpack()
-            built = fields
-            return fields
-        }
+        self.init(packed: packed)
     }
 
     /// The values of all lines with this name, as one list (RFC 9110 §5.3).
     func value(_ name: HTTPField.Name) -> String? {
-        let wanted = name.canonicalName.utf8
+        guard nameLengths & 1 &<< UInt64(name.canonicalName.utf8.count) != 0 else { return nil }
+        return name.canonicalName.withBytes { wanted in packed.withUnsafeBufferPointer { value(wanted, in: $0) } }
+    }
+
+    @inline(never)
+    private func value(_ wanted: UnsafeBufferPointer<UInt8>, in bytes: UnsafeBufferPointer<UInt8>) -> String? {
         var value: String?
         var next = 0
         while let entry = entry(at: next) {
             if entry.name.count == wanted.count,
-                zip(packed[entry.name], wanted).allSatisfy({ Self.lowercased($0) == $1 })
+                wanted.indices.allSatisfy({ Self.lowercased(bytes[entry.name.lowerBound &+ $0]) == wanted[$0] })
             {
-                let line = String(decoding: packed[entry.value], as: UTF8.self)
+                let line = String(decoding: UnsafeBufferPointer(rebasing: bytes[entry.value]), as: UTF8.self)
                 value = value.map { "\($0), \(line)" } ?? line
             }
             next = entry.value.upperBound
@@ -50,7 +52,7 @@ final class HeaderBlock: Sendable {
         return value
     }
 
-    private func unpack() -> HTTPFields {
+    var fields: HTTPFields {
         var fields = HTTPFields()
         var next = 0
         while let entry = entry(at: next) {

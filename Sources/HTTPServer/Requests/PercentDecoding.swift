@@ -1,3 +1,5 @@
+import Coding
+
 /// Percent-decoding (RFC 3986 §2.1), stricter than usual: text that does not decode to UTF-8, or contains NUL, is
 /// refused.
 package enum PercentDecoding {
@@ -28,7 +30,7 @@ package enum PercentDecoding {
                 decoded.append(byte)
             }
         }
-        return String(validating: decoded, as: UTF8.self)
+        return decoded.withUnsafeBufferPointer { String(utf8: $0) }
     }
 
     private static func hexDigit(_ byte: UInt8) -> UInt8? {

@@ -3,17 +3,17 @@ package import HTTPTypes
 /// One request, completely received. It is a class because many hands pass it on.
 package final class Request: Sendable {
     /// HEAD is to be answered like GET; the server drops the body.
-    package let method: HTTPRequest.Method
+    package var method: HTTPRequest.Method { head.method }
     /// The target as sent, with its query.
-    package let target: String
+    package var target: String { head.target.raw }
     /// Percent-decoded, valid UTF-8, beginning with "/"; "*" for `OPTIONS *`.
-    package let path: String
+    package var path: String { head.target.path }
     /// The host, if the target is a whole URL. It then replaces `Host` (RFC 9112 §3.2.2).
-    package let targetAuthority: String?
+    package var targetAuthority: String? { head.target.authority }
     /// Decoded, in the order sent, including duplicates. "+" is a space.
-    package let query: [(name: String, value: String)]
+    package var query: [(name: String, value: String)] { head.target.query }
     package let body: [UInt8]
-    private let headerBlock: HeaderBlock
+    private let head: RequestHead
     /// The memory for the body. It stays reserved while a handler holds the request, even if the client is gone.
     package let reservation: MemoryReservation?
     package let transport: Transport
@@ -21,9 +21,7 @@ package final class Request: Sendable {
     package let attachment: (any Sendable)?
 
     init(
-        method: HTTPRequest.Method,
-        target: RequestTarget,
-        headers: HeaderBlock,
+        head: RequestHead,
         body: [UInt8],
         reservation: MemoryReservation? = nil,
         transport: Transport = .plain,
@@ -32,12 +30,7 @@ package final class Request: Sendable {
         self.transport = transport
         self.attachment = attachment
         self.reservation = reservation
-        self.method = method
-        self.target = target.raw
-        path = target.path
-        targetAuthority = target.authority
-        query = target.query
-        headerBlock = headers
+        self.head = head
         self.body = body
     }
 
@@ -54,19 +47,15 @@ package final class Request: Sendable {
     ) {
         self.transport = transport
         self.attachment = attachment
-        self.method = method
-        self.target = target
-        self.path = path
-        targetAuthority = nil
         reservation = nil
-        self.query = query
-        headerBlock = HeaderBlock(headers)
+        let target = RequestTarget(raw: target, path: path, authority: nil, query: query)
+        head = RequestHead(method: method, target: target, headers: HeaderBlock(headers))
         self.body = body
     }
 
-    /// All headers in the order received, decoded at the first use.
-    package var headers: HTTPFields { headerBlock.fields }
+    /// All headers in the order received, decoded at each use.
+    package var headers: HTTPFields { head.headers.fields }
 
     /// A header's value, without decoding all ``headers``. Values on several lines are joined with commas.
-    package func header(_ name: HTTPField.Name) -> String? { headerBlock.value(name) }
+    package func header(_ name: HTTPField.Name) -> String? { head.headers.value(name) }
 }

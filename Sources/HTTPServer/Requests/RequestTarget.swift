@@ -1,3 +1,5 @@
+import Coding
+
 /// The parts of a request target (RFC 9112 §3.2). The library's own decoding loses bytes after %00, and turns "+" into
 /// a space everywhere.
 struct RequestTarget: Sendable {
@@ -12,13 +14,25 @@ struct RequestTarget: Sendable {
     struct Malformed: Error, Equatable {
         let reason: String
     }
+}
 
+extension RequestTarget {
     /// Throws a sentence for the client about what is wrong.
-    init(_ bytes: [UInt8]) throws(Malformed) {
+    init(_ bytes: some Collection<UInt8>) throws(Malformed) {
+        let needsNoDecoding = bytes.allSatisfy { $0 > UInt8(ascii: "%") && $0 < 0x7F && $0 != UInt8(ascii: "?") }
+        guard needsNoDecoding, bytes.first == UInt8(ascii: "/") else {
+            try self.init(decoding: Array(bytes))
+            return
+        }
+        let path = String(decoding: bytes, as: UTF8.self)
+        self.init(raw: path, path: path, authority: nil, query: [])
+    }
+
+    private init(decoding bytes: [UInt8]) throws(Malformed) {
         guard bytes.allSatisfy({ $0 > 0x20 && $0 != 0x7f && $0 != UInt8(ascii: "#") }) else {
             throw Malformed(reason: "The request target contains a control character, a space or a fragment.")
         }
-        guard let raw = String(validating: bytes, as: UTF8.self) else {
+        guard let raw = bytes.withUnsafeBufferPointer({ String(utf8: $0) }) else {
             throw Malformed(reason: "The request target is not UTF-8.")
         }
         self.raw = raw

@@ -4,9 +4,9 @@ import Synchronization
 package final class Exchange: Sendable {
     /// The response to an exchange: complete or streamed.
     enum Reply: Sendable {
-        case response(Response)
+        indirect case response(Response)
         case rendered(@Sendable () -> Response)
-        case streamed(Response, ResponseStream)
+        indirect case streamed(Response, ResponseStream)
     }
 
     /// What a passed deadline means for the loop.

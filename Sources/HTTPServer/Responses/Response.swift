@@ -31,10 +31,9 @@ package struct Response: Sendable {
 
     /// Whether a header field frames the message or the connection. Only the server sets these.
     static func isFraming(_ name: HTTPField.Name) -> Bool {
-        switch name.canonicalName {
-        case "connection", "content-length", "date", "transfer-encoding": true
-        default: false
-        }
+        let name = name.canonicalName
+        func equals(_ other: String) -> Bool { name.utf8.count == other.utf8.count && name == other }
+        return equals("connection") || equals("content-length") || equals("date") || equals("transfer-encoding")
     }
 }
 

@@ -4,9 +4,8 @@ import Replica
 extension Claim {
     /// - Returns: nil if the request is not meant for this node.
     init?(_ address: EnvelopeHeader, at own: MemberIdentity, in cluster: ClusterID?, now: Instant) {
-        guard address.to.id == own.id.rawValue, address.to.identity != own, address.cluster != cluster?.description
-        else { return nil }
-        self.init(cluster: address.cluster, by: address.from.id, at: now)
+        guard address.to.id == own.id, address.to != own, address.cluster != cluster else { return nil }
+        self.init(cluster: address.cluster.description, by: address.from.id.rawValue, at: now)
     }
 
     /// - Parameter url: the address of this node.

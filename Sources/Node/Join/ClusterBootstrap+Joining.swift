@@ -161,10 +161,10 @@ extension ClusterBootstrap {
                 }
                 return .unavailable("this node has no cluster yet")
             }
-            guard let cluster = ClusterID(address.cluster), address.to.identity == own else {
+            guard address.to == own else {
                 return .unavailable("this node has no cluster yet, and the request is for a different node")
             }
-            speaking.withLock { $0 = cluster }
+            speaking.withLock { $0 = address.cluster }
             return .unavailable("this node is joining the cluster; retry")
         } catch {
             return .malformed("invalid peer request: \(error)")

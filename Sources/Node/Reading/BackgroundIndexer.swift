@@ -10,6 +10,7 @@ import Threads
 /// new entries are applied.
 final class BackgroundIndexer: Sendable {
     let view: MessageIndexStore
+    let offered = OfferedEntries()
     private let log: SegmentedLog
     private let logger: Logger
     /// Called when an entry can't be read.
@@ -147,7 +148,8 @@ final class BackgroundIndexer: Sendable {
             waitForBatch(after: position)
             let from = max(position, log.summary.base.index).next
             let through = min(appliedIndex, from.advanced(by: Self.batchEntries - 1))
-            let entries = try log.entries(from: from, through: through, bytesMax: Self.batchBytes)
+            var entries = offered.take(from: from, through: through)
+            if entries.isEmpty { entries = try log.entries(from: from, through: through, bytesMax: Self.batchBytes) }
             guard let last = entries.last else { return }
             try view.feed(try entries.compactMap(Self.record), through: last.index, chain: last.chain)
         }

@@ -44,9 +44,9 @@ struct RepairClient: CopySource {
 
     private func ask(_ range: ClosedRange<LogIndex>) -> Result<RepairReplyBody, CopyUnavailable> {
         let question = RequestEnvelope(
-            cluster: cluster.description,
-            from: WireIdentity(own),
-            to: WireIdentity(peer.identity),
+            cluster: cluster,
+            from: own,
+            to: peer.identity,
             hlc: .zero,
             body: RepairBody(range)
         )

@@ -60,11 +60,11 @@ final class RepairServer: Sendable {
                 base: summary.base.index.rawValue,
                 last: summary.last.index.rawValue
             )
-            if range.lowerBound <= summary.base.index, let peer = envelope.from.identity {
-                reply.state = try directory.base(for: peer).map(RepairSnapshot.init)
+            if range.lowerBound <= summary.base.index {
+                reply.state = try directory.base(for: envelope.from).map(RepairSnapshot.init)
             }
-            let answer = ReplyEnvelope(from: WireIdentity(own), hlc: envelope.hlc, diskFull: false, body: reply)
-            return .answer(try WireJSON.encode(answer), sender: NodeID(envelope.from.id))
+            let answer = ReplyEnvelope(from: own, hlc: envelope.hlc, diskFull: false, body: reply)
+            return .answer(try WireJSON.encode(answer), sender: envelope.from.id)
         } catch let error as JSONSyntaxError {
             return .malformed("invalid repair request: \(error)")
         } catch {

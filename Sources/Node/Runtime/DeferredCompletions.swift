@@ -1,36 +1,72 @@
+import Replica
 import Synchronization
 
 /// Delays completions until their turn has ended and the status is published, so that a client's next request sees the
 /// effect of its last one.
 final class DeferredCompletions: Sendable {
+    /// How much of the status must be current before the completions run.
+    enum Need {
+        case nothing
+        /// Only committed writes and reads have completed.
+        case progress
+        case everything
+    }
+
+    private enum Completion {
+        /// Writes are so frequent that they avoid allocating a closure.
+        case write(@Sendable (WriteOutcome) -> Void, WriteOutcome)
+        case other(@Sendable () -> Void)
+
+        func run() {
+            switch self {
+            case .write(let answer, let outcome): answer(outcome)
+            case .other(let answer): answer()
+            }
+        }
+    }
+
     private struct State {
         var isTurn = false
-        var held: [@Sendable () -> Void] = []
+        var need = Need.nothing
+        var held: [Completion] = []
     }
 
     private let state = Mutex(State())
 
     /// The answer as the replica is to give it.
-    func holding<Outcome: Sendable>(_ answer: @escaping @Sendable (Outcome) -> Void) -> @Sendable (Outcome) -> Void {
+    func holding<Outcome: Sendable>(
+        _ answer: @escaping @Sendable (Outcome) -> Void,
+        needs need: Need = .everything
+    ) -> @Sendable (Outcome) -> Void {
+        { outcome in self.hold(.other { answer(outcome) }, need) }
+    }
+
+    func holding(write answer: @escaping @Sendable (WriteOutcome) -> Void) -> @Sendable (WriteOutcome) -> Void {
         { outcome in
-            let isHeld = self.state.withLock { state in
-                if state.isTurn { state.held.append { answer(outcome) } }
-                return state.isTurn
-            }
-            if !isHeld { answer(outcome) }
+            let need: Need = if case .committed = outcome { .progress } else { .everything }
+            self.hold(.write(answer, outcome), need)
         }
     }
 
-    /// Whether the turn has answered a client.
-    var hasAny: Bool { state.withLock { !$0.held.isEmpty } }
+    private func hold(_ completion: Completion, _ need: Need) {
+        let isHeld = state.withLock { state in
+            guard state.isTurn else { return false }
+            state.held.append(completion)
+            if state.need != .everything { state.need = need }
+            return true
+        }
+        if !isHeld { completion.run() }
+    }
+
+    var need: Need { state.withLock { $0.need } }
 
     func beginTurn() { state.withLock { $0.isTurn = true } }
 
     func endTurn() {
-        let answers = state.withLock { state in
+        let completions = state.withLock { state in
             defer { state = State() }
             return state.held
         }
-        for answer in answers { answer() }
+        for completion in completions { completion.run() }
     }
 }

@@ -5,7 +5,7 @@ import Threads
 /// Hands things from any thread to a single one. Senders never wait, and the receiver takes everything at once.
 ///
 /// It holds no more than its senders have outstanding: a client connection has one request at a time, a peer two.
-final class Inbox<Element: Sendable>: Sendable {
+final class Inbox<Element: Sendable>: Sendable, Wakeable {
     private struct State {
         var elements: [Element] = []
         var receiverSleeps = false
@@ -16,8 +16,15 @@ final class Inbox<Element: Sendable>: Sendable {
 
     /// Adds one thing and wakes the receiver if it sleeps.
     func send(_ element: Element) {
-        let mustWake = state.withLock { state in
+        let receiverSleeps = state.withLock { state in
             state.elements.append(element)
+            return state.receiverSleeps
+        }
+        if receiverSleeps { WakeBatch.wake(self) }
+    }
+
+    func wakeReceiver() {
+        let mustWake = state.withLock { state in
             defer { state.receiverSleeps = false }
             return state.receiverSleeps
         }

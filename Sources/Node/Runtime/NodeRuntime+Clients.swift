@@ -30,7 +30,7 @@ extension NodeRuntime {
             isRepetition: isRepetition,
             copies: copies,
             holdUntil: now + hold,
-            completion: answers.holding(completion)
+            completion: answers.holding(write: completion)
         )
         // Other nodes forward the write, and must not delay it a second time.
         if throttle.isActive(at: now), published.leader?.id == configuration.id {
@@ -42,9 +42,8 @@ extension NodeRuntime {
     /// Finds out how far a read must see to include everything acknowledged before now, and waits until this node has
     /// that much.
     package func read(hold: Duration, completion: @escaping @Sendable (ReadOutcome) -> Void) {
-        inbox.send(
-            .replica(.read(ClientRead(holdUntil: Clocks.monotonic() + hold, completion: answers.holding(completion))))
-        )
+        let completion = answers.holding(completion, needs: .progress)
+        inbox.send(.replica(.read(ClientRead(holdUntil: Clocks.monotonic() + hold, completion: completion))))
     }
 
     /// Hands over, if this node is the primary: to this voter, or to the one that lacks least. Takes a few election

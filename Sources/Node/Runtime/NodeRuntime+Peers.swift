@@ -27,7 +27,10 @@ extension NodeRuntime {
         digest: String?,
         respond: @escaping @Sendable (PeerHTTPResponse) -> Void
     ) {
-        if let reason = ContentDigest.mismatch(of: body, with: digest) { return respond(.malformed(reason)) }
+        let hasOwnChecksum = path == PeerPath.replicate && CompactFrame.matches(body)
+        if !hasOwnChecksum, let reason = ContentDigest.mismatch(of: body, with: digest) {
+            return respond(.malformed(reason))
+        }
         if path == PeerPath.form { return bootstrap.answer(body, respond: respond) }
         let received = Clocks.wallMicroseconds()
         guard let identity = bootstrap.identity else { return respond(bootstrap.replyAsNewcomer(body)) }

@@ -14,15 +14,16 @@ struct ReplicaLoop {
     /// When this node last heard a leader, by the clock of its turns and by `Clocks.sinceBoot`.
     private var leaderContact: (turn: Instant, sinceBoot: Instant)?
     private var turns = LatencyHistogram()
-    /// When the status was published last, and which primary it named.
-    private var publication: (at: Instant, leader: NodeID?)?
+    private let wakes = WakeBatch()
+    /// When the whole status was last published, and its outline.
+    private var publication: (at: Instant, outline: StatusOutline)?
     /// The epoch that was published last.
     private var epoch: UInt64 = 0
     /// Whether turns have ended since.
     private var isStatusOld = false
 
     /// Making a status takes as long as the rest of a short turn, so a busy node makes one this often.
-    private static let publicationInterval = Duration.milliseconds(10)
+    private let publicationInterval: Duration
     /// With so many waiting writes, other threads run first and hand in more, because a turn costs little more with
     /// more inputs. With fewer, that only takes time.
     private static let writesToYieldFor = 100
@@ -39,6 +40,7 @@ struct ReplicaLoop {
         self.published = published
         self.inbox = inbox
         self.answers = answers
+        publicationInterval = core.context.settings.raft.heartbeatInterval / 5
     }
 
     /// Runs until it is told to stop, or until the node can't go on.
@@ -61,15 +63,15 @@ struct ReplicaLoop {
                 }
             }
             inputs.removeAll(keepingCapacity: true)
-            core.endTurn()
+            wakes.collect { [core] in core.endTurn() }
             published.revocations.update(from: core)
             shell.reader.classifyRemovals(in: core.applier.broker)
             turns.add(Clocks.monotonic().since(now))
             recordLeaderContact()
             let isOver = mustStop || core.context.failure != nil
-            isStatusOld = !(isOver || mustPublish)
+            isStatusOld = !isOver && publishProgress()
             if !isStatusOld { publish() }
-            answers.endTurn()
+            wakes.collect { [answers] in answers.endTurn() }
             if isOver {
                 core.shutDown()
                 if core.context.failure == nil { shell.stop() }
@@ -86,16 +88,28 @@ struct ReplicaLoop {
     }
 
     /// A client that was answered may ask for the status at once, and must find what it was told.
-    private var mustPublish: Bool {
-        guard let publication, publication.leader == core.context.node.leader, !answers.hasAny else { return true }
-        return core.context.now >= publication.at + Self.publicationInterval
+    ///
+    /// - Returns: false if the whole status must be published instead.
+    private func publishProgress() -> Bool {
+        guard let publication, publication.outline.leader == core.context.node.leader,
+            core.context.now < publication.at + publicationInterval
+        else { return false }
+        switch answers.need {
+        case .nothing: return true
+        case .everything: return false
+        case .progress:
+            let raft = core.context.node.status
+            guard core.outline(raft) == publication.outline else { return false }
+            published.update { core.updateProgress(in: &$0, raft) }
+            return true
+        }
     }
 
     /// An old status is replaced after a while, also where no further turn is due. Heartbeats come earlier, so this
     /// wakes no idle node.
     private var nextDeadline: Instant {
         guard isStatusOld, let publication else { return core.nextDeadline }
-        let patience = core.context.settings.raft.heartbeatInterval + Self.publicationInterval
+        let patience = core.context.settings.raft.heartbeatInterval + publicationInterval
         return min(core.nextDeadline, publication.at + patience)
     }
 
@@ -104,7 +118,7 @@ struct ReplicaLoop {
         var status = core.report(leaderContact: contact)
         status.turns = turns
         published.publish(status, leaderContact: contact)
-        publication = (core.context.now, core.context.node.leader)
+        publication = (core.context.now, core.outline(core.context.node.status))
         if status.epoch != epoch { shell.restartStreams() }
         epoch = status.epoch
     }

@@ -117,6 +117,8 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
         }
     }
 
+    func offer(_ applied: [Entry]) { view?.offered.append(applied) }
+
     func advance(to index: UInt64, _ messages: [Message]?) {
         feed.advance(to: index, messages)
         view?.advance(to: LogIndex(index))

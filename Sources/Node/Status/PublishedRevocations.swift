@@ -25,7 +25,7 @@ package struct KnownRevocations: Sendable {
 final class PublishedRevocations: Sendable {
     private struct State {
         var known = KnownRevocations()
-        /// The index of the last revocation that was in the log at startup.
+        /// The index of the last revocation that was in the log at startup; 0 once it is applied.
         var lastUnapplied: UInt64 = 0
     }
 
@@ -56,9 +56,13 @@ final class PublishedRevocations: Sendable {
     /// Called after each turn of the replica.
     func update(from core: ReplicaCore) {
         let index = core.applier.broker.appliedIndex
+        let isRemoved = core.context.isRemoved
+        if state.withLock({ $0.lastUnapplied == 0 && $0.known.isComplete && $0.known.isRemoved == isRemoved }) {
+            return
+        }
         change { state in
-            if state.lastUnapplied <= index { state.known.unapplied = RevocationList() }
-            state.known.isRemoved = core.context.isRemoved
+            if state.lastUnapplied <= index { (state.known.unapplied, state.lastUnapplied) = (RevocationList(), 0) }
+            state.known.isRemoved = isRemoved
             guard !state.known.isComplete, !core.applier.isInstallingSnapshot else { return }
             state.known.isComplete = core.context.node.membership(at: LogIndex(index)).recognises(core.context.identity)
         }

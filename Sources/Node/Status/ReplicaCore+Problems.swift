@@ -75,10 +75,10 @@ extension ReplicaCore {
     private var mixedVersions: String? {
         let format = context.node.membership.format
         let older = peers.formats.filter {
-            $0.value < context.settings.raft.reads && context.node.membership[$0.key] != nil
-        }.keys
+            $0.1 < context.settings.raft.reads && context.node.membership[$0.0] != nil
+        }
         guard context.node.role == .leader, !older.isEmpty else { return nil }
-        let names = older.map(\.rawValue).sorted().joined(separator: ", ")
+        let names = older.map(\.0.rawValue).sorted().joined(separator: ", ")
         guard format < context.settings.raft.reads else {
             return "Nodes with an earlier version of tandem can't replicate this cluster's data format: \(names). "
                 + "Upgrade them to this version."
@@ -135,8 +135,8 @@ extension ReplicaCore {
 
     /// Whether a voter was removed from the pair beside a witness, and none has taken its place yet.
     var lacksBackup: Bool {
-        let voters = context.node.membership.voters
-        return voters.count == 2 && voters.contains { $0.kind == .witness }
+        let membership = context.node.membership
+        return membership.members.contains { $0.kind == .witness } && membership.voters.count == 2
     }
 
     private var withoutBackup: String {

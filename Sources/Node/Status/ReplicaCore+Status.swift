@@ -3,6 +3,17 @@ import Raft
 import Replica
 import Storage
 
+/// The state of the cluster that a successful write or read reveals. If it changes, the whole status is out of date.
+struct StatusOutline: Equatable {
+    var leader: NodeID?
+    var term: Term
+    var membershipIndex: LogIndex
+    var areMembersSettled: Bool
+    var availablePeers: Int
+    var isDegraded: Bool
+    var hasSpace: Bool
+}
+
 // What a replica knows about itself and its cluster, for people and monitoring.
 extension ReplicaCore {
     /// - Parameter leaderContact: when this node last heard a leader, by `Clocks.sinceBoot`.
@@ -24,6 +35,21 @@ extension ReplicaCore {
         published.leader = status.leader.flatMap { leader in
             context.node.membership[leader].map { Primary(id: leader, url: peers.address(of: $0)) }
         }
+        published.members = context.node.membership.members.map { member(status, $0, leaderContact) }
+        published.areMembersSettled = status.membershipIndex <= status.commit
+        published.storageBytes = UInt64(context.directory.log.storedBytes)
+        published.freeBytes = disk.diskSpace.freeBytes.map(UInt64.init)
+        published.diskFull = !disk.hasSpaceForClients
+        published.degraded = status.isDegraded || (status.role == .leader && lacksBackup)
+        published.health = health
+        published.historyDiffers = status.historyDifference != nil
+        published.problems = problems(status)
+        updateProgress(in: &published, status)
+        return published
+    }
+
+    /// Sets the fields that change with every write.
+    func updateProgress(in published: inout ReplicaStatus, _ status: RaftStatus) {
         published.lastIndex = status.last.index.rawValue
         published.lastTerm = status.last.term.rawValue
         published.commitIndex = status.commit.rawValue
@@ -36,18 +62,27 @@ extension ReplicaCore {
         published.messageCount = context.isWitness ? 0 : applier.broker.messageCount
         published.keyCount = keys.writes.count
         published.isReady = isReady(status)
-        published.members = context.node.membership.members.map { member(status, $0, leaderContact) }
-        published.areMembersSettled = status.membershipIndex <= status.commit
         published.hlc = clock.state.latest
-        published.storageBytes = UInt64(context.directory.log.storedBytes)
-        published.freeBytes = disk.diskSpace.freeBytes.map(UInt64.init)
-        published.diskFull = !disk.hasSpaceForClients
-        published.degraded = status.isDegraded || (status.role == .leader && lacksBackup)
-        published.health = health
         published.metrics = metrics
-        published.historyDiffers = status.historyDifference != nil
-        published.problems = problems(status)
-        return published
+        for place in published.members.indices {
+            let id = published.members[place].id
+            let match = id == context.identity.id ? status.durable : status.peers.first { $0.id == id }?.match
+            guard let match else { continue }
+            published.members[place].matchIndex = match.rawValue
+            published.members[place].lagEntries = status.last.index.rawValue - min(match, status.last.index).rawValue
+        }
+    }
+
+    func outline(_ status: RaftStatus) -> StatusOutline {
+        StatusOutline(
+            leader: status.leader,
+            term: status.term,
+            membershipIndex: status.membershipIndex,
+            areMembersSettled: status.membershipIndex <= status.commit,
+            availablePeers: status.peers.count { $0.isAvailable },
+            isDegraded: status.isDegraded,
+            hasSpace: disk.hasSpaceForClients
+        )
     }
 
     private func isReady(_ status: RaftStatus) -> Bool {
@@ -76,13 +111,9 @@ extension ReplicaCore {
         }
         if member.id == context.identity.id {
             shown.clockOffsetMilliseconds = 0
-            shown.matchIndex = status.durable.rawValue
-            shown.lagEntries = status.last.index.rawValue - status.durable.rawValue
             shown.lastContactMilliseconds = 0
             shown.reachable = true
         } else if let progress = status.peers.first(where: { $0.id == member.id }) {
-            shown.matchIndex = progress.match.rawValue
-            shown.lagEntries = status.last.index.rawValue - min(progress.match, status.last.index).rawValue
             shown.lastContactMilliseconds = progress.lastContact.map { Self.milliseconds(context.now.since($0)) }
             shown.reachable = progress.isAvailable
         } else if status.leader == member.id {

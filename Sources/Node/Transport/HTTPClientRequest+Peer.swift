@@ -13,17 +13,17 @@ extension HTTPClientRequest {
         address: String? = nil,
         _ path: String,
         _ content: [UInt8],
-        isBinary: Bool = false,
         timeout: Duration,
         connectTimeout: Duration,
         stallTimeout: Duration? = nil,
         responseBytesMax: Int = 64 << 10
     ) -> HTTPClientRequest {
-        HTTPClientRequest(
+        let isCompact = CompactFrame.matches(content)
+        var request = HTTPClientRequest(
             method: .post,
             url: url + path,
             address: address,
-            headers: WireJSON.headers(for: content, isBinary: isBinary),
+            headers: isCompact ? CompactMediaType.headers : WireJSON.headers(for: content),
             body: content,
             timeout: timeout,
             connectTimeout: connectTimeout,
@@ -31,6 +31,8 @@ extension HTTPClientRequest {
             responseBytesMax: responseBytesMax,
             isRepeatable: true
         )
+        request.discardsResponseHeaders = isCompact
+        return request
     }
 }
 

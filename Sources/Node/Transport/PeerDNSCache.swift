@@ -7,7 +7,8 @@ final class PeerDNSCache: Sendable {
 
     subscript(url: String) -> HostAddress {
         addresses.withLock { addresses in
-            let address = addresses[url] ?? HostAddress(url: url)
+            if let known = addresses[url] { return known }
+            let address = HostAddress(url: url)
             addresses[url] = address
             return address
         }

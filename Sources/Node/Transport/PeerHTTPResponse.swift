@@ -2,7 +2,7 @@ package import Raft
 
 /// The HTTP response of an internal endpoint.
 package enum PeerHTTPResponse: Sendable {
-    /// 200 with this JSON. `sender` is the peer that asked; its connection is remembered under that name.
+    /// 200 with this body. `sender` is the peer that asked; its connection is remembered under that name.
     case answer([UInt8], sender: NodeID)
     /// 400: the request does not follow this protocol.
     case malformed(String)

@@ -7,14 +7,14 @@ import Raft
 import Replica
 import Storage
 
-/// Sends requests to peers, and hands back their answers, as JSON over HTTP.
+/// Sends requests to peers, and hands back their answers, over HTTP.
 final class PeerTransport: Sendable {
     private let cluster: ClusterID
     private let sender: MemberIdentity
     private let ownBoots: EncodedBoots
     private let client: HTTPClient
     private let addresses: PeerDNSCache
-    private let mediaType = AppendMediaType()
+    private let mediaType = CompactMediaType()
     /// The address of this node.
     private let ownURL: String
     private let controlTimeout: Duration
@@ -65,7 +65,7 @@ final class PeerTransport: Sendable {
         func undelivered(_ reason: String) { report(RPCCompletion(of: message, .undelivered(reason: reason))) }
         let outgoing: HTTPClientRequest
         do {
-            outgoing = try httpRequest(for: message, clock: clock)
+            outgoing = try httpRequest(for: message, to: address, clock: clock)
         } catch is HostNotFound {
             return undelivered("the host name is not resolved yet")
         } catch {
@@ -74,7 +74,9 @@ final class PeerTransport: Sendable {
         client.send(outgoing) { [self] result in
             switch result {
             case .success(let response) where response.status == .ok:
-                if case .heartbeat = message.request { mediaType.record(response, from: message.receiver.incarnation) }
+                if !CompactFrame.matches(response.body), case .heartbeat = message.request {
+                    mediaType.record(response, from: message.receiver.incarnation)
+                }
                 let times = clock.map { (sent: $0.sent, returned: Clocks.wallMicroseconds()) }
                 do {
                     report(try answer(to: message, response, times))
@@ -101,20 +103,22 @@ final class PeerTransport: Sendable {
 
     // MARK: Requests
 
-    private func httpRequest(for message: OutboundRPC, clock: PeerClock?) throws -> HTTPClientRequest {
-        let ipAddress = try findHost(of: message.url)
+    private func httpRequest(for message: OutboundRPC, to address: HostAddress, clock: PeerClock?) throws
+        -> HTTPClientRequest
+    {
+        let ipAddress = try findHost(address)
         let path: String
         let body: [UInt8]
-        var isBinary = false
+        let isCompact = mediaType.isAccepted(by: message.receiver.incarnation)
         switch message.request {
         case .appendEntries(let append):
             path = PeerPath.replicate
-            isBinary = message.takesBytes && mediaType.isAccepted(by: message.receiver.incarnation)
-            let entries = message.takesBytes ? EntryCoding.encode(append.entries) : nil
-            body = try encode(ReplicateBody(append, entryBytes: entries?.count), message, clock) + (entries ?? [])
+            let isBinary = isCompact || message.takesBytes
+            let head = ReplicateBody(append, entryBytes: isBinary ? EntryCoding.size(of: append.entries) : nil)
+            body = try encode(head, message, clock, entries: isBinary ? append.entries : [], isCompact: isCompact)
         case .heartbeat(let heartbeat):
             path = PeerPath.replicate
-            body = try encode(ReplicateBody(heartbeat), message, clock)
+            body = try encode(ReplicateBody(heartbeat), message, clock, isCompact: isCompact)
         case .requestVote(let vote):
             path = PeerPath.vote
             body = try encode(VoteBody(vote), message, clock)
@@ -135,7 +139,6 @@ final class PeerTransport: Sendable {
             address: ipAddress,
             path,
             body,
-            isBinary: isBinary,
             // The time for connecting, if there is no connection, and then for the answer.
             timeout: isAppend ? Self.appendTimeout : controlTimeout + answerTimeout,
             connectTimeout: controlTimeout,
@@ -145,8 +148,8 @@ final class PeerTransport: Sendable {
     }
 
     /// Nil if the URL itself has an IP address.
-    private func findHost(of url: String) throws(HostNotFound) -> String? {
-        switch addresses[url].known {
+    private func findHost(_ address: HostAddress) throws(HostNotFound) -> String? {
+        switch address.known {
         case .inURL: nil
         case .found(let address): address
         case .notFound: throw HostNotFound()
@@ -158,12 +161,14 @@ final class PeerTransport: Sendable {
     private func encode(
         _ body: some WirePlaceholder,
         _ message: OutboundRPC,
-        _ clock: PeerClock?
+        _ clock: PeerClock?,
+        entries: [Entry] = [],
+        isCompact: Bool = false
     ) throws -> [UInt8] {
         let envelope = RequestEnvelope(
-            cluster: cluster.description,
-            from: WireIdentity(sender),
-            to: WireIdentity(message.receiver),
+            cluster: cluster,
+            from: sender,
+            to: message.receiver,
             epoch: EpochMetadata(message.epoch),
             boot: ownBoots.history.count,
             knownBoot: message.known?.count ?? 0,
@@ -174,7 +179,8 @@ final class PeerTransport: Sendable {
             addresses: message.addresses,
             body: body
         )
-        return try WireJSON.encode(envelope)
+        if isCompact { return try CompactFrame.encode(envelope, entries: entries) }
+        return try WireJSON.encode(envelope) + EntryCoding.encode(entries)
     }
 
     // MARK: Answers
@@ -211,7 +217,8 @@ final class PeerTransport: Sendable {
         _ reply: RPCReply?,
         _ times: Times?
     ) throws -> RPCCompletion {
-        guard let from = answer.from.identity, let epoch = EpochMetadata.epoch(answer.epoch) else {
+        let from = answer.from
+        guard let epoch = EpochMetadata.epoch(answer.epoch) else {
             throw WireJSON.Incomplete()
         }
         let known = BootMetadata.known(answer.boots, count: answer.knownBoot)

@@ -1,13 +1,12 @@
-import Raft
 import Storage
 
 /// The boot ids of both nodes in an RPC or reply. Releases that only count boots omit it.
 package struct BootMetadata: WireObject, Hashable {
-    /// The random numbers of the sender's starts, newest first, 16 hexadecimal digits each. All that it keeps; only the
+    /// The random numbers of the sender's starts, newest first. All that it keeps; only the
     /// newest if the receiver has recorded that one.
-    package var own: [String]
+    package var own: [WireID]
     /// The number of the receiver's latest start that the sender has recorded; absent if it has recorded none.
-    package var known: String?
+    package var known: WireID?
 
     package static var empty: Self { Self(own: [], known: nil) }
 
@@ -19,12 +18,12 @@ package struct BootMetadata: WireObject, Hashable {
     /// The receiver's latest start that the sender has recorded; nil if it has recorded none.
     static func known(_ note: BootMetadata?, count: UInt64?) -> KnownBoot? {
         guard let count, count > 0 else { return nil }
-        return KnownBoot(count: count, id: note?.known.flatMap { UInt64($0, radix: 16) } ?? 0)
+        return KnownBoot(count: count, id: note?.known?.rawValue ?? 0)
     }
 
     /// The sender's starts.
     static func history(_ note: BootMetadata?, count: UInt64) -> BootHistory {
-        let ids = note?.own.prefix(BootHistory.idsMax).map { UInt64($0, radix: 16) ?? 0 } ?? []
+        let ids = note?.own.prefix(BootHistory.idsMax).map { $0.rawValue } ?? []
         return BootHistory(count: count, ids: ids)
     }
 }
@@ -32,12 +31,12 @@ package struct BootMetadata: WireObject, Hashable {
 /// This node's boot history, encoded for RPCs.
 struct EncodedBoots: Sendable {
     let history: BootHistory
-    private let all: [String]
-    private let latest: [String]
+    private let all: [WireID]
+    private let latest: [WireID]
 
     init(_ history: BootHistory) {
         self.history = history
-        all = history.ids.map(\.hexadecimal)
+        all = history.ids.map { WireID($0) }
         latest = Array(all.prefix(1))
     }
 
@@ -45,7 +44,7 @@ struct EncodedBoots: Sendable {
     ///   - known: the receiver's latest start that was recorded here.
     ///   - isNoted: whether the receiver has recorded this node's latest start.
     func note(known: KnownBoot?, isNoted: Bool) -> BootMetadata {
-        let id = known.flatMap { $0.id == 0 ? nil : $0.id.hexadecimal }
+        let id = known.flatMap { $0.id == 0 ? nil : WireID($0.id) }
         return BootMetadata(own: isNoted ? latest : all, known: id)
     }
 }

@@ -12,7 +12,16 @@ package enum EntryCoding {
 
     package static func encode(_ entries: [Entry]) -> [UInt8] {
         var bytes: [UInt8] = []
-        bytes.reserveCapacity(entries.reduce(0) { $0 + headerBytes + $1.payload.count })
+        bytes.reserveCapacity(size(of: entries))
+        append(entries, to: &bytes)
+        return bytes
+    }
+
+    static func size(of entries: [Entry]) -> Int {
+        entries.indices.reduce(0) { $0 + headerBytes + entries[$1].payload.count }
+    }
+
+    static func append(_ entries: [Entry], to bytes: inout [UInt8]) {
         for entry in entries {
             bytes.append(littleEndian: UInt32(entry.payload.count))
             bytes.append(littleEndian: entry.chain.rawValue)
@@ -22,7 +31,6 @@ package enum EntryCoding {
             bytes.append((entry.continues ? continues : 0) | (entry.payloadElsewhere ? payloadElsewhere : 0))
             bytes.append(contentsOf: entry.payload)
         }
-        return bytes
     }
 
     /// Decodes what `encode` made; nil for anything else. Chain values are not checked here.

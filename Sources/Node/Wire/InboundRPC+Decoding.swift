@@ -36,7 +36,7 @@ extension InboundRPC {
                 guard let request = envelope.body.request(followedBy: entries) else {
                     return .failure(Refusal(response: .malformed("the body is not a valid append or heartbeat")))
                 }
-                return passOn(envelope, request, receiver, answering)
+                return passOn(envelope, request, receiver, answering, isCompact: CompactFrame.matches(body))
             case PeerPath.vote:
                 let envelope = try WireJSON.decode(RequestEnvelope<VoteBody>.self, from: body)
                 return passOn(envelope, envelope.body.request, receiver, answering)
@@ -64,24 +64,23 @@ extension InboundRPC {
         _ envelope: RequestEnvelope<Body>,
         _ request: RPCRequest,
         _ receiver: Receiver,
-        _ answering: ReplyTarget
+        _ answering: ReplyTarget,
+        isCompact: Bool = false
     ) -> Result<InboundRPC, Refusal> {
         if let refusal = refusal(of: envelope, receiver) { return .failure(refusal) }
-        guard let from = envelope.from.identity else {
-            return .failure(Refusal(response: .malformed("an incarnation must be 1 to 16 hexadecimal digits")))
-        }
         guard let epoch = EpochMetadata.epoch(envelope.epoch) else {
             return .failure(Refusal(response: .malformed("the epoch is invalid")))
         }
         let question = ReplyEncoder.RequestContext(
-            sender: from,
+            sender: envelope.from,
             received: envelope.clock.map { _ in answering.received },
-            hasBootMetadata: envelope.boots != nil
+            hasBootMetadata: envelope.boots != nil,
+            isCompact: isCompact
         )
         return .success(
             InboundRPC(
                 request: request,
-                from: from,
+                from: envelope.from,
                 boots: BootMetadata.history(envelope.boots, count: envelope.boot),
                 recordedBoot: BootMetadata.known(envelope.boots, count: envelope.knownBoot),
                 epoch: epoch,
@@ -96,19 +95,12 @@ extension InboundRPC {
 
     /// Why a request is not for this node; nil if it is.
     static func refusal<Body>(of envelope: RequestEnvelope<Body>, _ receiver: Receiver) -> Refusal? {
-        guard envelope.cluster == receiver.cluster.description else {
+        guard envelope.cluster == receiver.cluster else {
             return Refusal(response: .foreign("this node belongs to cluster \(receiver.cluster)"))
         }
-        guard let to = envelope.to.identity else {
-            return Refusal(response: .malformed("an incarnation must be 1 to 16 hexadecimal digits"))
-        }
-        guard to == receiver.member else {
-            let (here, there) = (WireIdentity(receiver.member), envelope.to)
-            return Refusal(
-                response: .foreign(
-                    "this node is \(here.id) (\(here.incarnation)), not \(there.id) (\(there.incarnation))"
-                )
-            )
+        guard envelope.to == receiver.member else {
+            func name(_ node: MemberIdentity) -> String { "\(node.id) (\(node.incarnation.rawValue.hexadecimal))" }
+            return Refusal(response: .foreign("this node is \(name(receiver.member)), not \(name(envelope.to))"))
         }
         return nil
     }

@@ -1,7 +1,7 @@
 import Raft
 
 /// The content of `POST /read-index`.
-package struct ReadIndexBody: CodableWireValue, WirePlaceholder {
+package struct ReadIndexBody: WireObject {
     package static var empty: Self { Self(ReadIndex(term: 0, round: 0)) }
 
     package var term: UInt64
@@ -12,11 +12,18 @@ package struct ReadIndexBody: CodableWireValue, WirePlaceholder {
         round = request.round
     }
 
+    package mutating func code(_ field: inout some WireCoder) {
+        field("term", &term)
+        field("round", &round)
+    }
+
     var request: RPCRequest { .readIndex(ReadIndex(term: Term(term), round: round)) }
 }
 
 /// The content of the answer to `POST /read-index`.
-package struct ReadIndexReplyBody: CodableWireValue {
+package struct ReadIndexReplyBody: WireObject {
+    package static var empty: Self { Self(ReadIndex.Reply(term: 0, round: 0, index: nil)) }
+
     package var term: UInt64
     package var round: UInt64
     /// Absent from a node that can't tell.
@@ -26,6 +33,12 @@ package struct ReadIndexReplyBody: CodableWireValue {
         term = reply.term.rawValue
         round = reply.round
         index = reply.index?.rawValue
+    }
+
+    package mutating func code(_ field: inout some WireCoder) {
+        field("term", &term)
+        field("round", &round)
+        field("index", &index)
     }
 
     var reply: RPCReply {

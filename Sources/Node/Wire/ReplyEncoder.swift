@@ -16,6 +16,8 @@ struct ReplyEncoder: Sendable {
         let received: Int64?
         /// Whether the sender knows start notes; older releases only count starts.
         let hasBootMetadata: Bool
+        /// A reply uses the encoding of its request.
+        var isCompact = false
     }
 
     func response(_ reply: RPCDisposition, to question: RequestContext) -> PeerHTTPResponse {
@@ -35,7 +37,7 @@ struct ReplyEncoder: Sendable {
     private func encode(_ answer: OutboundReply, _ question: RequestContext) throws -> [UInt8] {
         func encode(_ body: (some WireValue)?) throws -> [UInt8] {
             var coded = ReplyEnvelope(
-                from: WireIdentity(own),
+                from: own,
                 epoch: EpochMetadata(answer.epoch),
                 boot: ownBoots.history.count,
                 knownBoot: answer.known?.count,
@@ -57,7 +59,7 @@ struct ReplyEncoder: Sendable {
             case .besideAnother: coded.besideAnother = true
             case .otherEpoch, .outdated: break
             }
-            return try WireJSON.encode(coded)
+            return try question.isCompact ? CompactFrame.encode(coded) : WireJSON.encode(coded)
         }
         guard case .reply(let reply) = answer.content else { return try encode(VoteReplyBody?.none) }
         return switch reply {

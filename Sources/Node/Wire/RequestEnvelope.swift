@@ -1,13 +1,13 @@
 package import Messaging
-import Raft
+package import Raft
 package import Replica
 
 /// The wire format of an RPC request: its body, sender, receiver and cluster.
 package struct RequestEnvelope<Body: WirePlaceholder>: WireObject {
-    package var cluster: String
-    package var from: WireIdentity
+    package var cluster: ClusterID
+    package var from: MemberIdentity
     /// The intended receiver. A node that lost its disk and answers under the same name is another one.
-    package var to: WireIdentity
+    package var to: MemberIdentity
     package var epoch: EpochMetadata?
     /// How often the sender was started.
     package var boot: UInt64 = 0
@@ -27,14 +27,14 @@ package struct RequestEnvelope<Body: WirePlaceholder>: WireObject {
 
 /// The sender and receiver of an RPC, decoded without its body.
 struct EnvelopeHeader: WireObject {
-    var cluster: String
-    var from: WireIdentity
-    var to: WireIdentity
+    var cluster: ClusterID
+    var from: MemberIdentity
+    var to: MemberIdentity
 }
 
 /// The wire format of an RPC reply: its body and the sender's metadata.
 package struct ReplyEnvelope<Body: WireValue>: WireObject {
-    package var from: WireIdentity
+    package var from: MemberIdentity
     package var epoch: EpochMetadata?
     /// How often the sender was started.
     package var boot: UInt64 = 0
@@ -64,15 +64,8 @@ package struct ReplyEnvelope<Body: WireValue>: WireObject {
     package var body: Body?
 }
 
-/// The wire format of a member's name and incarnation.
-package struct WireIdentity: WireObject, Hashable {
-    package var id: String
-    /// 16 hexadecimal digits.
-    package var incarnation: String
-}
-
 extension RequestEnvelope {
-    package static var empty: Self { Self(cluster: "", from: .empty, to: .empty, hlc: .zero, body: .empty) }
+    package static var empty: Self { Self(cluster: .empty, from: .empty, to: .empty, hlc: .zero, body: .empty) }
 
     package mutating func code(_ field: inout some WireCoder) {
         field("cluster", &cluster)
@@ -91,7 +84,7 @@ extension RequestEnvelope {
 }
 
 extension EnvelopeHeader {
-    static var empty: Self { Self(cluster: "", from: .empty, to: .empty) }
+    static var empty: Self { Self(cluster: .empty, from: .empty, to: .empty) }
 
     mutating func code(_ field: inout some WireCoder) {
         field("cluster", &cluster)
@@ -119,24 +112,5 @@ extension ReplyEnvelope {
         field("removed", &removed)
         field("besideAnother", &besideAnother)
         field("body", &body)
-    }
-}
-
-extension WireIdentity {
-    init(_ identity: MemberIdentity) {
-        id = identity.id.rawValue
-        incarnation = identity.incarnation.rawValue.hexadecimal
-    }
-
-    var identity: MemberIdentity? {
-        guard let incarnation = UInt64(incarnation, radix: 16) else { return nil }
-        return MemberIdentity(id: NodeID(id), incarnation: Incarnation(incarnation))
-    }
-
-    package static var empty: Self { Self(id: "", incarnation: "") }
-
-    package mutating func code(_ field: inout some WireCoder) {
-        field("id", &id)
-        field("incarnation", &incarnation)
     }
 }

@@ -3,14 +3,13 @@ import FoundationEssentials
 import HTTPClient
 import HTTPTypes
 
-/// Encodes and decodes the JSON of RPCs.
+/// Encodes and decodes the JSON of RPCs. Where a peer may send a `CompactFrame` instead, it decodes that too.
 enum WireJSON {
     static let headers: HTTPFields = [.contentType: "application/json"]
-    private static let binaryHeaders: HTTPFields = [.contentType: AppendMediaType.name]
 
     /// The header fields of an internal request with this content.
-    static func headers(for content: [UInt8], isBinary: Bool = false) -> HTTPFields {
-        var headers = isBinary ? binaryHeaders : headers
+    static func headers(for content: [UInt8]) -> HTTPFields {
+        var headers = headers
         headers[ContentDigest.fieldName] = ContentDigest.fieldValue(of: content)
         return headers
     }
@@ -49,12 +48,14 @@ enum WireJSON {
         _ type: Value.Type,
         of bytes: [UInt8]
     ) throws -> (Value, following: ArraySlice<UInt8>) {
+        if CompactFrame.matches(bytes) { return try CompactFrame.decode(type, from: bytes) }
         var json = JSONScanner(bytes)
         return (try Value(json: &json), json.rest)
     }
 
     /// Reads the answer to an internal request.
     static func decode<Value: WireValue>(_ type: Value.Type, from response: HTTPClientResponse) throws -> Value {
+        if CompactFrame.matches(response.body) { return try CompactFrame.decode(type, from: response.body).0 }
         let digest = response.headers[ContentDigest.fieldName]
         if let reason = ContentDigest.mismatch(of: response.body, with: digest) { throw Damaged(description: reason) }
         return try decode(type, from: response.body)

@@ -5,7 +5,7 @@ package protocol WirePlaceholder: WireValue {
     static var empty: Self { get }
 }
 
-/// A JSON object in an RPC. One list of fields serves both encoding and decoding, so the two cannot diverge.
+/// An object in an RPC. One list of fields serves both encoding and decoding, so the two cannot diverge.
 package protocol WireObject: WirePlaceholder {
     /// Passes each field to the coder, always in the same order.
     mutating func code(_ field: inout some WireCoder)

@@ -2,10 +2,12 @@ package import Coding
 import FoundationEssentials
 import Messaging
 
-/// A JSON value in an RPC. Frequent values avoid `Codable`, which is ten times slower.
+/// A value in an RPC, as JSON or in a `CompactFrame`. Frequent values avoid `Codable`, which is ten times slower.
 package protocol WireValue: Sendable {
     init(json: inout JSONScanner) throws(JSONSyntaxError)
     func write(to json: inout [UInt8]) throws
+    init(compact bytes: inout ByteReader) throws(ByteCodingError)
+    func write(compactTo bytes: inout [UInt8]) throws
 }
 
 /// A value of infrequent RPCs, coded with `Codable`.
@@ -96,17 +98,17 @@ extension Dictionary: WireValue where Key == String, Value: WireValue {
     }
 }
 
-extension [String]: WireValue {
+extension Array: WireValue where Element: WireValue {
     package init(json: inout JSONScanner) throws(JSONSyntaxError) {
         self = []
-        try json.array { json throws(JSONSyntaxError) in append(try String(json: &json)) }
+        try json.array { json throws(JSONSyntaxError) in append(try Element(json: &json)) }
     }
 
-    package func write(to json: inout [UInt8]) {
+    package func write(to json: inout [UInt8]) throws {
         json.append(UInt8(ascii: "["))
-        for (index, text) in enumerated() {
+        for (index, element) in enumerated() {
             if index > 0 { json.append(UInt8(ascii: ",")) }
-            json.append(json: text)
+            try element.write(to: &json)
         }
         json.append(UInt8(ascii: "]"))
     }

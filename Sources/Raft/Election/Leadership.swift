@@ -1,5 +1,5 @@
-/// What a node keeps only while it leads.
-struct Leadership: Hashable, Sendable {
+/// What a node keeps only while it leads. It is a class, like `Progress`, because every turn reads it many times.
+final class Leadership {
     /// The other members, sorted by name.
     var peers: [Progress]
     /// This term's no-op. Once it is committed, so is everything before it (Raft §8).
@@ -7,7 +7,7 @@ struct Leadership: Hashable, Sendable {
     /// The backup of a pair with a witness; nil in other clusters.
     var backup: BackupSyncState?
     /// Removed members that have not been told yet.
-    var removalNotices: [RemovalNotice] = []
+    var removalNotices: [RemovalNotice]
     /// Counts the heartbeat rounds of this term.
     var round: UInt64 = 0
     /// When the next round is due, without a pause.
@@ -23,6 +23,17 @@ struct Leadership: Hashable, Sendable {
     /// Whether a peer's match index rose since the proposals that wait for copies were last checked.
     var copiesMayHaveGrown = false
 
+    init(
+        peers: [Progress],
+        termStart: LogIndex,
+        backup: BackupSyncState?,
+        removalNotices: [RemovalNotice],
+        now: Instant
+    ) {
+        (self.peers, self.termStart, self.backup, self.removalNotices) = (peers, termStart, backup, removalNotices)
+        (nextHeartbeat, busyAt, nextCommitNews) = (now, now, now)
+    }
+
     /// When the next round is due. A pause counts once everybody has heard of it.
     var heartbeatDue: Instant {
         guard pause > .zero, peers.allSatisfy({ $0.confirmedRound == round }) else { return nextHeartbeat }
@@ -31,9 +42,19 @@ struct Leadership: Hashable, Sendable {
 
     func place(of peer: NodeID) -> Int? { peers.firstIndex { $0.id == peer } }
 
-    /// The greatest value that at least `quorum` of `values` reach; nil if there are fewer than `quorum`.
-    static func reached<Value: Comparable>(by quorum: Int, _ values: [Value]) -> Value? {
-        let sorted = values.sorted(by: >)
-        return sorted.count >= quorum ? sorted[quorum - 1] : nil
+    /// The greatest value that at least `quorum` voters reach; nil if there are too few voters.
+    ///
+    /// - Parameter own: the leader's value; nil if it does not vote.
+    func reached<Value: Comparable>(by quorum: Int, own: Value?, _ value: (Progress) -> Value) -> Value? {
+        var greatest: Value?
+        func consider(_ candidate: Value) {
+            if let greatest, candidate <= greatest { return }
+            var count = peers.count { $0.isVoter && value($0) >= candidate }
+            if let own, own >= candidate { count += 1 }
+            if count >= quorum { greatest = candidate }
+        }
+        if let own { consider(own) }
+        for peer in peers { consider(value(peer)) }
+        return greatest
     }
 }

@@ -33,6 +33,8 @@ package struct Membership: Hashable, Sendable {
     package let returning: [NodeID]
     /// What may be written to the log and sent, because every member can read it. It never falls.
     package let format: Format
+    /// How many votes or acknowledgements make a majority.
+    package let quorum: Int
 
     /// Takes members in any order; names must differ. Of the returning members, only learners are kept.
     package init(
@@ -43,6 +45,7 @@ package struct Membership: Hashable, Sendable {
     ) {
         self.epoch = epoch
         self.format = format
+        quorum = members.count { $0.kind != .learner } / 2 + 1
         self.returning = returning.filter { id in members.contains { $0.id == id && $0.kind == .learner } }.sorted()
         self.members = members.sorted { $0.id < $1.id }
         for (member, next) in zip(self.members, self.members.dropFirst()) {
@@ -57,7 +60,7 @@ package struct Membership: Hashable, Sendable {
         Membership(members, epoch: epoch, returning: returning, format: format)
     }
 
-    package subscript(id: NodeID) -> Member? { members.first { $0.id == id } }
+    package subscript(id: NodeID) -> Member? { members.indices.first { members[$0].id == id }.map { members[$0] } }
 
     /// The same with another format.
     package func with(_ format: Format) -> Membership {
@@ -67,12 +70,13 @@ package struct Membership: Hashable, Sendable {
     /// The members whose votes and acknowledgements count.
     package var voters: [Member] { members.filter { $0.kind != .learner } }
 
-    /// How many votes or acknowledgements make a majority.
-    package var quorum: Int { members.count { $0.kind != .learner } / 2 + 1 }
-
     /// Whether an RPC from `sender` is from a member as this membership knows it.
-    package func recognises(_ sender: MemberIdentity) -> Bool {
-        self[sender.id]?.incarnation == sender.incarnation
+    package func recognises(_ sender: MemberIdentity) -> Bool { kind(of: sender) != nil }
+
+    /// Nil unless this incarnation is a member.
+    func kind(of node: MemberIdentity) -> Member.Kind? {
+        let place = members.indices.first { members[$0].incarnation == node.incarnation && members[$0].id == node.id }
+        return place.map { members[$0].kind }
     }
 }
 

@@ -15,16 +15,16 @@ package struct MembershipVersion: Hashable, Sendable {
 /// When an entry is cut off, its membership goes with it, and the one before counts again (E4).
 struct MembershipHistory: Hashable, Sendable {
     /// Oldest first; never empty.
-    private var versions: [MembershipVersion]
+    private var versions: [MembershipVersion] { didSet { latest = versions[versions.count - 1] } }
+    private(set) var latest: MembershipVersion
 
     init(base: MembershipVersion, later: [MembershipVersion]) {
         versions = [base] + later
+        latest = later.last ?? base
         for (version, next) in zip(versions, later) {
             precondition(version.index < next.index, "a membership of \(next.index) after one of \(version.index)")
         }
     }
-
-    var latest: MembershipVersion { versions[versions.count - 1] }
 
     /// The membership before the latest.
     var previous: MembershipVersion? { versions.count > 1 ? versions[versions.count - 2] : nil }
@@ -107,6 +107,7 @@ struct MembershipHistory: Hashable, Sendable {
 
     /// Whether this incarnation was a member and its removal is committed.
     func hasRemoved(_ member: MemberIdentity, commit: LogIndex) -> Bool {
+        if latest.membership.recognises(member) { return false }
         let isInForce = inForce(commit: commit).contains { $0.membership.recognises(member) }
         return !isInForce && versions.contains { $0.membership.recognises(member) }
     }

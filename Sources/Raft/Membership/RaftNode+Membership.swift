@@ -1,15 +1,15 @@
 /// Membership changes: one voter at a time, in force as soon as their entry is in the log (dissertation chapter 4).
 extension RaftNode {
     /// Who belongs to the cluster, as this node's log has it: committed or not.
-    package var membership: Membership { memberships.latest.membership }
+    package var membership: Membership { _read { yield memberships.latest.membership } }
 
     /// The membership at an entry, which may have been trimmed away. Never a later one (E5).
     package func membership(at index: LogIndex) -> Membership { memberships.membership(at: index) }
 
     /// Whether this node votes, and its copy counts.
-    var isVoter: Bool { membership.recognises(identity) && membership[identity.id]?.kind != .learner }
+    var isVoter: Bool { ownKind != nil && ownKind != .learner }
 
-    var isWitness: Bool { membership.recognises(identity) && membership[identity.id]?.kind == .witness }
+    var isWitness: Bool { ownKind == .witness }
 
     // MARK: The log
 
@@ -122,11 +122,11 @@ extension RaftNode {
     mutating func membershipChanged() {
         peersChanged = true
         haltIfPayloadsAreMissing()
-        guard var leading = leadership else { return }
+        guard let leading = leadership else { return }
         let before = leading.peers
         leading.peers = membership.members.filter { $0.id != identity.id }.map { member in
             // A9: what is known of a peer stays, whatever kind of member it becomes.
-            guard var known = before.first(where: { $0.id == member.id && $0.incarnation == member.incarnation })
+            guard let known = before.first(where: { $0.id == member.id && $0.incarnation == member.incarnation })
             else { return Progress(member, next: log.lastIndex, lastContact: nil) }
             known.kind = member.kind
             return known
@@ -140,7 +140,6 @@ extension RaftNode {
             leading.backup?.sentToWitness(through: log.lastIndex)
         }
         leading.copiesMayHaveGrown = true
-        leadership = leading
         // A13: with fewer voters, fewer make a quorum, so waiting entries and reads may be done already.
         advanceLeaderCommit()
         confirmReads()

@@ -6,7 +6,7 @@
 /// 3. In `probing` there is at most one flight, and `next` stands still until it is answered: what lies between `match`
 ///    and `next` is a guess. In `replicating` there are at most `appendsInFlightMax`, and everything below `next` is
 ///    either matched or in flight.
-struct Progress: Hashable, Sendable {
+final class Progress {
     enum Phase: String, Sendable {
         /// It is not known where the logs agree, or the peer is so far behind that entries are read from disk. One
         /// append at a time. Can transition to: `replicating`, `lacking`.
@@ -65,14 +65,14 @@ struct Progress: Hashable, Sendable {
     // MARK: Contact
 
     /// - Parameter pause: how much longer than usual the peer will not be asked.
-    mutating func heard(now: Instant, pausing pause: Duration = .zero) {
+    func heard(now: Instant, pausing pause: Duration = .zero) {
         lastContact = now
         silentSince = now + pause
         isRefused = false
         isPaused = false
     }
 
-    mutating func confirmed(_ round: UInt64) { confirmedRound = max(confirmedRound, round) }
+    func confirmed(_ round: UInt64) { confirmedRound = max(confirmedRound, round) }
 
     /// Whether the peer was silent for less than `timeout`, and has refused no connection since.
     func isAvailable(within timeout: Duration, now: Instant) -> Bool {
@@ -80,7 +80,7 @@ struct Progress: Hashable, Sendable {
         return now < silentSince + timeout
     }
 
-    mutating func refuse() {
+    func refuse() {
         isRefused = true
         isPaused = true
         restart()
@@ -98,7 +98,7 @@ struct Progress: Hashable, Sendable {
         }
     }
 
-    mutating func sent(through last: LogIndex, now: Instant) {
+    func sent(through last: LogIndex, now: Instant) {
         precondition(last >= next || isNextEmpty, "an append through \(last) does not carry \(next)")
         flights.append(InFlightAppend(last: last, sent: now))
         isNextEmpty = false
@@ -107,14 +107,14 @@ struct Progress: Hashable, Sendable {
 
     /// Notes that entries are being read from disk. How many is up to the shell, so nothing else is sent until the peer
     /// answers.
-    mutating func sentFromLog(now: Instant) {
+    func sentFromLog(now: Instant) {
         phase = .probing
         isNextEmpty = false
         flights = [InFlightAppend(last: next, sent: now)]
     }
 
     /// Notes that the peer is sent a snapshot; the leader's log begins after `last`.
-    mutating func sentSnapshot(through last: LogIndex, now: Instant) {
+    func sentSnapshot(through last: LogIndex, now: Instant) {
         phase = .lacking
         isNextEmpty = false
         flights = [InFlightAppend(last: last, sent: now)]
@@ -123,7 +123,7 @@ struct Progress: Hashable, Sendable {
     // MARK: Answers
 
     /// Every entry up to `index` is on the peer's disk. A8: an answer to an old request proves less, never more.
-    mutating func accepted(_ index: LogIndex) {
+    func accepted(_ index: LogIndex) {
         match = max(match, index)
         next = max(next, match.next)
         flights.removeAll { $0.last <= index }
@@ -146,14 +146,14 @@ struct Progress: Hashable, Sendable {
     }
 
     /// The logs agree at `common` at best, and not above.
-    mutating func backUp(to common: LogIndex) {
+    func backUp(to common: LogIndex) {
         phase = .probing
         next = max(match, common).next
         flights.removeAll(keepingCapacity: true)
     }
 
     /// The logs differ at the base, so only a snapshot can help the peer.
-    mutating func lacksBase() {
+    func lacksBase() {
         phase = .lacking
         flights.removeAll(keepingCapacity: true)
     }
@@ -162,20 +162,20 @@ struct Progress: Hashable, Sendable {
 
     /// Forgets the appends on their way, of which nothing is known. Sending goes on after the last match once the peer
     /// is heard.
-    mutating func loseFlights() {
+    func loseFlights() {
         guard !flights.isEmpty || phase == .replicating else { return }
         isPaused = true
         restart()
     }
 
     /// A12: if no answer came for `limit`, asks by an empty append how far the peer is.
-    mutating func recoverIfStalled(for limit: Duration, now: Instant) {
+    func recoverIfStalled(for limit: Duration, now: Instant) {
         guard let oldest = flights.first, now >= oldest.sent + limit else { return }
         restart()
         isNextEmpty = true
     }
 
-    private mutating func restart() {
+    private func restart() {
         if phase == .replicating {
             phase = .probing
             next = match.next

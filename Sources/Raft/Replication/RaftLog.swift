@@ -243,7 +243,7 @@ package struct RaftLog: Sendable {
         while batchGoesOn, let oldest = memory.popFirst() {
             batchGoesOn = oldest.continues
             releasedBytes -= oldest.footprint
-            chainsBeforeMemory = [oldest.chain]
+            chainsBeforeMemory.replaceSubrange(chainsBeforeMemory.indices, with: CollectionOfOne(oldest.chain))
             firstInMemory = oldest.index.next
         }
     }

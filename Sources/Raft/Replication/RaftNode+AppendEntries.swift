@@ -5,30 +5,21 @@ extension RaftNode {
     /// Sends every peer the entries it may have next. Called once after a batch of events, so that entries that came
     /// together are sent together.
     mutating func sendAppends() {
-        guard leadersDoubt == nil, var leading = leadership else { return }
-        leadership = nil
-        let voterMatch = leading.peers.filter { $0.kind == .voter }.map(\.match).max()
-        let keptBack = changeKeptBack(leading)
-        for place in leading.peers.indices {
-            while let allowed = sendLimit(
-                for: leading.peers[place],
-                voterMatch: voterMatch,
-                backup: leading.backup
-            ),
-                case let limit = keptBack?.limit(for: leading.peers[place], allowed) ?? allowed,
-                leading.peers[place].canSend(through: limit, inFlightMax: settings.appendsInFlightMax)
+        guard leadersDoubt == nil, let leading = leadership else { return }
+        for peer in leading.peers {
+            while let allowed = sendLimit(for: peer, leading),
+                case let limit = changeKeptBack(leading)?.limit(for: peer, allowed) ?? allowed,
+                peer.canSend(through: limit, inFlightMax: settings.appendsInFlightMax)
             {
-                announcements.append(nextRequest(to: &leading.peers[place], through: limit))
-                guard leading.peers[place].kind == .witness else { continue }
-                leading.backup?.sentToWitness(through: limit)
+                announcements.append(nextRequest(to: peer, through: limit))
+                if peer.kind == .witness { leading.backup?.sentToWitness(through: limit) }
             }
         }
-        leadership = leading
     }
 
-    private func nextRequest(to peer: inout Progress, through limit: LogIndex) -> Outbound {
+    private func nextRequest(to peer: Progress, through limit: LogIndex) -> Outbound {
         let previous = peer.next.previous
-        guard peer.phase != .lacking, previous >= log.base.index else { return snapshotRequest(to: &peer) }
+        guard peer.phase != .lacking, previous >= log.base.index else { return snapshotRequest(to: peer) }
         guard let previousTerm = log.term(at: previous) else {
             preconditionFailure("next \(peer.next) of \(peer.id) is behind the log, which ends at \(log.lastEntry)")
         }

@@ -15,9 +15,7 @@ extension RaftNode {
             termStart: next,
             backup: isVoter ? Leadership.backup(among: peers, settings: settings, now: now) : nil,
             removalNotices: noticesToPredecessor(from: next),
-            nextHeartbeat: now,
-            busyAt: now,
-            nextCommitNews: now
+            now: now
         )
         if leadership?.removalNotices.isEmpty == false { peersChanged = true }
         // §8: "each leader commit a blank no-op entry into the log at the start of its term".
@@ -39,9 +37,8 @@ extension RaftNode {
     /// currentTerm: set commitIndex = N". A11: this node counts itself for what is on its own disk, like any other.
     mutating func advanceLeaderCommit() {
         guard let leadership else { return }
-        var matches = leadership.peers.filter(\.isVoter).map(\.match)
-        if isVoter { matches.append(log.durableIndex) }
-        guard let agreed = Leadership.reached(by: quorum, matches) else { return }
+        let own = isVoter ? log.durableIndex : nil
+        guard let agreed = leadership.reached(by: quorum, own: own, { $0.match }) else { return }
         let reached = reachedByBoth(leadership) ?? agreed
         guard reached > commit, isOnFormerVoters(reached, leadership) else { return }
         // §5.4.2: "Raft never commits log entries from previous terms by counting replicas." A1, figure 8.

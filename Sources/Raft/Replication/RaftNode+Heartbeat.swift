@@ -24,9 +24,7 @@ extension RaftNode {
 
     /// Since when a quorum, this node included, may have been silent.
     private var quorumContact: Instant {
-        var contacts = leadership?.peers.filter(\.isVoter).map { $0.silentSince ?? .zero } ?? []
-        if isVoter { contacts.append(now) }
-        return Leadership.reached(by: quorum, contacts) ?? .zero
+        leadership?.reached(by: quorum, own: isVoter ? now : nil) { $0.silentSince ?? .zero } ?? .zero
     }
 
     /// C10: others have entries on disk that this node can't write, so this node's disk is the bad one. It waits four
@@ -48,15 +46,14 @@ extension RaftNode {
     }
 
     mutating func broadcastHeartbeat() {
-        guard var leading = leadership else { return }
-        leading.pause = pause(after: &leading)
+        guard let leading = leadership else { return }
+        leading.pause = pause(after: leading)
         leading.round += 1
         leading.nextHeartbeat = now + settings.heartbeatInterval
-        for place in leading.peers.indices { announcements.append(heartbeat(to: place, of: &leading)) }
-        leadership = leading
+        for place in leading.peers.indices { announcements.append(heartbeat(to: place, of: leading)) }
     }
 
-    func heartbeat(to place: Int, of leading: inout Leadership) -> Outbound {
+    func heartbeat(to place: Int, of leading: Leadership) -> Outbound {
         let peer = leading.peers[place]
         // A3: entries that the follower is not known to hold may differ there.
         let known = min(peer.match, commit)
@@ -80,15 +77,23 @@ extension RaftNode {
     /// Followers learn what is committed from the next append. When there is none, from a heartbeat of its own, so that
     /// reads on backups are fresh: at most twelve times in a heartbeat interval.
     mutating func sendCommitNews() {
-        guard var leading = leadership, now >= leading.nextCommitNews else { return }
+        guard let leading = leadership else { return }
+        guard now >= leading.nextCommitNews else {
+            // While writes follow each other closely, their appends carry the news.
+            if log.hasUnsubmitted, !leading.peers.contains(where: { wantsCommitNews($0) }) {
+                leading.nextCommitNews = now + commitNewsInterval
+            }
+            return
+        }
         var sentAny = false
         for place in leading.peers.indices where wantsCommitNews(leading.peers[place]) {
-            announcements.append(heartbeat(to: place, of: &leading))
+            announcements.append(heartbeat(to: place, of: leading))
             sentAny = true
         }
-        if sentAny { leading.nextCommitNews = now + settings.heartbeatInterval / 12 }
-        leadership = leading
+        if sentAny { leading.nextCommitNews = now + commitNewsInterval }
     }
+
+    private var commitNewsInterval: Duration { .nanoseconds(Int64(settings.heartbeatInterval.wholeNanoseconds / 12)) }
 
     private func wantsCommitNews(_ peer: Progress) -> Bool {
         peer.kind != .witness && !peer.isRefused && !peer.isPaused && peer.toldCommit < min(peer.match, commit)

@@ -173,13 +173,13 @@ extension RaftNode {
 
     /// Heartbeats for peers that must stop too, and would wait for this node to tell them.
     private func lastHeartbeats() -> [Outbound] {
-        guard var leading = leadership else { return [] }
+        guard let leading = leadership else { return [] }
         return leading.peers.indices.compactMap { place in
             let peer = leading.peers[place]
             guard let mark = peer.history.different,
                 verdict(at: mark.entry.index, against: peer.id, of: leading.peers) != .open
             else { return nil }
-            return heartbeat(to: place, of: &leading)
+            return heartbeat(to: place, of: leading)
         }
     }
 

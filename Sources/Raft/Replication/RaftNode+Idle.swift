@@ -3,7 +3,7 @@
 /// Anything to do ends the pause at once.
 extension RaftNode {
     /// The pause after the heartbeats that are due now; none until nothing has happened for a while.
-    func pause(after leading: inout Leadership) -> Duration {
+    func pause(after leading: Leadership) -> Duration {
         let hasWork = !isIdle(leading) || leading.peers.contains { $0.confirmedRound < leading.round }
         leading.lastAtHeartbeat = log.lastIndex
         if hasWork { leading.busyAt = now }

@@ -114,7 +114,7 @@ extension RaftNode {
     }
 
     /// How far each of the other voters with messages is known to have the log on disk.
-    private var durableOnVoters: [LogIndex] {
+    var durableOnVoters: [LogIndex] {
         leadership.map { $0.peers.filter { $0.kind == .voter }.map(\.match) } ?? []
     }
 

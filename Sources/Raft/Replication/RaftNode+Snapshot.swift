@@ -21,7 +21,7 @@ extension RaftNode {
     // MARK: The leader sends
 
     /// The snapshot for a peer whose next entry was removed.
-    func snapshotRequest(to peer: inout Progress) -> Outbound {
+    func snapshotRequest(to peer: Progress) -> Outbound {
         peer.sentSnapshot(through: log.base.index, now: now)
         return .requestFromBase(term: term, to: peer.id)
     }

@@ -22,8 +22,8 @@ package struct Instant: Hashable, Comparable, Sendable {
 extension Duration {
     /// Zero where negative.
     package var wholeNanoseconds: UInt64 {
-        let (seconds, attoseconds) = components
-        return seconds < 0 || attoseconds < 0
-            ? 0 : UInt64(seconds) * 1_000_000_000 + UInt64(attoseconds / 1_000_000_000)
+        // Durations below 18 seconds avoid a 128-bit division.
+        if let short = UInt64(exactly: attoseconds) { return short / 1_000_000_000 }
+        return attoseconds < 0 ? 0 : UInt64(attoseconds / 1_000_000_000)
     }
 }

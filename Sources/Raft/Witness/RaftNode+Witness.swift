@@ -3,7 +3,7 @@
 extension RaftNode {
     /// Checks the backup's standing again. Called once after a batch of events, before anything is sent.
     mutating func updateBackup() {
-        guard var leading = leadership, var backup = leading.backup, let place = leading.place(of: backup.id)
+        guard let leading = leadership, var backup = leading.backup, let place = leading.place(of: backup.id)
         else { return }
         let before = backup.phase
         let around = BackupSyncState.Conditions(
@@ -15,7 +15,6 @@ extension RaftNode {
         )
         backup.update(leading.peers[place], around)
         leading.backup = backup
-        leadership = leading
         // The entries that both voters have, or now the leader and the witness, may be enough to commit.
         if backup.phase != before { advanceLeaderCommit() }
         leadership?.backup?.beat(commit: commit, settings: settings, now: now)
@@ -24,10 +23,10 @@ extension RaftNode {
     /// The last entry that may be sent to this peer now; nil for none. Beside a single voter, the witness is needed for
     /// every commit, just as when the backup is out. A leader that leaves the cluster can't be elected again, so the
     /// witness is then sent what the remaining voter has.
-    func sendLimit(for peer: Progress, voterMatch: LogIndex?, backup: BackupSyncState?) -> LogIndex? {
+    func sendLimit(for peer: Progress, _ leading: Leadership) -> LogIndex? {
         guard peer.kind == .witness else { return log.lastIndex }
-        guard isVoter else { return voterMatch.map { min($0, log.durableIndex) } }
-        guard let backup else { return log.durableIndex }
+        guard isVoter else { return durableOnVoters.max().map { min($0, log.durableIndex) } }
+        guard let backup = leading.backup else { return log.durableIndex }
         return backup.witnessLimit(durable: log.durableIndex)
     }
 

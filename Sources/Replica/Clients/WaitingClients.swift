@@ -1,4 +1,3 @@
-import DequeModule
 import Messaging
 import Raft
 
@@ -19,33 +18,26 @@ package struct WaitingClients {
     }
 
     /// Requests that were given to the node and are not settled yet.
-    private(set) var asked: [Ticket: Submitted] = [:]
+    private(set) var asked = TicketTable<Submitted>()
     /// Requests that were given to the node in this turn. It may still give them back.
     private var fresh: [Ticket] = []
-    /// When each request may be forgotten because nobody waits any more, oldest first.
-    private var expiries: Deque<(ticket: Ticket, at: Instant)> = []
     /// Writes that are held until a primary is known, or until there is room for them.
     var heldWrites: [ClientWrite] = []
     var heldReads: [ClientRead] = []
     var appliedWaiters: [AppliedWaiter] = []
     var primaryWaiters: [PrimaryWaiter] = []
 
-    private var lastTicket: UInt64 = 0
-
     /// Longer than any client waits for an outcome.
     private static let patience = Duration.seconds(120)
 
     mutating func ask(_ asked: Submitted, now: Instant) -> Ticket {
-        lastTicket += 1
-        let ticket = Ticket(lastTicket)
-        self.asked[ticket] = asked
+        let ticket = self.asked.add(asked, expiry: now + Self.patience)
         fresh.append(ticket)
-        expiries.append((ticket, now + Self.patience))
         return ticket
     }
 
     mutating func take(_ ticket: Ticket) -> Submitted? {
-        asked.removeValue(forKey: ticket)
+        asked.replace(ticket, with: nil)
     }
 
     func isWaiting(_ ticket: Ticket) -> Bool { asked[ticket] != nil }
@@ -65,12 +57,7 @@ package struct WaitingClients {
             }
         }
         fresh.removeAll(keepingCapacity: true)
-        while let first = expiries.first, first.at <= now || asked[first.ticket] == nil {
-            asked[first.ticket] = nil
-            expiries.removeFirst()
-        }
-        // Behind a request that waits long, those that are settled would gather.
-        if expiries.count > 2 * asked.count + 1024 { expiries.removeAll { asked[$0.ticket] == nil } }
+        asked.prune(now: now)
     }
 
     package var submittedCount: Int { asked.count }

@@ -77,6 +77,7 @@ package final class LogApplier: ReplicaComponent {
             let entries =
                 try node.entries(in: first...last)
                 ?? log.entries(from: first, through: last, bytesMax: settings.tuning.appliedBytesPerTurnMax)
+            shell.offer(entries)
             for entry in entries {
                 if let message = try apply(entry, isWanted: news != nil, unblocked) { news?.append(message) }
                 context.observer?.applied(entry)

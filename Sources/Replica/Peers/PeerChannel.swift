@@ -2,7 +2,7 @@ package import Raft
 
 /// The way to one peer: its address, and the requests that are under way. Appends have a lane of their own, so that a
 /// long one delays no heartbeat.
-package struct PeerChannel {
+package final class PeerChannel {
     package let member: Membership.Member
     package internal(set) var route: PeerRoute
     /// Whether the peer has recorded this node's latest start.

@@ -6,10 +6,10 @@ import Storage
 package final class RPCSender: ReplicaComponent {
     let context: ReplicaContext
     private let clock: ClockMonitor
-    package private(set) var channels: [NodeID: PeerChannel] = [:]
+    package private(set) var channels = PeerMap<PeerChannel>()
     package private(set) var reachability = Reachability()
     /// The newest format that each peer can read, as reported under the current leader.
-    package private(set) var formats: [NodeID: Format] = [:]
+    package private(set) var formats = PeerMap<Format>()
     private(set) var replicationTimes = LatencyHistogram()
     private var lastMessage: UInt64 = 0
     /// Since when peers have reported that another process runs as this node.
@@ -19,7 +19,7 @@ package final class RPCSender: ReplicaComponent {
 
     /// Keeps channels to these peers only. RPCs in flight to former peers still complete.
     func updateChannels(to peers: [Membership.Member]) {
-        var kept: [NodeID: PeerChannel] = [:]
+        var kept = PeerMap<PeerChannel>()
         for peer in peers {
             let known = channels[peer.id].flatMap { $0.leads(to: peer) ? $0 : nil }
             kept[peer.id] = known ?? PeerChannel(to: peer, flagged: settings.flagged[peer.id])
@@ -31,38 +31,37 @@ package final class RPCSender: ReplicaComponent {
     ///
     /// - Parameter epoch: the node's epoch when it asked for this.
     func send(_ request: RPCRequest, to peer: NodeID, in epoch: Epoch, isFromDisk: Bool = false) {
-        guard let receiver = channels[peer]?.member.identity else { return }
+        guard let channel = channels[peer] else { return }
         context.observer?.sends(request, to: peer, in: epoch, isFromDisk: isFromDisk)
         lastMessage += 1
         let message = OutboundRPC(
             number: lastMessage,
-            receiver: receiver,
+            receiver: channel.member.identity,
             request: request,
             epoch: epoch,
             hlc: clock.state.latest
         )
         // The answer takes as long as the voter's disk. Nothing waits for it.
-        if request.asksForVote { return transmit(message) }
+        if request.asksForVote { return transmit(message, on: channel) }
         let lane = request.lane
         // An append ends only by its own timeouts. A lost heartbeat must not hold up the next one.
         let patience = lane == .control ? settings.raft.heartbeatInterval : nil
-        let maySend = channels[peer]?[lane]
-            .maySend(message, now: now, inFlightMax: inFlightMax(lane), patience: patience)
-        if maySend == true { transmit(message) }
+        let maySend = channel[lane].maySend(message, now: now, inFlightMax: inFlightMax(lane), patience: patience)
+        if maySend { transmit(message, on: channel) }
     }
 
     private func inFlightMax(_ lane: RPCRequest.Lane) -> Int {
         lane == .append ? settings.raft.appendsInFlightMax : 1
     }
 
-    private func transmit(_ message: OutboundRPC) {
+    private func transmit(_ message: OutboundRPC, on channel: PeerChannel) {
         var message = message
         let peer = message.receiver.id
-        message.url = channels[peer]?.route.next(now: now) ?? ""
+        message.url = channel.route.next(now: now)
         if message.request.lane == .control { message.clock = clock.takeNote(for: peer) }
         if context.hasLeft { message.addresses = namedAddresses }
         message.known = context.directory.recordedBoot(of: message.receiver)
-        message.knowsBoot = channels[peer]?.knowsBoot ?? false
+        message.knowsBoot = channel.knowsBoot
         message.takesBytes = formats[peer].map { $0 >= .second } ?? false
         shell.send(message)
     }
@@ -70,15 +69,17 @@ package final class RPCSender: ReplicaComponent {
     // MARK: Results
 
     func receive(_ report: RPCCompletion) {
+        let channel = channels[report.peer]
         // Nil if the request was given up, or went to an earlier member with this name or address: then it says nothing
         // about the way to the peer.
-        let time = channels[report.peer]?[report.lane].age(of: report.number, now: now)
-        let next = channels[report.peer]?[report.lane]
-            .finish(report.number, now: now, inFlightMax: inFlightMax(report.lane))
-        if let next { transmit(next) }
-        if let time, report.isAnswered {
-            channels[report.peer]?.route.answered(at: report.url)
-            channels[report.peer]?.knowsBoot = report.knowsBoot
+        let time = channel?[report.lane].age(of: report.number, now: now)
+        let limit = inFlightMax(report.lane)
+        if let channel, let next = channel[report.lane].finish(report.number, now: now, inFlightMax: limit) {
+            transmit(next, on: channel)
+        }
+        if let channel, let time, report.isAnswered {
+            channel.route.answered(at: report.url)
+            channel.knowsBoot = report.knowsBoot
             if report.lane == .append { replicationTimes.add(time) }
         }
         let (peer, lane) = (report.peer, report.lane)
@@ -182,7 +183,7 @@ package final class RPCSender: ReplicaComponent {
 
     func leaderChanged(from previous: NodeID?) {
         if node.leader == nil { reachability.recordLeaderLost(previous) }
-        formats = [:]
+        formats = PeerMap()
     }
 
     func learnAddress(_ url: String, of peer: NodeID) { channels[peer]?.route.observe(url) }

@@ -2,13 +2,13 @@ package import Raft
 
 /// Which peers can't be reached, and which disks are known to be full.
 package struct Reachability {
-    private var refusedAt: [NodeID: Instant] = [:]
-    private var heardAt: [NodeID: Instant] = [:]
+    private var refusedAt = PeerMap<Instant>()
+    private var heardAt = PeerMap<Instant>()
     /// For each peer, when the first and the last of its latest requests failed, with no answer in between.
-    private var silence: [NodeID: (since: Instant, last: Instant)] = [:]
-    private var diskFull: Set<NodeID> = []
+    private var silence = PeerMap<(since: Instant, last: Instant)>()
+    private var diskFull = PeerMap<Bool>()
     /// How many bytes of entries may be on their way to each peer.
-    private var roomBytes: [NodeID: Int] = [:]
+    private var roomBytes = PeerMap<Int>()
 
     /// How long a refusal is believed.
     static let refusalLifetime = Duration.seconds(1)
@@ -20,7 +20,7 @@ package struct Reachability {
     /// Forgets the silence of the other peers: a follower asks only its leader, so what it knows of them is old, and
     /// they may have been starting.
     mutating func recordLeaderLost(_ leader: NodeID?) {
-        refusedAt = refusedAt.filter { $0.key == leader }
+        for (peer, _) in refusedAt where peer != leader { refusedAt[peer] = nil }
     }
 
     mutating func recordUnanswered(_ peer: NodeID, now: Instant) {
@@ -45,7 +45,7 @@ package struct Reachability {
 
     mutating func recordDisk(of peer: NodeID, isFull: Bool, roomBytes bytes: Int = .max) {
         roomBytes[peer] = bytes
-        if isFull { diskFull.insert(peer) } else { diskFull.remove(peer) }
+        diskFull[peer] = isFull
     }
 
     func isRefused(_ peer: NodeID, now: Instant) -> Bool {
@@ -68,7 +68,7 @@ package struct Reachability {
 
     /// Whether the peer last said that its disk has no room for this many bytes.
     func lacksSpace(_ peer: NodeID, for bytes: Int) -> Bool {
-        diskFull.contains(peer) || bytes > roomBytes[peer] ?? .max
+        diskFull[peer] == true || bytes > roomBytes[peer] ?? .max
     }
 
     /// Whether the peer was heard lately, and its disk has room for this many bytes.

@@ -69,7 +69,9 @@ package struct RetentionCheck: Sendable {
         var (checked, checkedBytes, bytes) = (0, 0, Self.bytesMin)
         var isInBatch = false
         while next.rawValue <= broker.appliedIndex {
-            let entries = try log.entries(from: next, through: LogIndex(broker.appliedIndex), bytesMax: bytes)
+            // Usually the first message decides, so the first read ends there.
+            let through = min(broker.appliedIndex, checked == 0 ? max(next.rawValue, broker.firstID ?? 0) : .max)
+            let entries = try log.entries(from: next, through: LogIndex(through), bytesMax: bytes)
             guard let last = entries.last else { return end }
             for entry in entries {
                 if checked >= Self.expiredMax || checkedBytes >= Self.expiredBytesMax, !isInBatch { return end }

@@ -34,6 +34,7 @@ final class SimulatedShell: ReplicaShell {
 
     var wantsMessages: Bool { false }
 
+    func offer(_ applied: [Entry]) {}
     func advance(to index: UInt64, _ messages: [Message]?) {}
     func hide(_ deleted: IDSet) {}
     func enforce(_ revocations: RevocationList) {}

@@ -263,7 +263,7 @@ private final class RealLock: DiskLock {
 private enum System {
     static func call<Result: FixedWidthInteger & SignedInteger>(
         _ operation: String,
-        _ path: String,
+        _ path: @autoclosure () -> String,
         unless allowed: Int32 = 0,
         _ body: () -> Result
     ) throws(StorageError) -> Result {
@@ -273,7 +273,7 @@ private enum System {
             let cause = errno
             if cause == EINTR { continue }
             if cause == allowed { return 0 }
-            throw error(operation, path, cause)
+            throw error(operation, path(), cause)
         }
     }
 

@@ -1,11 +1,12 @@
 import Raft
 
 /// One segment: its header and the open file.
-struct SegmentFile: Sendable {
+final class SegmentFile: Sendable {
     let header: SegmentHeader
     let file: any DiskFile
+    let path: String
 
-    var path: String { header.path }
+    init(header: SegmentHeader, file: any DiskFile) { (self.header, self.file, path) = (header, file, header.path) }
 
     /// Makes a segment filled with zeros, so that later syncs need not record a new size or extent. On return it is
     /// complete and durable under its name, or does not exist.

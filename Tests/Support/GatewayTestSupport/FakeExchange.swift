@@ -147,20 +147,8 @@ extension Request {
         body: [UInt8],
         transport: Transport = .plain
     ) throws -> Request {
-        var packed: [UInt8] = []
-        for field in headers {
-            let (name, value) = (Array(field.name.rawName.utf8), Array(field.value.utf8))
-            for length in [name.count, value.count] {
-                packed += [UInt8(truncatingIfNeeded: length), UInt8(truncatingIfNeeded: length >> 8)]
-            }
-            packed += name + value
-        }
-        return Request(
-            method: method,
-            target: try RequestTarget(Array(target.utf8)),
-            headers: HeaderBlock(packed: packed),
-            body: body,
-            transport: transport
-        )
+        let target = try RequestTarget(Array(target.utf8))
+        let head = RequestHead(method: method, target: target, headers: HeaderBlock(headers))
+        return Request(head: head, body: body, transport: transport)
     }
 }

@@ -72,11 +72,11 @@ struct RecordHeader: Hashable, Sendable {
     /// - Parameter controlPayload: the payload, unless the record is an entry.
     func encode(into bytes: inout [UInt8], key: UInt64, offset: Int, controlPayload: [UInt8] = []) {
         let words = self.words
-        bytes.append(littleEndian: words.0)
-        bytes.append(littleEndian: words.1)
-        bytes.append(littleEndian: words.2)
         let checksum = checksum(words, controlPayload[...], key: key, offset: offset)
-        bytes.append(littleEndian: words.3 | UInt64(checksum) << 32)
+        let last = words.3 | UInt64(checksum) << 32
+        withUnsafeBytes(of: (words.0.littleEndian, words.1.littleEndian, words.2.littleEndian, last.littleEndian)) {
+            bytes.append(contentsOf: $0)
+        }
     }
 
     /// Reads the header at `position` of `bytes`, which is at `offset` of the segment; nil if there is none.
@@ -132,7 +132,7 @@ struct RecordHeader: Hashable, Sendable {
         checksum.update(littleEndian: words.1)
         checksum.update(littleEndian: words.2)
         checksum.update(littleEndian: words.3)
-        checksum.update(payload)
+        if !payload.isEmpty { checksum.update(payload) }
         return checksum.value
     }
 }

@@ -3,9 +3,11 @@ package import HTTPTypes
 import Raft
 import Synchronization
 
-/// Negotiates the media type of a binary append. Releases before 0.2.0 reject every type but `application/json`.
-package final class AppendMediaType: Sendable {
-    package static let name = "application/vnd.tandem.append"
+/// Negotiates the use of `CompactFrame` for `/replicate`. Releases before 0.2.0 accept only `application/json`.
+package final class CompactMediaType: Sendable {
+    package static let name = "application/vnd.tandem.rpc"
+    /// A frame contains its own checksum, so it needs no other header.
+    package static let headers: HTTPFields = [.contentType: name]
     /// The response header with which a node advertises the type.
     package static let advertisement: HTTPField = {
         guard let field = HTTPField.Name("Accept-Post") else { preconditionFailure("invalid field name") }
@@ -16,7 +18,7 @@ package final class AppendMediaType: Sendable {
 
     func isAccepted(by peer: Incarnation) -> Bool { accepting.withLock { $0.contains(peer) } }
 
-    /// Records the response to a heartbeat, or nil after any failed request: the peer may have been downgraded.
+    /// Records the response to a JSON request, or nil after any failed request: the peer may have been downgraded.
     func record(_ response: HTTPClientResponse?, from peer: Incarnation) {
         let types = response?.headers[Self.advertisement.name]?.utf8.split { $0 == 0x2C || $0 == 0x20 } ?? []
         accepting.withLock { peers in

@@ -1,0 +1,83 @@
+// Bulk access to UTF-8. Iterating over `String.utf8` costs about ten times as much per byte.
+extension String {
+    @inlinable @inline(__always)
+    package func withBytes<Result>(_ body: (UnsafeBufferPointer<UInt8>) -> Result) -> Result {
+        var text = self
+        return text.withUTF8(body)
+    }
+
+    /// Nil unless the bytes are valid UTF-8.
+    @usableFromInline package init?(utf8 bytes: UnsafeBufferPointer<UInt8>) {
+        var allBits: UInt8 = 0
+        for byte in bytes { allBits |= byte }
+        guard allBits >= 0x80 else {
+            self.init(decoding: bytes, as: UTF8.self)
+            return
+        }
+        self.init(validating: bytes, as: UTF8.self)
+    }
+}
+
+extension UnsafeBufferPointer<UInt8> {
+    /// The position of the first quote, backslash, control character or non-ASCII byte from `start` on, or the end.
+    @inline(__always) func endOfPlainJSON(from start: Int) -> Int {
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        var position = start
+        while position &+ 8 <= count {
+            let word = UnsafeRawBufferPointer(self).loadUnaligned(fromByteOffset: position, as: UInt64.self)
+                .littleEndian
+            // A byte's top bit is set where a subtraction wraps. The borrow affects only later bytes.
+            let controls: UInt64 = word &- ones &* 0x20
+            let quotes: UInt64 = (word ^ ones &* 0x22) &- ones
+            let backslashes: UInt64 = (word ^ ones &* 0x5C) &- ones
+            let found: UInt64 = (word | controls | quotes | backslashes) & (ones &* 0x80)
+            if found != 0 { return position &+ found.trailingZeroBitCount / 8 }
+            position &+= 8
+        }
+        while position < count {
+            let byte = self[position]
+            if byte < 0x20 || byte >= 0x80 || byte == 0x22 || byte == 0x5C { break }
+            position &+= 1
+        }
+        return position
+    }
+}
+
+extension [UInt8] {
+    @inlinable package mutating func append(_ text: String) { text.withBytes { append(bytes: $0) } }
+
+    @usableFromInline @inline(never) package mutating func append(bytes: UnsafeBufferPointer<UInt8>) {
+        append(contentsOf: bytes)
+    }
+
+    /// Appends a few bytes in one step. `fill` must set all of them.
+    @inlinable @inline(__always)
+    package mutating func append(count: Int, _ fill: (UnsafeMutableBufferPointer<UInt8>) -> Void) {
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: count) { buffer in
+            fill(buffer)
+            append(bytes: UnsafeBufferPointer(start: buffer.baseAddress, count: count))
+        }
+    }
+
+    package mutating func append(decimal number: UInt64) {
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
+            var (rest, start) = (number, digits.count)
+            repeat {
+                start -= 1
+                digits[start] = UInt8(ascii: "0") + UInt8(rest % 10)
+                rest /= 10
+            } while rest > 0
+            append(bytes: UnsafeBufferPointer(rebasing: digits[start...]))
+        }
+    }
+
+    /// Appends 16 lowercase digits.
+    package mutating func append(hexadecimal number: UInt64) {
+        append(count: 16) { digits in
+            for place in 0..<16 {
+                let digit = UInt8(truncatingIfNeeded: number &>> UInt64(60 - 4 * place)) & 0xF
+                digits[place] = digit &+ (digit < 10 ? 0x30 : 0x57)
+            }
+        }
+    }
+}

@@ -1,0 +1,44 @@
+import DequeModule
+import Raft
+import Synchronization
+
+/// Committed entries on their way to the message index. The indexer reads from the log whatever is missing here.
+final class OfferedEntries: Sendable {
+    private struct State {
+        var runs: Deque<(entries: [Entry], bytes: Int)> = []
+        var bytes = 0
+    }
+
+    private static let bytesMax = 8 << 20
+    private let state = Mutex(State())
+
+    /// Adds contiguous entries, unless the indexer is too far behind.
+    func append(_ entries: [Entry]) {
+        let bytes = entries.indices.reduce(0) { $0 + entries[$1].payload.count + Entry.overhead }
+        state.withLock { state in
+            guard !entries.isEmpty, state.bytes + bytes <= Self.bytesMax else { return }
+            state.runs.append((entries, bytes))
+            state.bytes += bytes
+        }
+    }
+
+    /// Removes and returns the entries from `first` on, up to `last` or a gap. Discards earlier ones.
+    func take(from first: LogIndex, through last: LogIndex) -> [Entry] {
+        var (taken, next) = ([Entry](), first)
+        while next <= last, let run = nextRun(from: next, through: last) {
+            let start = run[0].index
+            taken += run.prefix(start.distance(to: last) + 1).dropFirst(start.distance(to: next))
+            next = first.advanced(by: taken.count)
+        }
+        return taken
+    }
+
+    /// The oldest run, unless it starts after `first`. It stays in the queue if it continues after `last`.
+    private func nextRun(from first: LogIndex, through last: LogIndex) -> [Entry]? {
+        state.withLock { state in
+            guard let run = state.runs.first?.entries, run[0].index <= first else { return nil }
+            if run[run.count - 1].index <= last { state.bytes -= state.runs.removeFirst().bytes }
+            return run
+        }
+    }
+}

@@ -1,0 +1,42 @@
+import Coding
+import Raft
+
+/// The binary form of an RPC or reply: a marker byte, the envelope, any log entries, and a CRC-32C of all that.
+///
+/// Fields are identified only by their order, so a change to them requires a new `CompactMediaType.name`.
+package enum CompactFrame {
+    /// No JSON text starts with this byte.
+    private static let marker: UInt8 = 0xB1
+    private static let checksumBytes = 4
+
+    package static func matches(_ bytes: [UInt8]) -> Bool { bytes.first == marker }
+
+    static func encode(_ envelope: some WireValue, entries: [Entry] = []) throws -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(320 + EntryCoding.size(of: entries))
+        bytes.append(marker)
+        try envelope.write(compactTo: &bytes)
+        EntryCoding.append(entries, to: &bytes)
+        bytes.append(littleEndian: checksum(of: bytes[...]))
+        return bytes
+    }
+
+    /// Decodes a value at the start of a frame, and returns the bytes between it and the checksum.
+    static func decode<Value: WireValue>(
+        _ type: Value.Type,
+        from bytes: [UInt8]
+    ) throws(ByteCodingError) -> (Value, following: ArraySlice<UInt8>) {
+        let end = bytes.count - checksumBytes
+        guard end > 0, matches(bytes), bytes.littleEndian(at: end) == checksum(of: bytes[..<end]) else {
+            throw ByteCodingError("the body was corrupted in transit: its checksum does not match")
+        }
+        var reader = ByteReader(bytes[1..<end])
+        return (try Value(compact: &reader), bytes[reader.position..<end])
+    }
+
+    private static func checksum(of bytes: ArraySlice<UInt8>) -> UInt32 {
+        var checksum = CRC32C()
+        checksum.update(bytes)
+        return checksum.value
+    }
+}

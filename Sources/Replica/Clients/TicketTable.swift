@@ -1,0 +1,65 @@
+import DequeModule
+import Raft
+
+/// Values by ticket. Tickets are consecutive and mostly settle in order, so a queue finds them without hashing.
+struct TicketTable<Value> {
+    private struct Slot {
+        let ticket: UInt64
+        let expiry: Instant
+        /// Nil once the value is removed.
+        var value: Value?
+    }
+
+    private var slots: Deque<Slot> = []
+    private var lastTicket: UInt64 = 0
+    private(set) var count = 0
+
+    var values: [Value] { slots.compactMap(\.value) }
+
+    /// - Parameter expiry: no earlier than that of the previous value.
+    mutating func add(_ value: consuming Value, expiry: Instant) -> Ticket {
+        lastTicket += 1
+        count += 1
+        slots.append(Slot(ticket: lastTicket, expiry: expiry, value: value))
+        return Ticket(lastTicket)
+    }
+
+    /// Setting a value has no effect if its slot has been pruned.
+    subscript(ticket: Ticket) -> Value? {
+        get { position(of: ticket).flatMap { slots[$0].value } }
+        set { _ = replace(ticket, with: newValue) }
+    }
+
+    /// Returns the previous value.
+    mutating func replace(_ ticket: Ticket, with value: consuming Value?) -> Value? {
+        guard let position = position(of: ticket) else { return nil }
+        if case .some = value { count += 1 }
+        swap(&slots[position].value, &value)
+        if case .some = value { count -= 1 }
+        return value
+    }
+
+    /// Drops the values that have expired, and frees empty slots.
+    mutating func prune(now: Instant) {
+        while let first = slots.first, first.value == nil || first.expiry <= now {
+            if first.value != nil { count -= 1 }
+            slots.removeFirst()
+        }
+        // Empty slots would accumulate behind a request that waits for a long time.
+        if slots.count > 2 * count + 1024 { slots.removeAll { $0.value == nil } }
+    }
+
+    private func position(of ticket: Ticket) -> Int? {
+        guard ticket.rawValue <= lastTicket else { return nil }
+        // Unless later slots were pruned, the ticket is exactly at the lower bound.
+        var (low, high) = (max(0, slots.count - 1 - Int(lastTicket - ticket.rawValue)), slots.count)
+        var probe = low
+        while low < high {
+            let found = slots[probe].ticket
+            if found == ticket.rawValue { return probe }
+            if found < ticket.rawValue { low = probe + 1 } else { high = probe }
+            probe = (low + high) / 2
+        }
+        return nil
+    }
+}

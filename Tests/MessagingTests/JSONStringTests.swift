@@ -1,0 +1,25 @@
+import Coding
+import Foundation
+import XCTest
+
+final class JSONStringTests: XCTestCase {
+    /// Strings are scanned eight bytes at a time, so the position of a character matters.
+    func testEveryKindOfCharacterSurvivesAtEveryPosition() throws {
+        let lineEnds: [UInt32] = [0x85, 0x2028, 0x2029]
+        let values: [UInt32] = Array(0...0x80) + lineEnds + [0xA0, 0x20AC, 0x1F600]
+        for scalar in values.compactMap({ Unicode.Scalar($0) }) {
+            for position in 0...17 {
+                let text =
+                    "\(String(repeating: "a", count: position))\(scalar)\(String(repeating: "#", count: 17 - position))"
+                var json: [UInt8] = []
+                json.append(json: text)
+                XCTAssertEqual(try JSONDecoder().decode(String.self, from: Data(json)), text)
+                XCTAssertEqual(try JSONScanner.document(json, membersMax: 0), .other(.string(text)))
+                let raw = Array("\"\(text)\"".utf8)
+                let mustEscape = scalar.value < 0x20 || scalar == "\"" || scalar == "\\"
+                XCTAssertEqual(json != raw, mustEscape || lineEnds.contains(scalar.value))
+                XCTAssertEqual((try? JSONScanner.document(raw, membersMax: 0)) == nil, mustEscape)
+            }
+        }
+    }
+}

@@ -1,0 +1,23 @@
+import Raft
+import XCTest
+
+@testable import Replica
+
+final class TicketTableTests: XCTestCase {
+    func testFindsLongWaitersAfterPruningAndDropsThemAtTheirExpiry() {
+        var table = TicketTable<UInt64>()
+        let numbers: ClosedRange<UInt64> = 1...3000
+        for number in numbers {
+            let ticket = table.add(number, expiry: Instant(nanoseconds: number))
+            if number % 100 != 1 { XCTAssertEqual(table.replace(ticket, with: nil), number) }
+            table.prune(now: .zero)
+        }
+        XCTAssertEqual(table.count, 30)
+        for number in numbers { XCTAssertEqual(table[Ticket(number)], number % 100 == 1 ? number : nil) }
+        XCTAssertNil(table[Ticket(0)])
+        XCTAssertNil(table[Ticket(3001)])
+        table.prune(now: Instant(nanoseconds: 2801))
+        XCTAssertEqual(table.values, [2901])
+        XCTAssertEqual(table.count, 1)
+    }
+}
