@@ -185,7 +185,8 @@ let package = Package(
         .target(
             name: "GatewayTestSupport",
             dependencies: [
-                "Gateway", "HTTPClient", "HTTPServer", "Messaging", "Node", "Raft", "Replica", httpTypes, logging,
+                "Consumers", "Gateway", "HTTPClient", "HTTPServer", "Messaging", "Node", "Raft", "Replica", httpTypes,
+                logging,
             ],
             path: "Tests/Support/GatewayTestSupport",
             swiftSettings: rules
@@ -193,7 +194,7 @@ let package = Package(
         .testTarget(
             name: "GatewayTests",
             dependencies: [
-                "Coding", "Gateway", "GatewayTestSupport", "HTTPClient", "HTTPServer", "Messaging", "Node",
+                "Coding", "Consumers", "Gateway", "GatewayTestSupport", "HTTPClient", "HTTPServer", "Messaging", "Node",
                 "OpenAPITestSupport", "Raft", "Replica", "Security", "SocketTestSupport", "Storage", httpTypes, logging,
             ],
             swiftSettings: rules
@@ -219,7 +220,8 @@ let package = Package(
         .testTarget(
             name: "ContractTests",
             dependencies: [
-                "Gateway", "GatewayTestSupport", "HTTPClient", "HTTPServer", "Messaging", "Node", "OpenAPITestSupport",
+                "Consumers", "Gateway", "GatewayTestSupport", "HTTPClient", "HTTPServer", "Messaging", "Node",
+                "OpenAPITestSupport",
                 "Raft", "Replica", "Security", httpTypes, logging,
             ],
             swiftSettings: rules

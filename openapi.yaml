@@ -70,6 +70,10 @@ servers:
 tags:
   - name: messages
     description: Send, list and stream messages.
+  - name: consumers
+    description: |
+      Mailboxes, work queues and webhooks. A consumer's calls need the scope `receive`, or `receive:NAME` if its
+      recipient is NAME; other consumers get 404. Bodies are JSON, also with the default type of `curl -d`.
   - name: administration
     description: Manage members, leadership and retention. Nodes forward changes to the primary, except `/promote`.
   - name: operation
@@ -187,7 +191,7 @@ paths:
       responses:
         '201':
           description: The message or batch is stored.
-          headers:
+          headers: &sentHeaders
             Location: { $ref: '#/components/headers/Location' }
             Durability: { $ref: '#/components/headers/Durability' }
             Preference-Applied: { $ref: '#/components/headers/Preference-Applied' }
@@ -213,6 +217,15 @@ paths:
                 minimal:
                   summary: 'With Prefer: return=minimal'
                   value: { id: 1042 }
+        '202':
+          description: The message or batch has `deliver`, and is stored until it is due.
+          headers: *sentHeaders
+          content:
+            application/json:
+              schema:
+                anyOf:
+                  - $ref: '#/components/schemas/Scheduled'
+                  - { type: array, items: { $ref: '#/components/schemas/Scheduled' } }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '400': { $ref: '#/components/responses/BadRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
@@ -265,6 +278,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/recipient'
         - $ref: '#/components/parameters/sender'
+        - $ref: '#/components/parameters/consumer'
         - $ref: '#/components/parameters/after'
         - $ref: '#/components/parameters/since'
         - $ref: '#/components/parameters/before'
@@ -322,6 +336,7 @@ paths:
         '414': { $ref: '#/components/responses/URLTooLong' }
         '421': { $ref: '#/components/responses/Misdirected' }
         '410': { $ref: '#/components/responses/NoLongerKept' }
+        '404': { $ref: '#/components/responses/NoSuchConsumer' }
         '422': { $ref: '#/components/responses/ConflictingParameters' }
         '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
@@ -339,8 +354,8 @@ paths:
       description: |
         Scope: `receive:RECIPIENT` or `sent:SENDER`. Other messages get 404.
 
-        Messages are immutable, so any node that has the message returns it. Before it returns 404, a node confirms that
-        it is up to date, unless you set `consistency=stale`. A witness always routes the request to the primary.
+        A node first confirms that it is up to date, unless you set `consistency=stale`. Without a primary, it returns
+        a message that it has with `Consistency: stale`. A witness always routes the request to the primary.
 
         ```
         curl -i http://127.0.0.1:12345/messages/1042
@@ -388,6 +403,629 @@ paths:
         '500': { $ref: '#/components/responses/StorageFailure' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/ReadUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+    delete:
+      operationId: deleteMessage
+      tags: [messages]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Delete a message.
+      description: |
+        Scope: `send:SENDER`. Other messages get 404.
+
+        Lists, streams and leases skip a deleted message, and `GET` returns 410. Its bytes stay on disk until retention
+        removes them. The request is idempotent.
+
+        ```
+        curl -i -X DELETE http://127.0.0.1:12345/messages/1042
+        ```
+      parameters:
+        - $ref: '#/components/parameters/id'
+        - $ref: '#/components/parameters/copies'
+      responses:
+        '204': { $ref: '#/components/responses/Done' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchMessage' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '500': { $ref: '#/components/responses/StorageFailure' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+  /scheduled:
+    get:
+      operationId: listScheduled
+      tags: [messages]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: List the messages that are not due yet.
+      description: |
+        Scope: `receive`.
+
+        ```
+        curl -s http://127.0.0.1:12345/scheduled
+        ```
+      parameters:
+        - $ref: '#/components/parameters/afterNumber'
+        - $ref: '#/components/parameters/limit'
+      responses:
+        '200':
+          description: A page, sorted by number.
+          headers: &consumerHeaders
+            Cache-Control: { $ref: '#/components/headers/Cache-Control' }
+            Durability: { $ref: '#/components/headers/Durability' }
+            Primary: { $ref: '#/components/headers/Primary' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/ScheduledList' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+  /scheduled/{id}:
+    delete:
+      operationId: cancelScheduled
+      tags: [messages]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Cancel a scheduled message.
+      description: |
+        Scope: `send:SENDER`. Other messages get 404, as does one that is already delivered or cancelled.
+
+        ```
+        curl -i -X DELETE http://127.0.0.1:12345/scheduled/7
+        ```
+      parameters:
+        - $ref: '#/components/parameters/scheduledNumber'
+        - $ref: '#/components/parameters/copies'
+      responses:
+        '204': { $ref: '#/components/responses/Done' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchMessage' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+
+  /consumers:
+    get:
+      operationId: listConsumers
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: List consumers.
+      description: |
+        Scope: `receive`.
+
+        ```
+        curl -s http://127.0.0.1:12345/consumers
+        ```
+      parameters:
+        - $ref: '#/components/parameters/prefix'
+        - $ref: '#/components/parameters/afterName'
+        - $ref: '#/components/parameters/limit'
+      responses:
+        '200':
+          description: A page, sorted by name, without `unread`.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/ConsumerList' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+  /consumers/{name}:
+    put:
+      operationId: setConsumer
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Create a consumer, or replace its settings.
+      description: |
+        Omitted settings get their defaults. The filter can't change, and `after` applies only on creation, so a worker
+        can repeat this request at every start.
+
+        Scope: `receive:NAME` can create only the consumer NAME with that recipient. `keep` needs `receive`, `deadTo`
+        needs `send`, and `push` needs `admin`.
+
+        ```
+        curl -i -X PUT http://127.0.0.1:12345/consumers/jobs -d '{"recipient":"jobs"}'
+        ```
+      parameters:
+        - $ref: '#/components/parameters/consumerName'
+        - $ref: '#/components/parameters/copies'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/ConsumerSettings' }
+            example: { recipient: jobs }
+      responses:
+        '200':
+          description: The consumer already existed.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Consumer' }
+        '201':
+          description: The consumer was created.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Consumer' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchConsumer' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '409': { $ref: '#/components/responses/ConsumerConflict' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+    get:
+      operationId: getConsumer
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Get the settings, position and counts of a consumer.
+      description: |
+        The result is linearizable.
+
+        ```
+        curl -s http://127.0.0.1:12345/consumers/jobs
+        ```
+      parameters:
+        - $ref: '#/components/parameters/consumerName'
+      responses:
+        '200':
+          description: The consumer.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Consumer' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchConsumer' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '500': { $ref: '#/components/responses/StorageFailure' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+    delete:
+      operationId: removeConsumer
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Remove a consumer.
+      description: |
+        Its messages are not deleted.
+
+        ```
+        curl -i -X DELETE http://127.0.0.1:12345/consumers/jobs
+        ```
+      parameters:
+        - $ref: '#/components/parameters/consumerName'
+        - $ref: '#/components/parameters/copies'
+      responses:
+        '204': { $ref: '#/components/responses/Done' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchConsumer' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+  /consumers/{name}/lease:
+    post:
+      operationId: lease
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Lease the next messages.
+      description: |
+        No other worker gets a message during its lease. A lease that runs out counts as a failed attempt.
+        `Idempotency-Key` is rejected.
+
+        ```
+        curl -i http://127.0.0.1:12345/consumers/jobs/lease -d '{"max":10}'
+        ```
+      parameters:
+        - $ref: '#/components/parameters/consumerName'
+        - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/copies'
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/LeaseRequest' }
+            example: { max: 10 }
+      responses:
+        '200':
+          description: The leased messages, lowest IDs first. The list can be empty.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Deliveries' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchConsumer' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+  /consumers/{name}/ack:
+    post:
+      operationId: acknowledge
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Acknowledge messages, and optionally send others atomically.
+      description: |
+        Workers give `leases`, and mailboxes give `through`. The request is all or nothing. Repeating it returns 204;
+        with `send`, it returns 409 and stores nothing, unless an `Idempotency-Key` replays the first response.
+
+        ```
+        curl -i http://127.0.0.1:12345/consumers/jobs/ack -d '{"leases":["3-019ab1f3c2580000"]}'
+        ```
+      parameters:
+        - $ref: '#/components/parameters/consumerName'
+        - $ref: '#/components/parameters/copies'
+        - $ref: '#/components/parameters/Idempotency-Key'
+        - $ref: '#/components/parameters/Prefer'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/AckRequest' }
+            example: { leases: [3-019ab1f3c2580000] }
+      responses:
+        '201':
+          description: The acknowledgement and the messages in `send` are stored.
+          headers: *sentHeaders
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  anyOf: [{ $ref: '#/components/schemas/Message' }, { $ref: '#/components/schemas/MessageID' }]
+        '204': { $ref: '#/components/responses/Done' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchConsumer' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '409': { $ref: '#/components/responses/ConsumerConflict' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+  /consumers/{name}/nack:
+    post:
+      operationId: reject
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Report a failed attempt.
+      description: |
+        The messages are delivered again after the backoff, or become dead letters after the last attempt.
+
+        ```
+        curl -i http://127.0.0.1:12345/consumers/jobs/nack -d '{"leases":["3-019ab1f3c2580000"]}'
+        ```
+      parameters:
+        - $ref: '#/components/parameters/consumerName'
+        - $ref: '#/components/parameters/copies'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/NackRequest' }
+            example: { leases: [3-019ab1f3c2580000] }
+      responses:
+        '204': { $ref: '#/components/responses/Done' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchConsumer' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '409': { $ref: '#/components/responses/ConsumerConflict' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+  /consumers/{name}/extend:
+    post:
+      operationId: extend
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Extend leases.
+      description: |
+        The new duration starts now. The leases keep their values.
+
+        ```
+        curl -i http://127.0.0.1:12345/consumers/jobs/extend -d '{"leases":["3-019ab1f3c2580000"]}'
+        ```
+      parameters:
+        - $ref: '#/components/parameters/consumerName'
+        - $ref: '#/components/parameters/copies'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/ExtendRequest' }
+            example: { leases: [3-019ab1f3c2580000] }
+      responses:
+        '200':
+          description: The new end of the leases.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/LeaseEnd' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchConsumer' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '409': { $ref: '#/components/responses/ConsumerConflict' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+  /consumers/{name}/seek:
+    post:
+      operationId: seek
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Move the position, forwards or backwards.
+      description: |
+        The consumer drops all its leases, retries and dead letters.
+
+        ```
+        curl -i http://127.0.0.1:12345/consumers/jobs/seek -d '{"after":0}'
+        ```
+      parameters:
+        - $ref: '#/components/parameters/consumerName'
+        - $ref: '#/components/parameters/copies'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/SeekRequest' }
+            example: { after: 0 }
+      responses:
+        '204': { $ref: '#/components/responses/Done' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchConsumer' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+  /consumers/{name}/redrive:
+    post:
+      operationId: redrive
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Retry or discard dead letters.
+      description: |
+        The messages keep their IDs, and start again with attempt 1.
+
+        ```
+        curl -i http://127.0.0.1:12345/consumers/jobs/redrive -d '{}'
+        ```
+      parameters:
+        - $ref: '#/components/parameters/consumerName'
+        - $ref: '#/components/parameters/copies'
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/RedriveRequest' }
+            example: { discard: false }
+      responses:
+        '200':
+          description: The number of dead letters affected.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/RedriveResult' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchConsumer' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+  /consumers/{name}/open:
+    get:
+      operationId: listOpen
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: List leased, waiting and dead messages.
+      description: |
+        A page can be short although `more` is true.
+
+        ```
+        curl -s 'http://127.0.0.1:12345/consumers/jobs/open?state=dead'
+        ```
+      parameters:
+        - $ref: '#/components/parameters/consumerName'
+        - $ref: '#/components/parameters/state'
+        - $ref: '#/components/parameters/afterNumber'
+        - $ref: '#/components/parameters/limit'
+      responses:
+        '200':
+          description: A page, sorted by ID.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/OpenList' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchConsumer' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '500': { $ref: '#/components/responses/StorageFailure' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
         '504': { $ref: '#/components/responses/TimedOut' }
         '505': { $ref: '#/components/responses/UnsupportedVersion' }
 
@@ -1338,7 +1976,7 @@ components:
       name: content
       in: query
       description: With `json`, the `content` of a JSON message is the value itself instead of a string with its text.
-      schema: { type: string, enum: [string, json], default: string }
+      schema: { type: string, enum: [string, json] }
     textDeliver:
       name: deliver
       in: query
@@ -1490,6 +2128,44 @@ components:
       description: The last part of a problem's `type`, or the name of a problem in `/status`.
       schema: { type: string }
       example: no-primary
+    consumerName:
+      name: name
+      in: path
+      required: true
+      description: The consumer's name. Write a slash as `%2F`.
+      schema: { $ref: '#/components/schemas/Party' }
+      example: jobs
+    consumer:
+      name: consumer
+      in: query
+      description: Use this consumer's filter, and start at its position. The position does not move.
+      schema: { $ref: '#/components/schemas/Party' }
+    scheduledNumber:
+      name: id
+      in: path
+      required: true
+      description: The `scheduled` number.
+      schema: { type: integer, format: int64, minimum: 0 }
+    prefix:
+      name: prefix
+      in: query
+      description: Return only names that start with this text.
+      schema: { type: string }
+    afterName:
+      name: after
+      in: query
+      description: Return only names that sort after this one.
+      schema: { type: string }
+    afterNumber:
+      name: after
+      in: query
+      description: Return only items with a higher ID or number.
+      schema: { type: integer, format: int64, minimum: 0 }
+    state:
+      name: state
+      in: query
+      description: Return only messages in this state.
+      schema: { type: string, enum: [leased, waiting, dead] }
     memberName:
       name: id
       in: path
@@ -1729,6 +2405,239 @@ components:
         more:
           type: boolean
           description: Whether more messages may be available now.
+    Duration:
+      type: string
+      pattern: '^[0-9]{1,12}(ms|s|m|h|d)$'
+      examples: [30s]
+    Position:
+      anyOf:
+        - { type: integer, format: int64, minimum: 0 }
+        - { type: string, enum: [latest] }
+    Leases:
+      type: array
+      description: The `lease` values of deliveries.
+      minItems: 1
+      maxItems: 1000
+      items: { type: string }
+    ConsumerSettings:
+      type: object
+      additionalProperties: false
+      properties:
+        recipient: { $ref: '#/components/schemas/Party', description: Only messages for this recipient. }
+        sender: { $ref: '#/components/schemas/Party', description: Only messages from this sender. }
+        after: { $ref: '#/components/schemas/Position', description: The initial position. The default is 0. }
+        lease:
+          $ref: '#/components/schemas/Duration'
+          description: 'The duration of a lease, up to `12h`. The default is `30s`.'
+        attempts:
+          type: integer
+          minimum: 0
+          maximum: 1000000
+          description: 'A message is dead after this many failed attempts. The default is 10, and 0 means no limit.'
+        backoff:
+          type: array
+          items: { $ref: '#/components/schemas/Duration' }
+          maxItems: 32
+          description: 'The delays before retries. The last one repeats. The default is 1s, 10s, 1m, 10m, 1h.'
+        maxLeased: { type: integer, minimum: 1, maximum: 100000, description: 'The default is 1000, or 8 with `push`.' }
+        ordered: { type: boolean, description: Deliver a message only after the previous one is handled or dead. }
+        keep: { type: boolean, description: Protect unhandled and dead messages from `maxAge` and `maxMessages`. }
+        paused: { type: boolean, description: Lease and push nothing. }
+        deadTo:
+          $ref: '#/components/schemas/Party'
+          description: Send dead letters to this recipient instead of listing them.
+        labels: { type: object, additionalProperties: { type: string }, description: Metadata of up to 8 KiB. }
+        push: { $ref: '#/components/schemas/Push' }
+    Push:
+      type: object
+      additionalProperties: false
+      required: [url]
+      properties:
+        url: { type: string, description: Its origin must be allowed with `--push-to`. }
+        secrets:
+          type: array
+          minItems: 1
+          maxItems: 2
+          items: { type: string, pattern: '^whsec_' }
+          description: Signing secrets. Never returned. Omit them to keep those of an existing consumer.
+    Consumer:
+      type: object
+      additionalProperties: false
+      required: [name, after, lease, attempts, backoff, maxLeased, ordered, keep, paused, leased, waiting, dead, gap]
+      properties:
+        name: { $ref: '#/components/schemas/Party' }
+        recipient: { $ref: '#/components/schemas/Party' }
+        sender: { $ref: '#/components/schemas/Party' }
+        after: { type: integer, format: int64, minimum: 0, description: Messages up to this ID are handled or open. }
+        lease: { $ref: '#/components/schemas/Duration' }
+        attempts: { type: integer, minimum: 0, maximum: 1000000 }
+        backoff: { type: array, items: { $ref: '#/components/schemas/Duration' }, maxItems: 32 }
+        maxLeased: { type: integer, minimum: 1, maximum: 100000 }
+        ordered: { type: boolean }
+        keep: { type: boolean }
+        paused: { type: boolean }
+        deadTo: { $ref: '#/components/schemas/Party' }
+        labels: { type: object, additionalProperties: { type: string } }
+        push: { $ref: '#/components/schemas/Push' }
+        unread:
+          type: integer
+          format: int64
+          minimum: 0
+          description: 'Messages after the position, counted up to 100,000. Only in the response to `GET` of one.'
+        leased: { type: integer, format: int64, minimum: 0 }
+        waiting: { type: integer, format: int64, minimum: 0, description: Messages that wait for a retry. }
+        dead: { type: integer, format: int64, minimum: 0 }
+        gap: { type: boolean, description: Retention may have removed unhandled messages since the last ack or seek. }
+    ConsumerList:
+      type: object
+      additionalProperties: false
+      required: [consumers, next, more]
+      properties:
+        consumers: { type: array, items: { $ref: '#/components/schemas/Consumer' } }
+        next: { type: string, format: uri-reference, description: The next page. }
+        more: { type: boolean }
+    LeaseRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        max: { type: integer, minimum: 1, maximum: 1000, description: The default is 1. }
+        for: { $ref: '#/components/schemas/Duration', description: The default is the `lease` setting. }
+    Deliveries:
+      type: object
+      additionalProperties: false
+      required: [deliveries]
+      properties:
+        deliveries: { type: array, items: { $ref: '#/components/schemas/Delivery' } }
+    DeliveredMessage:
+      type: object
+      description: A `Message` whose JSON content is embedded as a value.
+      additionalProperties: false
+      required: [id, sender, recipient, content, timestamp, hlc]
+      properties:
+        id: { type: integer, format: int64, minimum: 1 }
+        sender: { $ref: '#/components/schemas/Party' }
+        recipient: { $ref: '#/components/schemas/Party' }
+        content: { description: A string or another JSON value. }
+        contentType: { type: string }
+        attributes: { type: object, additionalProperties: { type: string } }
+        scheduled: { type: integer, format: int64 }
+        timestamp: { type: string, format: date-time }
+        hlc: { type: string }
+        expires: { type: string, format: date-time }
+    Delivery:
+      type: object
+      additionalProperties: false
+      required: [lease, attempt, until, message]
+      properties:
+        lease: { type: string, description: 'An opaque value for ack, nack and extend.' }
+        attempt: { type: integer, minimum: 1 }
+        until: { type: string, format: date-time }
+        message: { $ref: '#/components/schemas/DeliveredMessage' }
+    AckRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        leases: { $ref: '#/components/schemas/Leases' }
+        through: { type: integer, format: int64, minimum: 0, description: Acknowledge everything up to this ID. }
+        from:
+          type: integer
+          format: int64
+          minimum: 0
+          description: The expected position. Required if `through` is combined with `send`.
+        send: { type: array, items: { $ref: '#/components/schemas/Draft' }, description: Messages without `deliver`. }
+    NackRequest:
+      type: object
+      additionalProperties: false
+      required: [leases]
+      properties:
+        leases: { $ref: '#/components/schemas/Leases' }
+        delay: { $ref: '#/components/schemas/Duration', description: Replaces the backoff. Up to `365d`. }
+        reason: { type: string, maxLength: 256 }
+        dead: { type: boolean, description: Do not retry. }
+    ExtendRequest:
+      type: object
+      additionalProperties: false
+      required: [leases]
+      properties:
+        leases: { $ref: '#/components/schemas/Leases' }
+        for: { $ref: '#/components/schemas/Duration', description: The default is the `lease` setting. }
+    LeaseEnd:
+      type: object
+      additionalProperties: false
+      required: [until]
+      properties:
+        until: { type: string, format: date-time }
+    SeekRequest:
+      type: object
+      additionalProperties: false
+      required: [after]
+      properties:
+        after: { $ref: '#/components/schemas/Position' }
+    RedriveRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        ids:
+          type: array
+          minItems: 1
+          maxItems: 1000
+          items: { type: integer, format: int64, minimum: 0 }
+          description: The default is all dead letters.
+        discard: { type: boolean, description: Mark them as handled instead. }
+    RedriveResult:
+      type: object
+      additionalProperties: false
+      required: [count]
+      properties:
+        count: { type: integer, format: int64, minimum: 0 }
+    OpenMessage:
+      type: object
+      additionalProperties: false
+      required: [state, attempt, until, reason, message]
+      properties:
+        state: { type: string, enum: [leased, waiting, dead] }
+        attempt: { type: integer, format: int64, minimum: 0 }
+        until: { type: [string, 'null'], format: date-time, description: The end of the lease or the backoff. }
+        reason: { type: [string, 'null'], description: Why the last attempt failed. }
+        message: { $ref: '#/components/schemas/DeliveredMessage' }
+    OpenList:
+      type: object
+      additionalProperties: false
+      required: [open, next, more]
+      properties:
+        open: { type: array, items: { $ref: '#/components/schemas/OpenMessage' } }
+        next: { type: string, format: uri-reference, description: The next page. }
+        more: { type: boolean }
+    Scheduled:
+      type: object
+      additionalProperties: false
+      required: [scheduled, due]
+      properties:
+        scheduled:
+          type: integer
+          format: int64
+          minimum: 0
+          description: The number by which to cancel or recognize the message.
+        due: { type: string, format: date-time }
+        message: { $ref: '#/components/schemas/Draft', description: Only in `GET /scheduled`. }
+    ScheduledList:
+      type: object
+      additionalProperties: false
+      required: [scheduled, next, more]
+      properties:
+        scheduled: { type: array, items: { $ref: '#/components/schemas/Scheduled' } }
+        next: { type: string, format: uri-reference, description: The next page. }
+        more: { type: boolean }
+    StatusConsumers:
+      type: object
+      description: Absent on nodes whose version has no consumers.
+      additionalProperties: false
+      required: [count, scheduled, stateBytes, holdingRetention]
+      properties:
+        count: { type: integer, format: int64, minimum: 0 }
+        scheduled: { type: integer, format: int64, minimum: 0, description: Messages that are not due yet. }
+        stateBytes: { type: integer, format: int64, minimum: 0, description: See `/problems/state-full`. }
+        holdingRetention: { type: [string, 'null'], description: The consumer with `keep` that is furthest behind. }
     MemberName:
       type: object
       additionalProperties: false
@@ -1884,6 +2793,7 @@ components:
         members:
           type: array
           items: { $ref: '#/components/schemas/StatusMember' }
+        consumers: { $ref: '#/components/schemas/StatusConsumers' }
         clock: { $ref: '#/components/schemas/StatusClock' }
         storage: { $ref: '#/components/schemas/StatusStorage' }
         problems:
@@ -1990,6 +2900,7 @@ components:
           enum:
             - certificate-expiring
             - clock-off
+            - consumer-stuck
             - credentials-unreadable
             - degraded
             - different-members
@@ -2008,6 +2919,7 @@ components:
             - promoted-apart
             - repairing
             - secret-differs
+            - state-full
         detail: { type: string }
     Version:
       type: object
@@ -2080,6 +2992,7 @@ components:
         firstId: { type: integer, format: int64, description: The ID of the oldest retained message. }
         primary: { $ref: '#/components/schemas/NodeAddress' }
         scope: { type: string, description: The scope that the token lacks. }
+        leases: { type: array, items: { type: string }, description: The leases that are no longer valid. }
     ProblemType:
       type: string
       format: uri-reference
@@ -2157,6 +3070,11 @@ components:
         - /problems/peers-only
         - /problems/scope-missing
         - /problems/rate-limited
+        - /problems/no-such-consumer
+        - /problems/consumer-differs
+        - /problems/position-differs
+        - /problems/lease-lost
+        - /problems/state-full
 
   # Each response lists its problem types in x-problems.
   responses:
@@ -2295,6 +3213,25 @@ components:
       description: The field named in `field` is missing, invalid or unknown.
       x-problems: [invalid-body, invalid-field]
       content: *problem
+    Done:
+      description: The change is committed.
+      headers: *consumerHeaders
+    NoSuchConsumer:
+      description: No consumer has this name, or the token may not use it.
+      x-problems: [no-such-consumer]
+      content: *problem
+    ConsumerConflict:
+      description: The consumer's filter, position or leases are not what the request expects. Nothing changed.
+      x-problems: [consumer-differs, position-differs, lease-lost]
+      content: *problem
+    ConsumerUnavailable:
+      description: The operation is temporarily unavailable. Nothing changed, so a retry is safe.
+      x-problems:
+        [no-primary, not-a-member, no-quorum, too-few-copies, forming, repairing, indexing, history-differs,
+          overwritten, overloaded, stopping, too-many-connections]
+      headers:
+        Retry-After: { $ref: '#/components/headers/Retry-After' }
+      content: *problem
     NoSuchMember:
       description: No member has this name.
       x-problems: [no-such-member]
@@ -2393,6 +3330,6 @@ components:
       x-problems: [timed-out]
       content: *problem
     DiskFull:
-      description: Too few nodes have free disk space. Nothing was stored.
-      x-problems: [disk-full]
+      description: Too few nodes have free disk space, or the consumer state is full. Nothing was stored.
+      x-problems: [disk-full, state-full]
       content: *problem

@@ -12,6 +12,7 @@ package final class Gateway: Sendable {
     private let waitingClient: HTTPClient
     private let lifecycle = Lifecycle()
     private let router: Router
+    private let pusher: Pusher?
 
     /// - Parameter replica: the caller starts it, and stops it after `stop()`.
     package convenience init(configuration: GatewayConfiguration, replica: NodeRuntime, logger: Logger) {
@@ -36,6 +37,10 @@ package final class Gateway: Sendable {
         )
         let peers = PeerHandler(replica: service, limit: configuration.peerTimeout)
         let watch = HTTPServerReference()
+        let activity = ConsumerActivity()
+        pusher =
+            configuration.pushOrigins.isEmpty
+            ? nil : Pusher(configuration, replica: service, activity: activity, lifecycle: lifecycle, logger: logger)
         router = Self.router(
             configuration: configuration,
             replica: service,
@@ -44,6 +49,7 @@ package final class Gateway: Sendable {
             peers: peers,
             lifecycle: lifecycle,
             watch: watch,
+            activity: activity,
             logger: logger
         )
         var serverConfiguration = configuration.server
@@ -78,7 +84,11 @@ package final class Gateway: Sendable {
     /// Begins to listen. Throws what `HTTPServer.start` throws: the port is taken, the address is not this machine's.
     ///
     /// - Returns: the port, which matters where the configuration says 0.
-    package func start() throws -> UInt16 { try server.start() }
+    package func start() throws -> UInt16 {
+        let port = try server.start()
+        pusher?.start()
+        return port
+    }
 
     /// Stops being ready and refuses writes. Requests under way have `grace` to finish.
     package func drain(grace: Duration) {
@@ -92,6 +102,7 @@ package final class Gateway: Sendable {
     /// not known.
     package func stop() {
         server.stop()
+        pusher?.stop()
         client.close()
         waitingClient.close()
     }
@@ -105,39 +116,33 @@ package final class Gateway: Sendable {
         peers: PeerHandler,
         lifecycle: Lifecycle,
         watch: HTTPServerReference = HTTPServerReference(),
+        activity: ConsumerActivity = ConsumerActivity(),
         logger: Logger
     ) -> Router {
-        let relay = Relay(
-            configuration: configuration,
-            replica: replica,
-            forwarder: Forwarder(
-                configuration: configuration,
-                node: replica.status.nodeID,
-                sender: sender,
-                waitingSender: waitingSender
-            ),
-            forwardingTracker: ForwardingTracker(replica: replica)
-        )
+        let relay = Relay(configuration, replica: replica, sender: sender, waitingSender: waitingSender)
         let origins = OriginPolicy(allowed: configuration.corsOrigins, replica: replica)
         let authorizer = Authorizer(configuration: configuration, replica: replica)
         let health = HealthHandler(replica: replica, lifecycle: lifecycle)
+        let consumers = ConsumerReport(replica: replica, activity: activity, pushOrigins: configuration.pushOrigins)
+        let clients = ClientHandler(
+            configuration: configuration,
+            replica: replica,
+            relay: relay,
+            lifecycle: lifecycle,
+            origins: origins,
+            authorizer: authorizer,
+            activity: activity,
+            logger: logger
+        )
         let routes = Routes.table(
-            clients: ClientHandler(
-                configuration: configuration,
-                replica: replica,
-                relay: relay,
-                lifecycle: lifecycle,
-                origins: origins,
-                authorizer: authorizer,
-                logger: logger
-            ),
+            clients: clients,
             administration: AdministrationHandler(
                 configuration: configuration,
                 replica: replica,
                 relay: relay,
                 lifecycle: lifecycle
             ),
-            status: StatusHandler(configuration: configuration, replica: replica, lifecycle: lifecycle),
+            status: StatusHandler(configuration: configuration, consumers: consumers, lifecycle: lifecycle),
             health: health,
             documents: DocumentHandler(version: configuration.version),
             home: HomeHandler(
@@ -147,7 +152,7 @@ package final class Gateway: Sendable {
                 isSecured: authorizer != nil
             ),
             metrics: MetricsHandler(
-                replica: replica,
+                consumers: consumers,
                 lifecycle: lifecycle,
                 version: configuration.version,
                 server: watch,
@@ -156,7 +161,7 @@ package final class Gateway: Sendable {
             peers: peers
         )
         let ownNames = [HostPolicy.authority(ofURL: configuration.advertisedURL), configuration.server.host]
-        return Router(
+        var router = Router(
             routes: routes,
             hosts: HostPolicy(names: ownNames.compactMap { $0 } + configuration.hosts),
             origins: origins,
@@ -164,6 +169,10 @@ package final class Gateway: Sendable {
             logger: logger,
             cluster: { replica.status.clusterID?.description }
         )
+        if let adapter = configuration.adapter {
+            router.adapted = (adapter, adapter.route(using: clients), { replica.time })
+        }
+        return router
     }
 }
 

@@ -50,6 +50,9 @@ package struct GatewayConfiguration: Sendable {
     /// How long a peer's request takes at most.
     package var peerTimeout: Duration
     package var subjectLimits = SubjectLimits()
+    /// The origins to which consumers may push.
+    package var pushOrigins: Set<PushOrigin> = []
+    package var adapter: (any ProtocolAdapter)?
 
     package init(
         server: HTTPServerConfiguration,

@@ -1,4 +1,4 @@
-import HTTPTypes
+package import HTTPTypes
 
 /// Header fields that HTTPTypes has no name for.
 extension HTTPField.Name {
@@ -10,8 +10,8 @@ extension HTTPField.Name {
     /// Marks a forwarded request that came from a node, such as one that joins through a backup.
     static let forwardedForPeer = name("Tandem-Forwarded-Peer")
     /// HTTPTypes has it as `HTTPRequest.authority` only.
-    static let hostField = name("Host")
-    static let idempotencyKey = name("Idempotency-Key")
+    package static let hostField = name("Host")
+    package static let idempotencyKey = name("Idempotency-Key")
     static let idempotencyReplayed = name("Idempotency-Replayed")
     static let lastEventID = name("Last-Event-ID")
     static let link = name("Link")
@@ -21,8 +21,15 @@ extension HTTPField.Name {
     static let preferenceApplied = name("Preference-Applied")
     static let primary = name("Primary")
     static let rateLimit = name("RateLimit")
+    static let webhookID = name("webhook-id")
+    static let webhookSignature = name("webhook-signature")
+    static let webhookTimestamp = name("webhook-timestamp")
+    /// The operation of a request that a protocol adapter has normalized.
+    package static let adapterOperation = name("Tandem-Operation")
+    /// The origin by which the client of such a request has addressed the node.
+    package static let adapterOrigin = name("Tandem-Origin")
 
-    private static func name(_ text: String) -> HTTPField.Name {
+    package static func name(_ text: String) -> HTTPField.Name {
         guard let name = HTTPField.Name(text) else { preconditionFailure("\(text) is not a field name") }
         return name
     }

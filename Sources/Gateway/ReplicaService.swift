@@ -1,10 +1,12 @@
+package import Consumers
+import Dispatch
 package import Messaging
 package import Node
 package import Raft
 package import Replica
 
 /// What the gateway needs from a node's replica. `NodeRuntime` documents each of these.
-package protocol ReplicaService: Sendable {
+package protocol ReplicaService: ConsumerService {
     var status: ReplicaStatus { get }
     func measuredStatus() -> ReplicaStatus
     /// The time by most members' clocks.
@@ -47,6 +49,10 @@ package protocol ReplicaService: Sendable {
         completion: @escaping @Sendable (Result<UInt64, ReadFailure>) -> Void
     )
     func page(_ query: MessageQuery, completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void)
+    /// Counts the messages of a query, up to its limit.
+    func count(_ query: MessageQuery, completion: @escaping @Sendable (Result<Int, ReadFailure>) -> Void)
+    /// Like `consumers(completion:)`, but completes on a thread that may take its time.
+    func consumerSnapshot(completion: @escaping @Sendable (ConsumerSnapshot?) -> Void)
     func handleRPC(
         path: String,
         body: [UInt8],
@@ -57,6 +63,20 @@ package protocol ReplicaService: Sendable {
 
 extension NodeRuntime: ReplicaService {
     package var time: Timestamp { reader.now }
+
+    package func count(_ query: MessageQuery, completion: @escaping @Sendable (Result<Int, ReadFailure>) -> Void) {
+        reader.count(
+            query.filter,
+            after: query.after,
+            through: query.through,
+            limit: query.limit,
+            completion: completion
+        )
+    }
+
+    package func consumerSnapshot(completion: @escaping @Sendable (ConsumerSnapshot?) -> Void) {
+        consumers { snapshot in DispatchQueue.global().async { completion(snapshot) } }
+    }
 
     package func message(id: UInt64, completion: @escaping @Sendable (Result<Message?, ReadFailure>) -> Void) {
         reader.message(id: id, completion: completion)

@@ -3,9 +3,10 @@ import HTTPServer
 /// A responder that modifies each response before sending it.
 struct TransformingResponder: Responder {
     let exchange: any Responder
+    var replacement: Request?
     let amend: @Sendable (inout Response) -> Void
 
-    var request: Request { exchange.request }
+    var request: Request { replacement ?? exchange.request }
 
     func respond(_ response: Response) { exchange.respond(amended(response)) }
 

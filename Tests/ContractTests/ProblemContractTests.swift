@@ -42,7 +42,7 @@ final class ProblemContractTests: XCTestCase {
 
     func testAProblemWithEveryMemberFitsTheSchemaAndFillsIt() throws {
         let document = try OpenAPI()
-        let problem = Problem(
+        var problem = Problem(
             .invalidField,
             "A detail.",
             .init(
@@ -57,6 +57,7 @@ final class ProblemContractTests: XCTestCase {
                 scope: "admin"
             )
         )
+        problem.members.leases = ["7-1"]
         let body = try JSONSerialization.jsonObject(
             with: Data(problem.response(instance: "/messages", outcome: .notAccepted).body)
         )

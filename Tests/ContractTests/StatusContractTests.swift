@@ -13,7 +13,7 @@ import XCTest
 /// Every documented answer of every call is one that a node gives, and looks as documented.
 final class StatusContractTests: XCTestCase {
     /// How to get a node to answer so. Set up, then ask.
-    private typealias Way = (ContractNode) throws -> Reply
+    typealias Way = (ContractNode) throws -> Reply
 
     func testEveryDocumentedStatusIsGivenAndNoOther() throws {
         let check = try ResponseCheck()
@@ -43,7 +43,7 @@ final class StatusContractTests: XCTestCase {
     // MARK: What the server answers by itself
 
     /// Whatever the path.
-    private static let anywhere: [Refusal] = [
+    static let anywhere: [Refusal] = [
         .badRequest("It is not HTTP."), .requestTimeout, .bodyTooLarge(limit: 1), .urlTooLong, .headersTooLarge,
         .unsupportedTransferEncoding, .tooManyConnections, .overloaded, .draining, .unsupportedVersion,
     ]
@@ -71,9 +71,10 @@ final class StatusContractTests: XCTestCase {
 
     private func ways(of operation: OpenAPI.Operation) throws -> [String: Way] {
         switch operation.name {
-        case "POST /messages": sendWays
+        case "POST /messages": sendWays.merging(["202": Self.schedule]) { $1 }
         case "GET /messages":
             readWays("/messages").merging([
+                "404": { try $0.ask(.get, "/messages?consumer=nobody") },
                 "410": Self.askForWhatIsGone("/messages?after=2"),
                 "422": { try $0.ask(.get, "/messages?after=7&before=7") },
             ]) { $1 }
@@ -120,7 +121,7 @@ final class StatusContractTests: XCTestCase {
         case "POST /replicate", "POST /vote", "POST /read-index", "POST /take-over", "POST /snapshot", "POST /repair",
             "POST /form":
             peerWays(operation.path)
-        default: throw OpenAPI.Mistake(description: "no way is known to try \(operation.name)")
+        default: try consumerWays(operation)
         }
     }
 
@@ -360,7 +361,7 @@ final class StatusContractTests: XCTestCase {
     }
 
     /// What the HTTP server refuses before a handler sees it. Of those with one status, the last.
-    private func refusals(_ refusals: [Refusal]) -> [String: Way] {
+    func refusals(_ refusals: [Refusal]) -> [String: Way] {
         let ways = refusals.map { refusal in
             let problem = Problem(refusal)
             let way: Way = { _ in
@@ -372,5 +373,5 @@ final class StatusContractTests: XCTestCase {
         return Dictionary(ways) { $1 }
     }
 
-    private static let primary = Primary(id: "b", url: "http://127.0.0.1:12346")
+    static let primary = Primary(id: "b", url: "http://127.0.0.1:12346")
 }

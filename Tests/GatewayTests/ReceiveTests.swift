@@ -236,6 +236,7 @@ class ReceiveTests: GatewayTestCase {
         replica.update { $0.readOutcomes = [.notAccepted(.noQuorum)] }
         let reply = try await ask(.get, "/messages/1")
         XCTAssertEqual(reply.status, 200)
+        XCTAssertEqual(reply.header("Consistency")?.prefix(5), "stale", "the message may have been deleted")
     }
 
     func testAMessageThatIsNotThereIs404() async throws {

@@ -20,7 +20,7 @@ class RoutingTests: GatewayTestCase {
 
     func testAMethodThatAPathDoesNotHaveIs405WithAllow() async throws {
         let cases: [(HTTPRequest.Method, String, String)] = [
-            (.put, "/messages", "POST, GET, HEAD, OPTIONS"), (.delete, "/messages/1", "GET, HEAD, OPTIONS"),
+            (.put, "/messages", "POST, GET, HEAD, OPTIONS"), (.put, "/messages/1", "GET, HEAD, DELETE, OPTIONS"),
             (.post, "/status", "GET, HEAD, OPTIONS"), (.get, "/replicate", "POST, OPTIONS"),
             (.patch, "/messages", "POST, GET, HEAD, OPTIONS"),
         ]
@@ -49,7 +49,7 @@ class RoutingTests: GatewayTestCase {
         let root = try await ask(.options, "/")
         XCTAssertEqual(root.header("Allow"), "GET, HEAD, OPTIONS")
         let one = try await ask(.options, "/messages/17")
-        XCTAssertEqual(one.header("Allow"), "GET, HEAD, OPTIONS")
+        XCTAssertEqual(one.header("Allow"), "GET, HEAD, DELETE, OPTIONS")
     }
 
     func testHeadIsGetWithoutTheBody() async throws {

@@ -17,12 +17,6 @@ final class SubscriberTests: GatewayTestCase {
 
     private func storeForOthers() { for _ in 1...40 { replica.store(to: "other", "x") } }
 
-    private func eventually(line: UInt = #line, _ condition: () -> Bool) {
-        let deadline = ContinuousClock.now + .seconds(30)
-        while !condition(), .now < deadline { usleep(1000) }
-        XCTAssertTrue(condition(), line: line)
-    }
-
     func testAWaitEndsAfterTheMessagesForOthers() throws {
         let poll = try exchange(.get, "/messages?recipient=quiet&wait=5s")
         let piece = try exchange(

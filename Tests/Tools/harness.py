@@ -23,9 +23,9 @@ CLOSE = {"Connection": "close"}
 RELAXED = ("--segment-size=16MiB", "--election-timeout=1s")
 
 
-def recipe(heading, replacements, index=0):
+def recipe(heading, replacements, index=0, name="integrations"):
     """A code block of the page. Each replacement must apply, so that no test contacts a documented address."""
-    page = (ROOT / "docs/integrations.md").read_text()
+    page = (ROOT / f"docs/{name}.md").read_text()
     block = re.findall(r"(?ms)^```\w+\n(.*?)^```", page.split(f"# {heading}\n")[1])[index]
     for old, new in replacements.items():
         assert old in block, f"the recipe {heading!r} no longer contains {old!r}"

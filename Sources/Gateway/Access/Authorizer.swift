@@ -72,7 +72,7 @@ final class Authorizer: Sendable {
         }
     }
 
-    private func authenticate(_ request: Request) throws(Problem) -> Caller {
+    func authenticate(_ request: Request) throws(Problem) -> Caller {
         guard request.transport != .plain || allowsInsecure else {
             throw Problem(.tlsRequired, "This node requires TLS. Use https://, or name your proxy with --proxy.")
         }

@@ -1,5 +1,5 @@
 import Messaging
-import Security
+package import Security
 
 /// What a route requires on a node with a secret.
 enum Requirement: Equatable, Sendable {
@@ -17,7 +17,7 @@ enum Requirement: Equatable, Sendable {
 }
 
 /// Who sent a request.
-enum Caller: Sendable {
+package enum Caller: Sendable {
     /// A peer, or any client of a node that allows insecure requests.
     case unrestricted
     /// A client of a public route, without a valid token.
@@ -27,7 +27,7 @@ enum Caller: Sendable {
     var token: VerifiedToken? { if case .token(let token) = self { token } else { nil } }
     var isAnonymous: Bool { if case .anonymous = self { true } else { false } }
 
-    func has(_ scope: Scope) -> Bool {
+    package func has(_ scope: Scope) -> Bool {
         switch self {
         case .unrestricted: true
         case .anonymous: false
@@ -35,7 +35,7 @@ enum Caller: Sendable {
         }
     }
 
-    func require(_ scope: Scope) throws(Problem) {
+    package func require(_ scope: Scope) throws(Problem) {
         guard has(scope) else { throw .scopeMissing(scope) }
     }
 
@@ -60,7 +60,7 @@ enum Caller: Sendable {
         }
     }
 
-    private func denial(of draft: Draft) -> Problem? {
+    func denial(of draft: Draft) -> Problem? {
         let scope = Scope.send(ExactText(draft.sender))
         guard has(scope) else { return .scopeMissing(scope) }
         guard token?.claims.recipients?.contains(ExactText(draft.recipient)) == false else { return nil }

@@ -1,5 +1,5 @@
 import FoundationEssentials
-import HTTPServer
+package import HTTPServer
 import HTTPTypes
 
 extension Request {
@@ -42,7 +42,7 @@ extension Request {
     var isForwardedByPeer: Bool { transport == .peer && isForwarded }
 
     /// Whether the client has used HTTPS, to this node or to its proxy.
-    var usesHTTPS: Bool { transport == .tls || transport == .proxy }
+    package var usesHTTPS: Bool { transport == .tls || transport == .proxy }
 
     /// `url` as this request's client must use it. Memberships store `http://` even in a secured cluster.
     func clientURL(_ url: String) -> String { usesHTTPS && url.hasPrefix("http://") ? "https" + url.dropFirst(4) : url }

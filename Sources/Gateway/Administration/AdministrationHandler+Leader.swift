@@ -14,7 +14,7 @@ extension AdministrationHandler {
         change(call) { pending in
             // If the node named already leads, nothing is left to do, and any node can say so.
             if let target, replica.status.leader?.id == target { return answer(target, pending) }
-            onPrimary(pending) { transfer(to: target, for: pending) }
+            relay.onPrimary(pending) { transfer(to: target, for: pending) }
         }
     }
 

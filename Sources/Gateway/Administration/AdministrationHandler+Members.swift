@@ -19,7 +19,7 @@ extension AdministrationHandler {
         try MediaType.requireAcceptsJSON(request)
         let update = try MemberUpdate(json: request.body)
         change(call) { pending in
-            onPrimary(pending) { take(update, for: pending) }
+            relay.onPrimary(pending) { take(update, for: pending) }
         }
     }
 
@@ -31,7 +31,7 @@ extension AdministrationHandler {
         let id = try MemberUpdate.id(fields)
         let incarnation = try MemberUpdate.incarnation(fields)
         change(call) { pending in
-            onPrimary(pending) {
+            relay.onPrimary(pending) {
                 remove(id, incarnation, for: pending) { Problem.Members(field: $0) }
             }
         }
@@ -48,7 +48,7 @@ extension AdministrationHandler {
         let incarnation = text.flatMap(Incarnation.init(hexadecimal:))
         if let text, incarnation == nil { throw Query.invalid("incarnation", text, MemberUpdate.incarnationRule) }
         change(call) { pending in
-            onPrimary(pending) {
+            relay.onPrimary(pending) {
                 remove(id, incarnation, for: pending) { Problem.Members(parameter: $0) }
             }
         }

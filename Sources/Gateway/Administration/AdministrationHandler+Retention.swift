@@ -16,7 +16,7 @@ extension AdministrationHandler {
         try MediaType.requireAcceptsJSON(request)
         let policy = try RetentionPolicy(json: request.body)
         change(call) { pending in
-            onPrimary(pending) {
+            relay.onPrimary(pending) {
                 replica.retain(policy) { outcome in
                     switch outcome {
                     case .set: pending.exchange.respond { .json(policy.report) }

@@ -28,7 +28,7 @@ extension AdministrationHandler {
             throw .invalidField("subject", "is required for the issuer tandem; to revoke all tokens, rotate the secret")
         }
         change(call) { pending in
-            onPrimary(pending) {
+            relay.onPrimary(pending) {
                 propose(Revocation(issuer: issuer, subject: subject, through: replica.time.seconds), for: pending)
             }
         }

@@ -18,19 +18,4 @@ struct AdministrationHandler: Sendable {
         call.exchange.park(until: configuration.requestTimeout) { Problem.timedOut.response(to: request) }
         pending.attempt(pending)
     }
-
-    /// Continues on this node if it is the primary. Otherwise the request goes to the primary, once one is known.
-    func onPrimary(_ pending: PendingRequest, _ body: @escaping @Sendable () -> Void) {
-        let status = replica.status
-        if status.role == .leader { return body() }
-        if status.role == .forming { return relay.settle(pending, after: .forming) }
-        if let primary = status.leader, primary.id != status.nodeID {
-            return relay.settle(pending, after: .notPrimary(primary))
-        }
-        guard pending.hold > .zero else { return relay.settle(pending, after: .noPrimary) }
-        replica.awaitPrimary(otherThan: nil, within: pending.hold) { primary in
-            guard primary != nil else { return relay.settle(pending, after: .noPrimary) }
-            pending.attempt(pending)
-        }
-    }
 }

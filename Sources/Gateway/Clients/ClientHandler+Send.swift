@@ -25,7 +25,6 @@ extension ClientHandler {
             try authorizer.charge(call, messages: body.drafts.count, bodyBytes: (inflated ?? request.body).count)
         }
         let key = try IdempotencyKey.read(from: request, scope: call.caller.token?.owner ?? "")
-        guard !body.isScheduled else { throw Problem(.notSupportedYet, "This version does not support deliver.") }
         let overdue = body.overdue(at: replica.time)
         if let overdue, key == nil { throw overdue }
         let copies = try copies(call.query)
@@ -39,6 +38,7 @@ extension ClientHandler {
             preference: Preferences(request.header(.prefer)).return,
             reservation: reservation
         )
+        if body.isScheduled { return try schedule(reply, key: key, for: call) }
         let payloads = Command.unstampedPayloads(of: body.drafts, key: key)
         var pending = PendingRequest(exchange, configuration: configuration) { [self] pending in
             propose(payloads, key: key, isRepetition: overdue != nil, copies: copies, reply: reply, for: pending)
@@ -134,7 +134,7 @@ extension ClientHandler {
     }
 
     /// Repeats the answer to a write with the same key, if its messages were the same.
-    private func repeatReply(
+    func repeatReply(
         _ reply: SendResponse,
         ids: ClosedRange<UInt64>,
         copies: Int,
@@ -149,7 +149,16 @@ extension ClientHandler {
         query.withExpired = true
         replica.page(query) { [self] result in
             // The messages are stored, so no error here may say that they are not.
-            guard case .success(let page) = result, !page.messages.isEmpty else { return exchange.refuse(.timedOut) }
+            guard case .success(let page) = result, !page.messages.isEmpty else {
+                return replica.schedules(ids) { result in
+                    guard case .success(let scheduled) = result, !scheduled.isEmpty else {
+                        return exchange.refuse(.timedOut)
+                    }
+                    exchange.refuse(
+                        Problem(.keyReused, "This Idempotency-Key was already used with deliver. Use a new key.")
+                    )
+                }
+            }
             let messages = found + page.messages
             guard messages.count >= ids.count else {
                 return repeatReply(reply, ids: ids, copies: copies, to: exchange, after: messages)
@@ -187,7 +196,7 @@ extension ClientHandler {
     }
 
     /// How many copies this write needs: what the client asks for, but not fewer than the operator wants.
-    private func copies(_ query: Query) throws(Problem) -> Int {
+    func copies(_ query: Query) throws(Problem) -> Int {
         let least = configuration.copiesMin
         let asked = try query.number("copies", in: 1...UInt64(UInt16.max)).map(Int.init)
         // Most requests ask for nothing special, and cost no look at the members.

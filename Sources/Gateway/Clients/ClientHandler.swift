@@ -12,6 +12,7 @@ final class ClientHandler: Sendable {
     let lifecycle: Lifecycle
     let origins: OriginPolicy
     let authorizer: Authorizer?
+    let activity: ConsumerActivity
     let logger: Logger
     /// Admits 8 MiB of large writes to the replica at a time. Copying more in one turn would delay its heartbeats.
     let proposalWindow = MemoryBudget(limit: 16 << 20)
@@ -23,6 +24,7 @@ final class ClientHandler: Sendable {
         lifecycle: Lifecycle,
         origins: OriginPolicy,
         authorizer: Authorizer?,
+        activity: ConsumerActivity,
         logger: Logger
     ) {
         self.configuration = configuration
@@ -31,6 +33,7 @@ final class ClientHandler: Sendable {
         self.lifecycle = lifecycle
         self.origins = origins
         self.authorizer = authorizer
+        self.activity = activity
         self.logger = logger
     }
 

@@ -42,6 +42,7 @@ struct Forwarder: Sendable {
         _ request: Request,
         after place: String? = nil,
         isPiece: Bool = false,
+        isRepeatable: Bool = true,
         to primary: Primary,
         within limit: Duration,
         completion: @escaping @Sendable (Result<Response, HTTPClientError>, _ isResentWrite: Bool) -> Void
@@ -59,7 +60,7 @@ struct Forwarder: Sendable {
             timeout: limit,
             connectTimeout: min(limit, configuration.forwardConnectTimeout),
             responseBytesMax: max(configuration.forwardedBytesMax, configuration.pageBytesMax),
-            isRepeatable: request.isRepeatable
+            isRepeatable: isRepeatable
         )
         let sender = request.waitsForMessages ? waitingSender : sender
         // The response to a write is never refused, because the write may be committed.
@@ -101,6 +102,9 @@ struct Forwarder: Sendable {
     private func headers(of request: Request) -> HTTPFields {
         var headers: HTTPFields = [.forwardedBy: node.rawValue]
         headers[.authorization] = request.authorization
+        if request.path == "/" {
+            for name in [HTTPField.Name.adapterOperation, .adapterOrigin] { headers[name] = request.header(name) }
+        }
         if request.isFromPeer { headers[.forwardedForPeer] = "1" }
         for name in Self.passedRequestHeaders {
             if let value = request.header(name) { headers[name] = value }

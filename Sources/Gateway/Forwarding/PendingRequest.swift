@@ -1,5 +1,5 @@
 import HTTPClient
-import HTTPServer
+package import HTTPServer
 import HTTPTypes
 
 /// A client's request that only the primary can answer.
@@ -12,6 +12,10 @@ struct PendingRequest: Sendable {
     let answerBy: ContinuousClock.Instant
     /// Whether the request was forwarded once, and may have been carried out.
     var isInDoubt = false
+    /// Whether the request is safe to repeat, if its handler knows better than its method and headers.
+    var isIdempotent: Bool?
+    /// Set for clients that can't follow a redirect to the primary.
+    var alwaysForwards = false
     /// The request to forward instead of the client's own.
     var rewritten: (@Sendable () -> Request)?
     /// Gives the request to this node's replica, at first and whenever the primary may have changed.
@@ -36,6 +40,8 @@ struct PendingRequest: Sendable {
         answerBy = now + configuration.requestTimeout + wait
     }
 
+    var isRepeatable: Bool { isIdempotent ?? exchange.request.isRepeatable }
+
     /// How much longer the request may wait for a primary; never negative.
     var hold: Duration { max(.zero, holdUntil - .now) }
 
@@ -45,14 +51,14 @@ struct PendingRequest: Sendable {
 
 extension Request {
     /// Whether another node forwarded the request, taking this one for the primary.
-    var isForwarded: Bool { header(.forwardedBy) != nil }
+    package var isForwarded: Bool { header(.forwardedBy) != nil }
 
     /// Whether the request has the same effect if it is carried out twice.
     var isRepeatable: Bool { [.get, .head, .put].contains(method) || header(.idempotencyKey) != nil }
 
     /// Whether the answer may take as long as there is no new message.
     var waitsForMessages: Bool {
-        guard [.get, .head].contains(method) else { return false }
+        guard [.get, .head].contains(method) else { return query.contains { $0.name == "wait" } }
         return query.contains { $0.name == "wait" || $0.name == "follow" }
             || header(.accept)?.contains(MediaType.events) ?? false
     }
@@ -62,8 +68,14 @@ extension Request {
     func originForm(answeredWithin time: Duration, besides requestTimeout: Duration) -> String {
         guard query.contains(where: { $0.name == "wait" }) else { return originForm }
         let left = max(.zero, time - requestTimeout) / .milliseconds(1)
-        return originForm.replacing(/([?&]wait=)[^&]*/) { "\($0.output.1)\(Int(left.rounded(.up)))ms" }
+        let others = query.filter { $0.name != Self.tokenParameter }.map {
+            "\($0.name)=\($0.name == "wait" ? "\(Int(left.rounded(.up)))ms" : $0.value.percentEncoded())"
+        }
+        return "\(encodedPath)?\(others.joined(separator: "&"))"
     }
+
+    /// The path with its percent escapes.
+    var encodedPath: String { String(decoding: originForm.utf8.prefix { $0 != UInt8(ascii: "?") }, as: UTF8.self) }
 
     /// Path and query as sent, without the host that a request to a proxy has in front (RFC 9112 §3.2).
     /// Never contains a token.

@@ -13,6 +13,18 @@ struct Relay: Sendable {
     let forwarder: Forwarder
     let forwardingTracker: ForwardingTracker
 
+    init(
+        _ configuration: GatewayConfiguration,
+        replica: any ReplicaService,
+        sender: any RequestSending,
+        waitingSender: any RequestSending
+    ) {
+        (self.configuration, self.replica) = (configuration, replica)
+        let node = replica.status.nodeID
+        forwarder = Forwarder(configuration: configuration, node: node, sender: sender, waitingSender: waitingSender)
+        forwardingTracker = ForwardingTracker(replica: replica)
+    }
+
     func settle(_ pending: PendingRequest, after reason: NotAccepted) {
         let isForwarded = pending.exchange.request.isForwarded
         switch reason {
@@ -31,8 +43,23 @@ struct Relay: Sendable {
         }
     }
 
+    /// Continues on this node if it is the primary. Otherwise the request goes to the primary, once one is known.
+    func onPrimary(_ pending: PendingRequest, _ body: @escaping @Sendable () -> Void) {
+        let status = replica.status
+        if status.role == .leader { return body() }
+        if status.role == .forming { return settle(pending, after: .forming) }
+        if let primary = status.leader, primary.id != status.nodeID {
+            return settle(pending, after: .notPrimary(primary))
+        }
+        guard pending.hold > .zero else { return settle(pending, after: .noPrimary) }
+        replica.awaitPrimary(otherThan: nil, within: pending.hold) { primary in
+            guard primary != nil else { return settle(pending, after: .noPrimary) }
+            pending.attempt(pending)
+        }
+    }
+
     private func pass(_ pending: PendingRequest, to primary: Primary) {
-        switch configuration.notPrimaryMode {
+        switch pending.alwaysForwards ? .forward : configuration.notPrimaryMode {
         case .forward: forward(pending, to: primary)
         case .reject: pending.refuse(Problem(.notPrimary(primary)))
         // Clients drop `Authorization` at a redirect to another host, and `Location` must not contain a token.
@@ -54,14 +81,25 @@ struct Relay: Sendable {
         let left = pending.answerBy - .now
         guard left > .zero else { return pending.refuse(.timedOut) }
         let request = pending.rewritten?() ?? pending.exchange.request
-        let forwardedRequest = request.isRepeatable ? forwardingTracker.begin(to: primary.id, within: left) : nil
-        let cancel = forwarder.send(request, to: primary, within: left) { result, isResentWrite in
+        let forwardedRequest = pending.isRepeatable ? forwardingTracker.begin(to: primary.id, within: left) : nil
+        // Registered first, because the next attempt may register its own before `send` returns.
+        let abandoned =
+            [.get, .head].contains(request.method) || request.waitsForMessages ? ForwardedRequest(to: primary.id) : nil
+        if let abandoned { pending.exchange.onHangUp { abandoned.abort() } }
+        let hold = pending.hold
+        let cancel = forwarder.send(request, isRepeatable: pending.isRepeatable, to: primary, within: left) {
+            result,
+            isResentWrite in
             var pending = pending
             if isResentWrite { pending.isInDoubt = true }
             if let forwardedRequest { forwardingTracker.end(forwardedRequest) }
             switch result {
             case .success(let response) where response.saysNotPrimary:
+                // Waiting for messages does not use up the time for finding a primary.
+                if request.waitsForMessages { pending.holdUntil = min(pending.answerBy, .now + hold) }
                 recheck(pending, after: primary)
+            case .success(let response) where response.saysRouteIsUnknown:
+                pending.refuse(Problem(.notKnownToAll("This request")))
             // A request that this node refuses now may have been carried out before.
             case .success(let response) where pending.isInDoubt && response.status.leavesDoubt:
                 pending.refuse(.timedOut)
@@ -74,12 +112,12 @@ struct Relay: Sendable {
             }
         }
         forwardedRequest?.begun(cancel)
-        if [.get, .head].contains(request.method) { pending.exchange.onHangUp(cancel) }
+        abandoned?.begun(cancel)
     }
 
     private func recover(_ pending: PendingRequest, from error: HTTPClientError, of primary: Primary) {
         if error.code == .refused { replica.connectionRefused(by: primary.id) }
-        if error.mayHaveBeenReceived, !pending.exchange.request.isRepeatable { return pending.refuse(.timedOut) }
+        if error.mayHaveBeenReceived, !pending.isRepeatable { return pending.refuse(.timedOut) }
         var pending = pending
         // It has waited for this primary, not for the next one.
         if error.mayHaveBeenReceived { pending.holdUntil = min(pending.answerBy, .now + configuration.hold) }
@@ -124,6 +162,11 @@ extension HTTPResponse.Status {
 }
 
 extension Response {
+    /// This node has the route, so the primary must run an older version.
+    fileprivate var saysRouteIsUnknown: Bool {
+        status == .methodNotAllowed || status == .notFound && Problem(self)?.type == .noSuchPath
+    }
+
     /// Whether the answering node is not the primary. A 421 can have other reasons.
     fileprivate var saysNotPrimary: Bool {
         status == .misdirectedRequest && String(decoding: body, as: UTF8.self).contains(ProblemType.notPrimary.path)

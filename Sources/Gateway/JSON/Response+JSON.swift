@@ -4,10 +4,10 @@ import HTTPTypes
 extension Response {
     /// A response about the present state, which must not be cached.
     static func json(_ value: some Encodable, status: HTTPResponse.Status = .ok) -> Response {
-        Response(
-            status: status,
-            headers: [.contentType: MediaType.json, .cacheControl: "no-store"],
-            body: JSONText.bytes(of: value)
-        )
+        json(text: JSONText.bytes(of: value), status: status)
+    }
+
+    static func json(text: [UInt8], status: HTTPResponse.Status = .ok) -> Response {
+        Response(status: status, headers: [.contentType: MediaType.json, .cacheControl: "no-store"], body: text)
     }
 }

@@ -8,7 +8,7 @@ import Synchronization
 
 /// `GET /metrics` for Prometheus and similar tools.
 struct MetricsHandler: Sendable {
-    let replica: any ReplicaService
+    let consumers: ConsumerReport
     let lifecycle: Lifecycle
     let version: String
     let server: HTTPServerReference
@@ -16,11 +16,12 @@ struct MetricsHandler: Sendable {
 
     func report(_ call: RoutedRequest) throws(Problem) {
         var metrics = MetricsText()
-        let status = replica.measuredStatus()
+        let status = consumers.measuredStatus()
         addNode(status, to: &metrics)
         addLog(status, to: &metrics)
         addMembers(status, to: &metrics)
         addTimes(status, to: &metrics)
+        consumers.add(to: &metrics)
         addRequests(call.table, to: &metrics)
         if let authorizer { addAccess(authorizer, to: &metrics) }
         if let server = server.metrics {

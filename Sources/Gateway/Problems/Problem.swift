@@ -4,8 +4,13 @@ package import HTTPTypes
 import Security
 @_exported public import TandemAPI
 
+/// An error that can be sent to the client.
+package protocol ResponseError: Error {
+    func response(to request: Request) -> Response
+}
+
 /// An error as clients see it: RFC 9457 "problem details", `application/problem+json`.
-package struct Problem: Error, Sendable {
+package struct Problem: ResponseError {
     package typealias Outcome = ProblemDetails.Outcome
 
     package let type: ProblemType
@@ -42,6 +47,8 @@ package struct Problem: Error, Sendable {
         package var primary: NodeAddress?
         /// The scope that the token lacks.
         package var scope: String?
+        /// The leases that are no longer valid.
+        package var leases: [String]?
 
         package init(
             field: String? = nil,
@@ -71,6 +78,16 @@ package struct Problem: Error, Sendable {
 
 extension Problem {
     static let mediaType = "application/problem+json"
+
+    /// Reads the type and the detail of a response; nil if it is not a problem.
+    package init?(_ response: Response) {
+        guard response.status.code >= 400,
+            case .object(let members) = try? JSONScanner.document(response.body, membersMax: 32),
+            let path = members.first(where: { $0.name == "type" })?.value.text,
+            let type = ProblemType.allCases.first(where: { $0.path == path })
+        else { return nil }
+        self.init(type, members.first { $0.name == "detail" }?.value.text ?? type.title)
+    }
 
     /// The answer to `request`.
     package func response(to request: Request) -> Response {

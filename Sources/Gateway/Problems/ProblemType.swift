@@ -50,6 +50,8 @@ package struct ProblemType: CaseIterable, Sendable {
         // The caller may not do it.
         .tokenMissing, .tokenInvalid, .tokenExpired, .tokenRevoked, .tlsRequired, .peersOnly, .scopeMissing,
         .rateLimited,
+        // Consumers.
+        .noSuchConsumer, .consumerDiffers, .positionDiffers, .leaseLost, .stateFull,
     ]
 
     private static let byName = Dictionary(uniqueKeysWithValues: allCases.map { ($0.rawValue, $0) })

@@ -87,6 +87,14 @@ extension ReplicaStatus.Problem.Name {
                     + "node uses the previous contents, but would fail to restart.",
                 remedy: "Fix the file that `detail` names, and check that the node's user can read it."
             )
+        case .consumerStuck:
+            ProblemPage(
+                title: "A consumer can't make progress",
+                meaning: "The consumer has 100,000 leased, waiting and dead messages, so it gets no new ones. Or this "
+                    + "node may not push to its URL, so its messages wait while this node is the primary.",
+                remedy:
+                    "Fix the workers, and redrive or discard the dead letters. Give every node the same `--push-to`."
+            )
         case .secretDiffers:
             ProblemPage(
                 title: "A peer has a different secret",
@@ -95,7 +103,7 @@ extension ReplicaStatus.Problem.Name {
                 remedy: "Compare `security.generations` in `/status`, and copy the current secret file to every node."
             )
         case .diskFull, .forming, .historyDiffers, .indexing, .noPrimary, .notAMember, .overloaded, .promotedApart,
-            .repairing:
+            .repairing, .stateFull:
             preconditionFailure("\(rawValue) is an error with a page of its own")
         }
     }

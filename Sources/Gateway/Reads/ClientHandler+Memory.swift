@@ -24,9 +24,6 @@ extension ClientHandler {
                 readAgain(reservation)
             }
         }
-        var response = render()
-        reservation.correct(to: response.body.count)
-        response.reservation = reservation
-        exchange.respond(response)
+        exchange.respond(render().holding(reservation))
     }
 }

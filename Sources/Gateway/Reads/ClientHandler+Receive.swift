@@ -10,29 +10,35 @@ extension ClientHandler {
     func receive(_ call: RoutedRequest) throws(Problem) {
         var selection = try MessageSelection(call.query, limitMax: configuration.listLimitMax, now: replica.time)
         let form = try form(of: selection, call.exchange.request)
+        if form.endless != nil { try selection.requireEndless() }
+        selection.comesAsLines = form.mediaType == MediaType.lines
+        if let name = try MessageFilter.party("consumer", call.query) {
+            return try receive(selection, of: name, as: form.endless, for: call)
+        }
         try call.caller.requireRead(to: selection.filter.recipient, from: selection.filter.sender)
         try requireSameHistory()
         let resumed = try lastEventID(call)
-        if form.endless != nil { try selection.requireEndless() }
         let staysOpen = form.endless != nil || selection.wait != nil
         let exchange = try authorizer?.guardRead(call, staysOpen: staysOpen) ?? call.exchange
         if let endless = form.endless {
             if replica.status.kind == .witness { return forwardChunks(after: resumed, as: endless, to: exchange) }
             return follow(selection, after: resumed, as: endless, for: exchange)
         }
-        selection.comesAsLines = form.mediaType == MediaType.lines
         let wait = selection.effectiveWait ?? .zero
         park(exchange, longer: wait)
-        let pending = PendingRequest(exchange, configuration: configuration, wait: wait) {
-            [self, selection] pending in
-            // A witness has no messages, so an answer of its own would be wrong, not stale.
-            if selection.consistency == .stale, replica.status.kind != .witness {
-                receiveStale(selection, for: pending)
-            } else {
-                receiveLinearizable(selection, for: pending)
-            }
+        let pending = PendingRequest(exchange, configuration: configuration, wait: wait) { [self, selection] in
+            list(selection, for: $0)
         }
         pending.attempt(pending)
+    }
+
+    func list(_ selection: MessageSelection, for pending: PendingRequest) {
+        // A witness has no messages, so an answer of its own would be wrong, not stale.
+        if selection.consistency == .stale, replica.status.kind != .witness {
+            receiveStale(selection, for: pending)
+        } else {
+            receiveLinearizable(selection, for: pending)
+        }
     }
 
     private func form(
@@ -163,7 +169,7 @@ extension ClientHandler {
         case .indexing:
             let detail = "This node is rebuilding its message index. Retry, or use another node."
             exchange.refuse(Problem(.indexing, detail))
-        case .expired: exchange.refuse(.noLongerKept("The message has expired.", replica.status))
+        case .expired: exchange.refuse(.noLongerKept("The message has expired or was deleted.", replica.status))
         case .storage(let reason):
             logger.error("failed to read messages for a client", metadata: ["reason": "\(reason)"])
             exchange.refuse(Problem(.storageFailure, "This node failed to read its disk. Use another node."))

@@ -13,10 +13,7 @@ extension ClientHandler {
         try MediaType.requireAcceptsJSON(exchange.request)
         let consistency: Consistency = try call.query.word("consistency") ?? .linearizable
         _ = try call.query.embedsJSON
-        let text = call.pathValues["id"] ?? ""
-        guard let id = UInt64(decimalDigits: text) else {
-            throw Query.invalid("id", text, "a numeric message id")
-        }
+        let id = try call.messageID()
         try requireSameHistory()
         let status = replica.status
         // Any node that knows about the removal can say so for good.
@@ -34,9 +31,16 @@ extension ClientHandler {
             pending.attempt(pending)
         }
         // Above the applied index, the log may have entries that will never be committed.
-        guard id <= status.appliedIndex else { return absent() }
-        // Messages never change, so any node that has this one can answer.
-        read(id, as: caller, for: exchange, otherwise: absent)
+        guard id <= status.appliedIndex, status.kind != .witness else { return absent() }
+        if isStaleAllowed { return read(id, .stale(status), as: caller, for: exchange, otherwise: absent) }
+        // The message may be deleted in entries that this node lacks. Without a primary, it is served as stale.
+        replica.read(hold: .zero) { [self] outcome in
+            switch outcome {
+            case .readable: read(id, .linearizable, as: caller, for: exchange, otherwise: absent)
+            case .notAccepted(.notPrimary(let primary)): relay.settle(pending, after: .notPrimary(primary))
+            case .notAccepted: read(id, .stale(replica.status), as: caller, for: exchange, otherwise: absent)
+            }
+        }
     }
 
     /// Finds out whether a message that this node lacks exists at all.
@@ -49,7 +53,7 @@ extension ClientHandler {
                     pending.exchange.refuse(Self.noSuchMessage(id, .linearizable))
                 }
                 guard id <= index else { return absent() }
-                read(id, as: caller, for: pending.exchange) { [self] in
+                read(id, .linearizable, as: caller, for: pending.exchange) { [self] in
                     let status = replica.status
                     guard id <= status.forgottenThrough, id > 0 else { return absent() }
                     pending.exchange.refuse(.noLongerKept("Message \(id) is no longer kept.", status))
@@ -60,6 +64,7 @@ extension ClientHandler {
 
     private func read(
         _ id: UInt64,
+        _ consistency: ConsistencyReport,
         as caller: Caller,
         for exchange: any Responder,
         granted: MemoryReservation? = nil,
@@ -70,9 +75,9 @@ extension ClientHandler {
             case .success(let message?)
             where caller.mayRead(to: ExactText(message.recipient), from: ExactText(message.sender)):
                 respond(to: exchange, with: [message], granted: granted) {
-                    response(message, to: exchange.request)
+                    response(message, consistency, to: exchange.request)
                 } readAgain: {
-                    self.read(id, as: caller, for: exchange, granted: $0, otherwise: absent)
+                    self.read(id, consistency, as: caller, for: exchange, granted: $0, otherwise: absent)
                 }
             // Another user's message is reported exactly like a missing one.
             case .success: absent()
@@ -83,7 +88,7 @@ extension ClientHandler {
         }
     }
 
-    private func response(_ message: Message, to request: Request) -> Response {
+    private func response(_ message: Message, _ consistency: ConsistencyReport, to request: Request) -> Response {
         // The clock reading distinguishes the message from one that had this id before an operator let a node go on
         // alone.
         let tag = "\"\(message.hlc)\""
@@ -98,8 +103,7 @@ extension ClientHandler {
                 .eTag: tag,
                 // The id may be another message's one day. The tag tells them apart.
                 .cacheControl: "private, no-cache",
-                // A value that never changes is as good from any node.
-                .consistency: ConsistencyReport.linearizable.fieldValue,
+                .consistency: consistency.fieldValue,
             ],
             body: body
         )
@@ -111,5 +115,13 @@ extension ClientHandler {
             "Message \(id) does not exist.",
             headers: [.consistency: consistency.fieldValue]
         )
+    }
+}
+
+extension RoutedRequest {
+    func messageID() throws(Problem) -> UInt64 {
+        let text = pathValues["id"] ?? ""
+        guard let id = UInt64(decimalDigits: text) else { throw Query.invalid("id", text, "a numeric message id") }
+        return id
     }
 }

@@ -10,7 +10,7 @@ extension MessageFilter {
         self.init(recipient: try Self.party("recipient", query), sender: try Self.party("sender", query))
     }
 
-    private static func party(_ name: String, _ query: Query) throws(Problem) -> String? {
+    static func party(_ name: String, _ query: Query) throws(Problem) -> String? {
         guard let party = try query.one(name) else { return nil }
         if let rule = Draft.partyViolation(party) {
             throw Problem(.invalidParameter, "The parameter \(name) \(rule).", .init(parameter: name))

@@ -32,6 +32,8 @@ struct MessageSelection: Hashable, Sendable {
     var reportsPositions: Bool
     /// Whether the page has one message on each line.
     var comesAsLines = false
+    /// Whether the start is a consumer's position. The consumer itself reports a gap.
+    var isOfConsumer = false
     var embedsJSON: Bool
     /// `since`, if it is in the future: no id corresponds to it yet.
     private var futureStart: Timestamp?
@@ -40,7 +42,9 @@ struct MessageSelection: Hashable, Sendable {
     static let waitMax = Duration.seconds(60)
 
     /// How long the node really waits. Proxies commonly treat a node as failed after 50 s (HAProxy) or 60 s (nginx).
-    var effectiveWait: Duration? { wait.map { min($0, .seconds(45)) } }
+    static let effectiveWaitMax = Duration.seconds(45)
+
+    var effectiveWait: Duration? { wait.map { min($0, Self.effectiveWaitMax) } }
 
     init(_ query: Query, limitMax: Int, now: Timestamp) throws(Problem) {
         filter = try MessageFilter(query)
@@ -121,7 +125,7 @@ struct MessageSelection: Hashable, Sendable {
     /// Whether the client would miss messages that are no longer kept. One that begins at the start, or with the
     /// newest, does not.
     var missesMessages: Bool {
-        guard order != .descending, case .after(let id) = start else { return false }
+        guard !isOfConsumer, order != .descending, case .after(let id) = start else { return false }
         return id > 0
     }
 

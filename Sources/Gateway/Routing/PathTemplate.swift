@@ -25,11 +25,16 @@ package struct PathTemplate: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The values of the names in `path`; nil if it is another path.
-    func match(_ path: String) -> [String: String]? {
-        let parts = path.split(separator: "/", omittingEmptySubsequences: false)
+    func match(_ path: String) -> [String: String]? { match(Self.split(path)) }
+
+    static func split(_ path: String) -> [Substring] {
+        path.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false).map { Substring($0) }
+    }
+
+    func match(_ parts: [Substring]) -> [String: String]? {
         guard parts.count == segments.count else { return nil }
         var values: [String: String] = [:]
-        for (part, segment) in zip(parts, segments) {
+        for (part, segment) in zip(parts.reversed(), segments.reversed()) {
             switch segment {
             case .literal(let text):
                 guard part == text else { return nil }

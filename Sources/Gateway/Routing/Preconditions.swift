@@ -11,7 +11,8 @@ extension RoutedRequest {
         if let tags = request.header(.ifMatch), tags != "*" || !hasRepresentation {
             throw Problem(.preconditionFailed, "If-Match failed: this resource has no entity tag. Remove the header.")
         }
-        if request.header(.ifNoneMatch) == "*", hasRepresentation {
+        // A PUT of a named resource may create it, so its handler evaluates `*`.
+        if request.header(.ifNoneMatch) == "*", hasRepresentation, request.method != .put || pathValues.isEmpty {
             throw Problem(.preconditionFailed, "If-None-Match: * failed: this resource exists. Remove the header.")
         }
     }

@@ -39,7 +39,8 @@ struct RequestLog: Sendable {
             switch (member.name, member.value) {
             case ("type", .string(let type)): metadata["problem"] = .string(type)
             case ("field", .string(let name)):
-                let isSafe = path != "/messages" || (MessageFields.names + MessageFields.serverNames).contains(name)
+                let hasMessages = path == "/messages" || path == "/" || path.hasSuffix("/ack")
+                let isSafe = !hasMessages || (MessageFields.names + MessageFields.serverNames).contains(name)
                 metadata["field"] = .string(isSafe ? name : "(unknown)")
             case ("parameter", .string(let text)), ("position", .number(let text)):
                 metadata[member.name] = .string(text.excerpt)

@@ -78,13 +78,19 @@ package final class Route: Sendable {
         _ path: String,
         needs requirement: Requirement,
         query parameters: [String] = [],
+        mayLast lasting: [String] = [],
         _ handler: @escaping Handler
     ) -> Route {
-        Route(.post, path, needs: requirement, parameters: parameters, handler)
+        Route(.post, path, needs: requirement, parameters: parameters, lastingParameters: lasting, handler)
     }
 
-    static func put(_ path: String, needs requirement: Requirement, _ handler: @escaping Handler) -> Route {
-        Route(.put, path, needs: requirement, handler)
+    static func put(
+        _ path: String,
+        needs requirement: Requirement,
+        query parameters: [String] = [],
+        _ handler: @escaping Handler
+    ) -> Route {
+        Route(.put, path, needs: requirement, parameters: parameters, handler)
     }
 
     static func delete(

@@ -1,11 +1,17 @@
 import HTTPServer
 import HTTPTypes
 import Logging
+import Messaging
 
 /// Finds the handler for each request, or answers why there is none.
 package struct Router: Sendable {
     package let routes: [Route]
     let authorizer: Authorizer?
+    /// Another protocol, the route of its requests, and the cluster's time.
+    var adapted: (adapter: any ProtocolAdapter, route: Route, now: @Sendable () -> Timestamp)? {
+        didSet { measuredRoutes = routes + (adapted.map { [$0.route] } ?? []) }
+    }
+    private var measuredRoutes: [Route]
     private let hosts: HostPolicy
     private let clusters: ClusterCheck
     private let origins: OriginPolicy
@@ -22,7 +28,7 @@ package struct Router: Sendable {
         logger: Logger,
         cluster: @escaping @Sendable () -> String? = { nil }
     ) {
-        self.routes = routes
+        (self.routes, measuredRoutes) = (routes, routes)
         self.hosts = hosts
         self.authorizer = authorizer
         self.origins = origins
@@ -45,15 +51,31 @@ package struct Router: Sendable {
         }
     }
 
+    private typealias Match = (routes: [Route], pathValues: [String: String])
+
     private func dispatch(_ exchange: any Responder) throws(Problem) {
         let request = exchange.request
-        let found = find(request.path)
+        let found = find(request)
         let method = request.routedMethod
         let route = found?.routes.first { $0.method == method }
+        guard route == nil, let (adapter, adapterRoute, now) = adapted, adapter.recognizes(request) else {
+            return try dispatch(exchange, to: route, found)
+        }
+        guard let exchange = adapter.adapt(exchange, now: now()) else { return }
+        do throws(Problem) {
+            try dispatch(exchange, to: adapterRoute, ([adapterRoute], [:]))
+        } catch {
+            exchange.refuse(error)
+        }
+    }
+
+    private func dispatch(_ exchange: any Responder, to route: Route?, _ found: Match?) throws(Problem) {
+        let request = exchange.request
+        let method = request.routedMethod
         let caller = try caller(of: request, route)
         var exchange = exchange
         if found?.routes.first?.audience != .peers {
-            if request.usesHTTPS { exchange = exchange.showingHTTPS(hasMessages: request.path.hasPrefix("/messages")) }
+            if request.usesHTTPS { exchange = exchange.showingHTTPS(hasMessages: request.returnsUserData) }
             try hosts.check(request)
             if !caller.isAnonymous { exchange = try clusters.check(exchange) }
         }
@@ -87,12 +109,13 @@ package struct Router: Sendable {
                 query: query,
                 caller: caller,
                 siblings: candidates,
-                table: routes
+                table: measuredRoutes
             )
-            if method == .get {
+            if !route.lastingParameters.isEmpty {
                 let wait = try query.duration("wait", atMost: MessageSelection.waitMax)
                 if let wait, wait > .zero { measured.markAsLongPoll() }
-            } else if route.audience == .clients, method != .options {
+            }
+            if route.audience == .clients, method != .get, method != .options {
                 try call.checkWritePreconditions()
             }
             guard let authorizer, authorizer.mustWait(caller, for: route.requirement) else { return run(route, call) }
@@ -114,7 +137,10 @@ package struct Router: Sendable {
     /// Authorizes a request by its head, so that the server never buffers a body for an unauthorized client.
     func admit(_ head: Request) -> Admission {
         let method = head.routedMethod
-        let route = find(head.path)?.routes.first { $0.method == method }
+        let route = find(head)?.routes.first { $0.method == method }
+        if route == nil, let adapter = adapted?.adapter, adapter.recognizes(head) {
+            return adapter.admit(head, by: authorizer)
+        }
         do throws(Problem) {
             let caller = try caller(of: head, route)
             let readsBody = route != nil && method != .get && method != .options
@@ -142,21 +168,37 @@ package struct Router: Sendable {
     package func mayLast(_ target: String, accept: String) -> Bool {
         let path = target.prefix { $0 != "?" }
         guard let route = find(String(path))?.routes.first(where: { !$0.lastingParameters.isEmpty }) else {
-            return false
+            return adapted?.adapter.mayLast(target) ?? false
         }
         let names = target.dropFirst(path.count + 1).split(separator: "&").map { $0.prefix { $0 != "=" } }
         return accept.contains(MediaType.events) || names.contains { route.lastingParameters.contains(String($0)) }
     }
 
-    private func find(_ path: String) -> (routes: [Route], pathValues: [String: String])? {
-        if let routes = literals[path] { return (routes, [:]) }
+    private func find(_ request: Request) -> Match? {
+        if let routes = literals[request.path] { return (routes, [:]) }
+        guard request.target.utf8.contains(UInt8(ascii: "%")) else { return find(request.path) }
+        // A name can contain an encoded slash, so split the path before decoding it.
+        return find(
+            PathTemplate.split(request.encodedPath).map {
+                PercentDecoding.decode($0.utf8, plusIsSpace: false)?[...] ?? $0
+            }
+        )
+    }
+
+    private func find(_ path: String) -> Match? { literals[path].map { ($0, [:]) } ?? find(PathTemplate.split(path)) }
+
+    private func find(_ segments: [Substring]) -> Match? {
         for (template, routes) in templates {
-            if let pathValues = template.match(path) { return (routes, pathValues) }
+            if let pathValues = template.match(segments) { return (routes, pathValues) }
         }
         return nil
     }
 }
 
 extension Request {
+    fileprivate var returnsUserData: Bool {
+        path.hasPrefix("/messages") || path.hasPrefix("/consumers") || path.hasPrefix("/scheduled")
+    }
+
     fileprivate var routedMethod: HTTPRequest.Method { method == .head ? .get : method }
 }

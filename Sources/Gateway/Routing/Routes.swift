@@ -26,7 +26,8 @@ package enum Routes {
                 needs: .receive,
                 query: MessageFilter.parameterNames
                     + [
-                        "after", "since", "before", "order", "limit", "consistency", "min_id", "wait", "follow",
+                        "consumer", "after", "since", "before", "order", "limit", "consistency", "min_id", "wait",
+                        "follow",
                         "positions", "lastEventId", "content", Request.tokenParameter,
                     ],
                 later: ["cursor"],
@@ -64,6 +65,37 @@ package enum Routes {
             .post(PeerPath.snapshot, needs: .peer, peers.handle),
             .post(PeerPath.repair, needs: .peer, peers.handle),
             .post(PeerPath.form, needs: .peer, peers.handle),
+        ] + consumers(clients)
+    }
+
+    private static func consumers(_ clients: ClientHandler) -> [Route] {
+        [
+            .delete("/messages/{id}", needs: .send, query: ["copies"], clients.deleteMessage),
+            .get("/scheduled", needs: .scope(.receive(nil)), query: ["after", "limit"], clients.listScheduled),
+            .delete("/scheduled/{id}", needs: .send, query: ["copies"], clients.cancelScheduled),
+
+            .get(
+                "/consumers",
+                needs: .scope(.receive(nil)),
+                query: ["prefix", "after", "limit"],
+                clients.listConsumers
+            ),
+            .put("/consumers/{name}", needs: .receive, query: ["copies"], clients.setConsumer),
+            .get("/consumers/{name}", needs: .receive, clients.showConsumer),
+            .delete("/consumers/{name}", needs: .receive, query: ["copies"], clients.removeConsumer),
+            .get("/consumers/{name}/open", needs: .receive, query: ["state", "after", "limit"], clients.listOpen),
+            .post(
+                "/consumers/{name}/lease",
+                needs: .receive,
+                query: ["wait", "copies"],
+                mayLast: ["wait"],
+                clients.lease
+            ),
+            .post("/consumers/{name}/ack", needs: .receive, query: ["copies"], clients.acknowledge),
+            .post("/consumers/{name}/nack", needs: .receive, query: ["copies"], clients.reject),
+            .post("/consumers/{name}/extend", needs: .receive, query: ["copies"], clients.extend),
+            .post("/consumers/{name}/seek", needs: .receive, query: ["copies"], clients.seek),
+            .post("/consumers/{name}/redrive", needs: .receive, query: ["copies"], clients.redrive),
         ]
     }
 }

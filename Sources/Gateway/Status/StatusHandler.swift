@@ -3,17 +3,15 @@ import HTTPServer
 /// `/status`, which every node answers at once, always.
 struct StatusHandler: Sendable {
     let configuration: GatewayConfiguration
-    let replica: any ReplicaService
+    let consumers: ConsumerReport
     let lifecycle: Lifecycle
 
     func report(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let uptime = (ContinuousClock.now - lifecycle.startedAt).components.seconds
         let (credentials, version) = (configuration.server.credentials, configuration.version)
-        call.exchange.respond(
-            .json(
-                StatusReport(replica.measuredStatus(), credentials, version: version, uptimeSeconds: Int(uptime))
-            )
-        )
+        var report = StatusReport(consumers.measuredStatus(), credentials, version: version, uptimeSeconds: Int(uptime))
+        report.consumers = consumers.summary
+        call.exchange.respond(.json(report))
     }
 }

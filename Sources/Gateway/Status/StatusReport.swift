@@ -22,6 +22,7 @@ package struct StatusReport: Encodable, Sendable {
     @OrNull package var lastId: UInt64?
     package var messages: UInt64
     package var idempotencyKeys: Keys
+    package var consumers = ConsumerSummary()
     package var degraded: Bool
     package var members: [Member]
     package var clock: Clock

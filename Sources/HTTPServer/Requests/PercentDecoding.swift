@@ -13,7 +13,7 @@ package enum PercentDecoding {
     }
 
     /// The decoded text; nil for an invalid escape, a NUL, or bytes that are not UTF-8.
-    static func decode(_ bytes: some Collection<UInt8>, plusIsSpace: Bool) -> String? {
+    package static func decode(_ bytes: some Collection<UInt8>, plusIsSpace: Bool) -> String? {
         var decoded: [UInt8] = []
         decoded.reserveCapacity(bytes.count)
         var iterator = bytes.makeIterator()

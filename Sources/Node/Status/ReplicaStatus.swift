@@ -34,6 +34,7 @@ package struct ReplicaStatus: Sendable {
         package enum Name: String, CaseIterable, Sendable {
             case certificateExpiring = "certificate-expiring"
             case clockOff = "clock-off"
+            case consumerStuck = "consumer-stuck"
             case credentialsUnreadable = "credentials-unreadable"
             case degraded
             case differentMembers = "different-members"
@@ -52,6 +53,7 @@ package struct ReplicaStatus: Sendable {
             case promotedApart = "promoted-apart"
             case repairing
             case secretDiffers = "secret-differs"
+            case stateFull = "state-full"
         }
 
         package var name: Name

@@ -162,6 +162,7 @@ struct Serve: AsyncParsableCommand {
             batchMax: limits.maxBatch
         )
         (gateway.subjectLimits.rate, gateway.subjectLimits.streams) = (limits.rate, limits.streamsPerSubject)
+        gateway.pushOrigins = Set(node.pushTo)
         return gateway
     }
 }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Gateway
 import Raft
 
 /// A node's name, its addresses, and its cluster.
@@ -111,6 +112,18 @@ struct NodeOptions: ParsableArguments {
         transform: WebOrigin.text(parsing:)
     )
     var corsOrigin: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            Allow consumers to push to this origin, such as https://hooks.example.com; repeatable. Use the same list \
+            on all nodes. (default: none)
+            """,
+            valueName: "url"
+        ),
+        transform: PushOrigin.init(parsing:)
+    )
+    var pushTo: [PushOrigin] = []
 
     private static let usualAddress = SocketAddress(host: "localhost", port: 12345)
 

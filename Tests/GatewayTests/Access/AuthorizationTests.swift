@@ -50,9 +50,11 @@ final class AuthorizationTests: SecuredTestCase {
             return Set(admitted.filter { $0.requirement != .nothing }.map { "\($0.method) \($0.path)" })
         }
         // The handlers check the scopes of these.
-        let reads: Set = ["GET /messages", "GET /messages/{id}"]
-        XCTAssertEqual(routes(.tls, try user("bob")), reads.union(["POST /messages"]))
-        XCTAssertEqual(routes(.peer, try user("bob") + [.forwardedBy: "b"]), reads.union(["POST /messages"]))
+        let consumers = router.routes.map { "\($0.method) \($0.path)" }.filter { $0.contains("/consumers/{name}") }
+        let reads = Set(consumers + ["GET /messages", "GET /messages/{id}"])
+        let writes = ["POST /messages", "DELETE /messages/{id}", "DELETE /scheduled/{id}"]
+        XCTAssertEqual(routes(.tls, try user("bob")), reads.union(writes))
+        XCTAssertEqual(routes(.peer, try user("bob") + [.forwardedBy: "b"]), reads.union(writes))
         XCTAssertEqual(routes(.tls, try staff(.revoke)), reads.union(["POST /revocations"]))
         let status = ["GET /status", "GET /members"]
         XCTAssertEqual(routes(.tls, try staff(.status)), reads.union(status + ["GET /metrics", "GET /retention"]))

@@ -133,6 +133,12 @@ class GatewayTestCase: XCTestCase {
         return exchange
     }
 
+    func eventually(file: StaticString = #filePath, line: UInt = #line, _ condition: () -> Bool) {
+        let deadline = ContinuousClock.now + .seconds(30)
+        while !condition(), .now < deadline { usleep(1000) }
+        XCTAssertTrue(condition(), file: file, line: line)
+    }
+
     /// Checks a problem's form and what it is.
     func assertProblem(
         _ reply: Reply,

@@ -48,6 +48,7 @@ package final class FakeReplica: ReplicaService {
         package var page: QueryResult?
         package var peerResponse = PeerHTTPResponse.answer(Array("{}".utf8), sender: "b")
 
+        package var consumers = FakeConsumers()
         package var proposals: [Proposal] = []
         package var awaited: [NodeID?] = []
         package var transfers: [NodeID?] = []

@@ -2,7 +2,7 @@ import HTTPTypes
 
 /// Authentication, authorization and limits.
 extension ProblemType {
-    static let tokenMissing = ProblemType(
+    package static let tokenMissing = ProblemType(
         "token-missing",
         .unauthorized,
         "Token required",
@@ -20,7 +20,7 @@ extension ProblemType {
             + "with the text that `tandem token key ISSUER` prints. Keys change when the secret is rotated."
     )
 
-    static let tokenExpired = ProblemType(
+    package static let tokenExpired = ProblemType(
         "token-expired",
         .unauthorized,
         "Token expired",
@@ -36,7 +36,7 @@ extension ProblemType {
         remedy: "Get a new token. A revoked issuer needs a new name and key. `GET /revocations` lists the revocations."
     )
 
-    static let tlsRequired = ProblemType(
+    package static let tlsRequired = ProblemType(
         "tls-required",
         .forbidden,
         "TLS required",

@@ -113,7 +113,11 @@ final class RouteAccessTests: SecuredClusterTestCase {
             if path == "/messages" { forms.append(("\(path)?access_token=\(token)", [:])) }
         }
         var expected = Self.peerPaths.contains(path) ? "peers-only" : problem
-        if operation.name == "GET /messages/{id}", problem == "scope-missing" { expected = "no-such-message" }
+        if problem == "scope-missing" {
+            if ["/messages/{id}", "/scheduled/{id}"].contains(operation.path) { expected = "no-such-message" }
+            // ConsumerAccessTests sends valid bodies to these routes.
+            if path.hasPrefix("/consumers/") { return }
+        }
         for (target, headers) in forms {
             let reply = try await request(api, method, target, headers)
             let label = "\(api.url): \(operation.name) as \(problem)"

@@ -1,0 +1,107 @@
+import Consumers
+import HTTPServer
+import HTTPTypes
+import Messaging
+import Node
+import Security
+
+/// Scheduled delivery, and the deletion of scheduled and stored messages.
+extension ClientHandler {
+    /// Handles a `POST /messages` whose messages have `deliver`.
+    func schedule(_ reply: SendResponse, key: IdempotencyKey?, for call: RoutedRequest) throws(Problem) {
+        let now = replica.time
+        for draft in reply.body.drafts {
+            guard case .at(let end) = draft.expires, let deliver = draft.deliver else { continue }
+            // A retry must still be replayed, although its delay would now end later.
+            if key != nil, case .after = deliver { continue }
+            guard end > deliver.moment(since: now) else { throw .invalidField("expires", "must be later than deliver") }
+        }
+        try begin(call, isRepeatable: key != nil) { step in
+            step.schedule(reply.body.drafts, key: key) { scheduled, copies, isReplay in
+                guard !isReplay || scheduled.elementsEqual(reply.body.drafts, by: { $0.isStored(from: $1) }) else {
+                    throw Problem(
+                        .keyReused,
+                        "This Idempotency-Key was already used for other messages. Use a new key."
+                    )
+                }
+                step.respond {
+                    var json: [UInt8] = []
+                    json.appendArray(scheduled) { json, entry in json.appendObject { $0.add(entry) } }
+                    var response = Response.json(
+                        text: reply.body.isBatch ? json : Array(json.dropFirst().dropLast()),
+                        status: .accepted
+                    )
+                    if isReplay { response.headers[.idempotencyReplayed] = "true" }
+                    return response.stored(copies: copies)
+                }
+            }
+        }
+    }
+
+    func listScheduled(_ call: RoutedRequest) throws(Problem) {
+        let (after, limit) = (try call.afterNumber(), try pageLimit(call))
+        try readConsumers(call) { [self] step, snapshot in
+            step.reserve(MessageQuery.usualBytesMax, in: configuration.server.memory, for: .responses) { reservation in
+                var (page, bytes, more) = ([ScheduledDraft](), 0, false)
+                for entry in snapshot.scheduled(after: after) {
+                    more = page.count == limit || bytes >= MessageQuery.usualBytesMax
+                    if more { break }
+                    page.append(entry)
+                    bytes += entry.draft.contentBytes
+                }
+                let response = call.page(after: "\(page.last?.number ?? after)", more: more) { json in
+                    json.add("scheduled", objects: page) { json, entry in
+                        json.add(entry)
+                        json.append(jsonKey: "message")
+                        json.append(json: entry.submitted, embeddingJSON: true)
+                    }
+                }
+                step.respond { response.holding(reservation) }
+            }
+        }
+    }
+
+    func cancelScheduled(_ call: RoutedRequest) throws(Problem) {
+        let number = try call.messageID()
+        try readConsumers(call) { step, snapshot in
+            guard let sender = snapshot.scheduled(number: number)?.draft.sender,
+                call.caller.has(.send(ExactText(sender)))
+            else {
+                throw Problem(ConsumerError.noSuchMessage)
+            }
+            step.perform(.cancelScheduled(number), then: step.respond(with:copies:))
+        }
+    }
+
+    func deleteMessage(_ call: RoutedRequest) throws(Problem) {
+        let id = try call.messageID()
+        let missing = Problem(.noSuchMessage, "Message \(id) does not exist.")
+        try readConsumers(call) { step, snapshot in
+            guard id <= snapshot.log.applied else { throw missing }
+            step.replica.message(id: id) { result in
+                step.run {
+                    let sender: String? =
+                        if case .failure(.expired(let sender, _)) = result { sender } else { try result.get()?.sender }
+                    guard let sender, call.caller.has(.send(ExactText(sender))) else { throw missing }
+                    step.perform(.deleteMessage(id), then: step.respond(with:copies:))
+                }
+            }
+        }
+    }
+}
+
+extension ScheduledDraft {
+    /// The draft without the fields that describe its schedule.
+    fileprivate var submitted: Draft {
+        var draft = draft
+        (draft.scheduled, draft.deliver) = (nil, nil)
+        return draft
+    }
+
+    fileprivate func isStored(from other: Draft) -> Bool {
+        if case .at(let time) = other.deliver, time > due { return false }
+        var draft = submitted
+        draft.deliver = other.deliver
+        return draft == other
+    }
+}

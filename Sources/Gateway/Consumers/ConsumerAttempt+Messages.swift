@@ -1,0 +1,149 @@
+package import Consumers
+package import HTTPServer
+import HTTPTypes
+package import Messaging
+import Node
+import Raft
+import Replica
+import Security
+
+/// The steps that move messages, and so must respect the memory limits.
+extension ConsumerAttempt {
+    /// Leases messages and responds with them. A client that disconnects while it waits gets no lease.
+    ///
+    /// - Parameter wait: counts from the arrival of the request.
+    package func lease(
+        from name: ExactText,
+        max count: Int,
+        for duration: Duration?,
+        wait: Duration,
+        render: @escaping @Sendable ([LeasedMessage]) -> Response
+    ) {
+        // A lease whose response finds no memory would use up an attempt, so wait while memory is short.
+        reserve(1, in: handler.configuration.server.memory, for: .responses) { _ in
+            let waiter = ForwardedRequest(to: handler.relay.forwarder.node)
+            pending.exchange.onHangUp { waiter.abort() }
+            guard !waiter.isGivenUp else { return }
+            let operation = ConsumerOperation.lease(
+                max: count,
+                duration: duration,
+                wait: max(.zero, pending.begun + wait - .now)
+            )
+            let id = perform(.consumer(name, operation, recipients: caller.recipients)) { result, copies in
+                guard case .leased(let deliveries) = result else { preconditionFailure("a lease returns deliveries") }
+                deliver(deliveries) { render($0).stored(copies: copies) }
+            }
+            waiter.begun { [replica] in replica.cancelLease(id) }
+        }
+    }
+
+    private func deliver(
+        _ deliveries: [LeasedMessage],
+        granted: MemoryReservation? = nil,
+        render: @escaping @Sendable ([LeasedMessage]) -> Response
+    ) {
+        let (size, memory) = (deliveries.map(\.message).approximateBytes, handler.configuration.server.memory)
+        guard size > MemoryBudget.exemptBytesMax else { return respond { render(deliveries) } }
+        if let reservation = granted ?? memory.reserve(size, for: .responses) {
+            return respond { render(deliveries).holding(reservation) }
+        }
+        // Keep only the leases while waiting, and read the messages again.
+        let leases = deliveries.map { delivery in
+            var empty = delivery
+            empty.message = Message(
+                id: delivery.lease.id,
+                sender: "",
+                recipient: "",
+                content: "",
+                hlc: delivery.lease.stamp
+            )
+            return empty
+        }
+        memory.reserve(size, for: .responses, within: handler.configuration.server.memoryWait) { reservation in
+            guard let reservation else { return pending.refuse(.timedOut) }
+            messages(leases.map(\.lease.id)) { messages in
+                var restored: [LeasedMessage] = []
+                for case (var delivery, let message?) in zip(leases, messages) {
+                    delivery.message = message
+                    restored.append(delivery)
+                }
+                deliver(restored, granted: reservation, render: render)
+            }
+        }
+    }
+
+    /// Stores messages, or schedules all of them if any has `deliver`. `next` gets their ids or schedule numbers.
+    ///
+    /// A replay is not compared with the stored messages, so the request's idempotency key must depend on its body.
+    package func store(_ drafts: [Draft], then next: @escaping @Sendable ([UInt64]) throws -> Void) throws(Problem) {
+        if let problem = drafts.lazy.compactMap(caller.denial).first { throw problem }
+        let key = try IdempotencyKey.read(from: request, scope: caller.token?.owner ?? "")
+        guard drafts.allSatisfy({ $0.deliver == nil }) else {
+            return schedule(drafts, key: key) { scheduled, _, _ in try next(scheduled.map(\.number)) }
+        }
+        let payloads = Command.unstampedPayloads(of: drafts, key: key)
+        admit(drafts) { admission in
+            replica.propose(payloads, key: key, isRepetition: false, copies: copies, hold: pending.hold) { outcome in
+                admission?.correct(to: 0)
+                switch outcome {
+                case .committed(let ids, _, _), .repeated(let ids, _): run { try next(Array(ids)) }
+                case .notAccepted(let reason): handler.relay.settle(pending, after: reason)
+                }
+            }
+        }
+    }
+
+    func schedule(
+        _ drafts: [Draft],
+        key: IdempotencyKey?,
+        then next: @escaping @Sendable ([ScheduledDraft], _ copies: Int, _ isReplay: Bool) throws -> Void
+    ) {
+        admit(drafts) { admission in
+            perform(.schedule(drafts.map { ($0, $0.deliver ?? .after(.zero)) }), key: key) { result, copies in
+                admission?.correct(to: 0)
+                if case .scheduled(let scheduled) = result { return try next(scheduled, copies, false) }
+                guard case .repeated(let numbers) = result else { preconditionFailure("a schedule is new or repeated") }
+                replica.schedules(numbers) { result in
+                    // The drafts are stored, so the error must not say otherwise.
+                    guard case .success(let scheduled) = result else { return pending.refuse(.timedOut) }
+                    run { try next(scheduled, copies, true) }
+                }
+            }
+        }
+    }
+
+    /// Waits until large messages fit into the primary's window for proposals.
+    func admit(_ drafts: [Draft], then next: @escaping @Sendable (MemoryReservation?) -> Void) {
+        let bytes = drafts.reduce(0) { $0 + $1.contentBytes }
+        guard bytes > MemoryBudget.exemptBytesMax, replica.status.role == .leader else { return next(nil) }
+        reserve(bytes, in: handler.proposalWindow, for: .requests, then: next)
+    }
+
+    func reserve(
+        _ bytes: Int,
+        in budget: MemoryBudget,
+        for use: MemoryBudget.Use,
+        then next: @escaping @Sendable (MemoryReservation) -> Void
+    ) {
+        if let reservation = budget.reserve(bytes, for: use) { return next(reservation) }
+        budget.reserve(bytes, for: use, within: (pending.answerBy - .now) / 2) { reservation in
+            guard let reservation else { return pending.refuse(Problem(Refusal.overloaded)) }
+            next(reservation)
+        }
+    }
+}
+
+extension Response {
+    func stored(copies: Int) -> Response {
+        var response = self
+        if copies > 0 { response.headers[.durability] = "fsync; copies=\(copies)" }
+        return response
+    }
+
+    func holding(_ reservation: MemoryReservation) -> Response {
+        var response = self
+        reservation.correct(to: body.count)
+        response.reservation = reservation
+        return response
+    }
+}

@@ -1,0 +1,172 @@
+package import Consumers
+package import HTTPServer
+import HTTPTypes
+package import Messaging
+import Node
+package import Raft
+import Replica
+import Synchronization
+
+/// One attempt at a request about consumers, shared by the native API and protocol adapters.
+///
+/// Each step calls its continuation on success. Otherwise it responds with the error, or forwards the whole request to
+/// the primary. An error that a continuation throws becomes the response.
+package struct ConsumerAttempt: Sendable {
+    let handler: ClientHandler
+    let pending: PendingRequest
+    package let caller: Caller
+    let copies: Int
+    /// How long the request may wait for messages, from its arrival.
+    package let wait: Duration
+
+    var replica: any ReplicaService { handler.replica }
+    package var request: Request { pending.exchange.request }
+    package var now: Timestamp { replica.time }
+    package var cluster: ClusterID? { replica.status.clusterID }
+    package var contentBytesMax: Int { handler.configuration.contentBytesMax }
+
+    package func respond(_ render: @escaping @Sendable () -> Response) { pending.exchange.respond(with: render) }
+
+    func run(_ step: () throws -> Void) {
+        do {
+            try step()
+        } catch let error as any ResponseError {
+            // The error may be the result of an earlier attempt that succeeded.
+            pending.isInDoubt ? pending.refuse(.timedOut) : respond { error.response(to: request) }
+        } catch {
+            handler.refuse(pending.exchange, error as? ReadFailure ?? .storage("\(error)"))
+        }
+    }
+
+    package func onPrimary(_ next: @escaping @Sendable () throws -> Void) {
+        handler.relay.onPrimary(pending) { run(next) }
+    }
+
+    /// Gets the consumer state after a read barrier.
+    package func read(_ next: @escaping @Sendable (ConsumerSnapshot) throws -> Void) {
+        replica.read(hold: pending.hold) { outcome in
+            if case .notAccepted(let reason) = outcome { return handler.relay.settle(pending, after: reason) }
+            readStale(next)
+        }
+    }
+
+    func readStale(_ next: @escaping @Sendable (ConsumerSnapshot) throws -> Void) {
+        replica.consumerSnapshot { snapshot in
+            guard let snapshot else { return handler.relay.settle(pending, after: .forming) }
+            run {
+                try handler.requireSameHistory()
+                try next(snapshot)
+            }
+        }
+    }
+
+    /// Gets a consumer's settings on the primary. This avoids the read barrier unless settings have just changed.
+    package func settings(of name: ExactText, _ next: @escaping @Sendable (ConsumerSettings?) throws -> Void) {
+        guard !handler.activity.hasRecentChange, let consumer = replica.recentConsumers[name] else {
+            return read { try next($0[name]?.settings) }
+        }
+        run { try next(consumer.settings) }
+    }
+
+    package func countUnread(
+        of consumer: Consumer,
+        in snapshot: ConsumerSnapshot,
+        _ next: @escaping @Sendable (Int) -> Void
+    ) {
+        let query = MessageQuery(
+            consumer.settings.messageFilter,
+            after: consumer.after,
+            through: snapshot.log.applied,
+            limit: 100_000
+        )
+        replica.count(query) { result in run { next(try result.get()) } }
+    }
+
+    /// Reads messages in order until they fill a page. `next` gets nil for those that are deleted or expired.
+    func messages(
+        _ ids: [UInt64],
+        found: [Message?] = [],
+        bytes: Int = 0,
+        _ next: @escaping @Sendable ([Message?]) -> Void
+    ) {
+        guard found.count < ids.count, bytes < MessageQuery.usualBytesMax else { return next(found) }
+        replica.message(id: ids[found.count]) { result in
+            run {
+                let message: Message? = if case .failure(.expired) = result { nil } else { try result.get() }
+                messages(ids, found: found + [message], bytes: bytes + (message?.contentBytes ?? 0), next)
+            }
+        }
+    }
+
+    /// Continuations run on the replica's thread, so they must be quick.
+    @discardableResult
+    package func perform(
+        _ change: ConsumerRequest,
+        key: IdempotencyKey? = nil,
+        then next: @escaping @Sendable (ConsumerResult, _ copies: Int) throws -> Void,
+        otherwise recover: @escaping @Sendable (ConsumerError) throws -> Void = { throw Problem($0) }
+    ) -> UInt64 {
+        replica.perform(change, key: key, copies: copies, hold: pending.hold) { outcome in
+            handler.activity.record(change, outcome)
+            switch outcome {
+            case .success(let result, let copies): run { try next(result, copies) }
+            case .failure(let error): run { try recover(error) }
+            case .notAccepted(let reason): handler.relay.settle(pending, after: reason)
+            }
+        }
+    }
+
+    /// Atomically replaces a consumer's settings, or creates it, if the caller's scopes allow the change.
+    package func update(
+        _ name: ExactText,
+        start: ConsumerOperation.Position,
+        _ change: @escaping @Sendable (ConsumerSettings?) throws -> ConsumerSettings,
+        then next: @escaping @Sendable (ConsumerResult, _ copies: Int) throws -> Void
+    ) {
+        let rejection = Mutex<(any Error)?>(nil)
+        let operation = ConsumerOperation.set(start: start) { current in
+            rejection.withLock { $0 = nil }
+            do {
+                let settings = try change(current)
+                try caller.requireChange(of: name, from: current, to: settings)
+                return .success(settings)
+            } catch {
+                rejection.withLock { $0 = error }
+                return .failure(.noSuchConsumer)
+            }
+        }
+        perform(.consumer(name, operation), then: next) { error in throw rejection.withLock { $0 } ?? Problem(error) }
+    }
+}
+
+extension ClientHandler {
+    /// Calls `attempt`, and again whenever the primary may have changed.
+    ///
+    /// - Parameter isRepeatable: whether the request may be forwarded again after its outcome became unknown.
+    func begin(
+        _ call: RoutedRequest,
+        isRepeatable: Bool = false,
+        alwaysForwards: Bool = false,
+        attempt: @escaping @Sendable (ConsumerAttempt) throws -> Void
+    ) throws(Problem) {
+        let isRead = [.get, .head].contains(call.exchange.request.method)
+        let copies = isRead ? 1 : try copies(call.query)
+        let wait = min(
+            try call.query.duration("wait", atMost: MessageSelection.waitMax) ?? .zero,
+            MessageSelection.effectiveWaitMax
+        )
+        let guarded = isRead || wait > .zero ? try authorizer?.guardRead(call, staysOpen: wait > .zero) : nil
+        var pending = PendingRequest(guarded ?? call.exchange, configuration: configuration, wait: wait) { [self] in
+            let step = ConsumerAttempt(handler: self, pending: $0, caller: call.caller, copies: copies, wait: wait)
+            step.run { try attempt(step) }
+        }
+        (pending.isIdempotent, pending.alwaysForwards) = (isRead || isRepeatable, alwaysForwards)
+        guard isRead || !lifecycle.isStopping else { return relay.settle(pending, after: .stopping) }
+        park(pending.exchange, longer: wait)
+        pending.attempt(pending)
+    }
+}
+
+extension ConsumerSettings {
+    var messageFilter: MessageFilter { MessageFilter(recipient: recipient?.text, sender: sender?.text) }
+}

@@ -1,0 +1,118 @@
+import Consumers
+import GatewayTestSupport
+import HTTPClient
+import HTTPServer
+import HTTPTypes
+import Messaging
+import Node
+import OpenAPITestSupport
+import Replica
+import XCTest
+
+@testable import Gateway
+
+/// How to get each status of the routes for consumers, scheduled messages and deletion.
+extension StatusContractTests {
+    private static let time = Timestamp(millisecondsSinceEpoch: 1_800_000_000_000)
+    private static let scheduled = Schedule(Draft(sender: "alice", recipient: "bob", content: "later"), due: time)
+
+    static func schedule(_ node: ContractNode) throws -> Reply {
+        node.replica.update {
+            $0.consumers.outcomes = [.success(.scheduled([scheduled.decoded(number: 1)]), copies: 2)]
+        }
+        return try node.ask(.post, "/messages?sender=alice&recipient=bob&deliver=1m", [:], Array("later".utf8))
+    }
+
+    func consumerWays(_ operation: OpenAPI.Operation) throws -> [String: Way] {
+        let request = try ConsumerProbe(operation)
+        var ways = refusals(Self.anywhere).merging([
+            "400": request.way(query: "?luck=1"), "406": request.way(headers: [.accept: "text/html"]),
+            "307": request.following(.redirect), "421": request.following(.reject), "504": request.following(.forward),
+        ]) { $1 }
+        if operation.path.contains("{") { ways["404"] = request.way(.failure(.noSuchConsumer), exists: false) }
+        if ["GET /consumers/{name}", "GET /consumers/{name}/open", "DELETE /messages/{id}"].contains(operation.name) {
+            ways["500"] = request.way(prepare: { $0.replica.update { $0.readFailure = .storage("corrupt") } })
+        }
+        guard request.method != .get else { return ways.merging(["200": request.way(nil)]) { $1 } }
+        (ways["422"], ways["507"]) = (request.way(query: "?copies=9"), request.way(.failure(.stateFull)))
+        if request.method != .delete {
+            ways["411"] = refusals([.lengthRequired])["411"]
+            ways["415"] = request.way(headers: [.contentType: "text/xml"])
+        }
+        return try ways.merging(results(of: operation, request)) { $1 }
+    }
+
+    private func results(of operation: OpenAPI.Operation, _ request: ConsumerProbe) throws -> [String: Way] {
+        func succeed(_ result: ConsumerResult, body: String? = nil) -> Way {
+            request.way(.success(result, copies: 2), body: body)
+        }
+        let message = Message(id: 1, sender: "alice", recipient: "bob", content: "hello", hlc: .zero)
+        let lost = request.way(.failure(.leaseLost([Lease(id: 1, stamp: .zero)])))
+        switch operation.object["operationId"] as? String {
+        case "setConsumer":
+            let node = ContractNode()
+            ConsumerProbe.populate(node)
+            let consumer = try XCTUnwrap(node.replica.recentConsumers["1"])
+            return [
+                "200": succeed(.consumer(consumer, isNew: false)), "201": succeed(.consumer(consumer, isNew: true)),
+                "409": request.way(.failure(.consumerDiffers(consumer.settings))),
+            ]
+        case "lease": return ["200": request.way(.leased(message))]
+        case "acknowledge":
+            let body = #"{"leases":["1-1"],"send":[{"sender":"a","recipient":"b","content":"c"}]}"#
+            return ["201": succeed(.sent(ids: 2...2, stamps: [.zero]), body: body), "204": succeed(.done), "409": lost]
+        case "reject": return ["204": succeed(.done), "409": lost]
+        case "extend": return ["200": succeed(.extended(until: Self.time)), "409": lost]
+        case "redrive": return ["200": succeed(.count(1))]
+        default: return ["204": succeed(.done)]
+        }
+    }
+
+    /// Sends the documented example of an operation.
+    private struct ConsumerProbe {
+        let method: HTTPRequest.Method
+        let path: String
+        let example: [UInt8]
+
+        init(_ operation: OpenAPI.Operation) throws {
+            method = try XCTUnwrap(HTTPRequest.Method(operation.method))
+            path = operation.path.replacing(/{\w+}/, with: "1")
+            let keys = ["requestBody", "content", "application/json", "example"]
+            let value = keys.reduce(operation.object as Any?) { ($0 as? OpenAPI.Object)?[$1] }
+            example = try value.map { Array(try JSONSerialization.data(withJSONObject: $0)) } ?? []
+        }
+
+        static func populate(_ node: ContractNode) {
+            node.replica.store("hello")
+            node.replica.update { state in
+                state.consumers.apply(.create("1", ConsumerSettings(recipient: "bob")))
+                state.consumers.addDeadLetter(1, to: "1")
+                state.consumers.apply(.schedule(scheduled))
+            }
+        }
+
+        func way(
+            _ outcome: ConsumerOutcome? = nil,
+            query: String = "",
+            headers: HTTPFields = [:],
+            body: String? = nil,
+            exists: Bool = true,
+            prepare: @escaping (ContractNode) -> Void = { _ in }
+        ) -> Way {
+            { node in
+                if exists { Self.populate(node) }
+                if let outcome { node.replica.update { $0.consumers.outcomes = [outcome] } }
+                prepare(node)
+                return try node.ask(method, path + query, headers, body.map { Array($0.utf8) } ?? example)
+            }
+        }
+
+        func following(_ mode: GatewayConfiguration.NotPrimaryMode) -> Way {
+            way(.notAccepted(.notPrimary(primary))) { node in
+                node.configuration.notPrimaryMode = mode
+                node.replica.update { $0.readOutcomes = [.notAccepted(.notPrimary(primary))] }
+                node.sender.answer(.failed(.timedOut, mayHaveBeenReceived: true))
+            }
+        }
+    }
+}
