@@ -102,6 +102,14 @@ let package = Package(
             ],
             swiftSettings: rules
         ),
+        .target(
+            name: "SQS",
+            dependencies: [
+                "Coding", "Consumers", "Gateway", "HTTPClient", "HTTPServer", "Messaging", "Raft", "Security",
+                httpTypes,
+            ],
+            swiftSettings: rules
+        ),
         .target(name: "TandemAPI", dependencies: ["Messaging"], swiftSettings: rules),
         .target(
             name: "TandemClient",
@@ -118,7 +126,7 @@ let package = Package(
             name: "tandem",
             dependencies: [
                 "CAllocator", "Coding", "Gateway", "HTTPClient", "HTTPServer", "MessageIndex", "Messaging", "Node",
-                "Raft", "Security", "Storage", "TandemAPI", "TandemClient", "Threads", argumentParser, httpTypes,
+                "Raft", "SQS", "Security", "Storage", "TandemAPI", "TandemClient", "Threads", argumentParser, httpTypes,
                 logging,
             ],
             swiftSettings: rules

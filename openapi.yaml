@@ -2508,22 +2508,6 @@ components:
       required: [deliveries]
       properties:
         deliveries: { type: array, items: { $ref: '#/components/schemas/Delivery' } }
-    DeliveredMessage:
-      type: object
-      description: A `Message` whose JSON content is embedded as a value.
-      additionalProperties: false
-      required: [id, sender, recipient, content, timestamp, hlc]
-      properties:
-        id: { type: integer, format: int64, minimum: 1 }
-        sender: { $ref: '#/components/schemas/Party' }
-        recipient: { $ref: '#/components/schemas/Party' }
-        content: { description: A string or another JSON value. }
-        contentType: { type: string }
-        attributes: { type: object, additionalProperties: { type: string } }
-        scheduled: { type: integer, format: int64 }
-        timestamp: { type: string, format: date-time }
-        hlc: { type: string }
-        expires: { type: string, format: date-time }
     Delivery:
       type: object
       additionalProperties: false
@@ -2532,7 +2516,7 @@ components:
         lease: { type: string, description: 'An opaque value for ack, nack and extend.' }
         attempt: { type: integer, minimum: 1 }
         until: { type: string, format: date-time }
-        message: { $ref: '#/components/schemas/DeliveredMessage' }
+        message: { $ref: '#/components/schemas/EmbeddedMessage' }
     AckRequest:
       type: object
       additionalProperties: false
@@ -2599,7 +2583,7 @@ components:
         attempt: { type: integer, format: int64, minimum: 0 }
         until: { type: [string, 'null'], format: date-time, description: The end of the lease or the backoff. }
         reason: { type: [string, 'null'], description: Why the last attempt failed. }
-        message: { $ref: '#/components/schemas/DeliveredMessage' }
+        message: { $ref: '#/components/schemas/EmbeddedMessage' }
     OpenList:
       type: object
       additionalProperties: false

@@ -10,6 +10,10 @@ int cgnutls_sha256(const uint8_t *bytes, size_t count, uint8_t *digest) {
   return gnutls_hash_fast(GNUTLS_DIG_SHA256, bytes, count, digest);
 }
 
+int cgnutls_md5(const uint8_t *bytes, size_t count, uint8_t *digest) {
+  return gnutls_hash_fast(GNUTLS_DIG_MD5, bytes, count, digest);
+}
+
 int cgnutls_hmac_sha256(const uint8_t *key, size_t key_count, const uint8_t *bytes, size_t count, uint8_t *digest) {
   return gnutls_hmac_fast(GNUTLS_MAC_SHA256, key, key_count, bytes, count, digest);
 }

@@ -6,6 +6,9 @@ package enum Crypto {
         output(Int(CGNUTLS_DIGEST_BYTES)) { cgnutls_sha256(bytes, bytes.count, $0) }
     }
 
+    /// Only for the checksums of the SQS protocol.
+    package static func md5(_ bytes: [UInt8]) -> [UInt8] { output(16) { cgnutls_md5(bytes, bytes.count, $0) } }
+
     /// HMAC-SHA256.
     package static func hmac(_ bytes: [UInt8], key: [UInt8]) -> [UInt8] {
         output(Int(CGNUTLS_DIGEST_BYTES)) { cgnutls_hmac_sha256(key, key.count, bytes, bytes.count, $0) }

@@ -12,6 +12,7 @@ import sys
 import tempfile
 import time
 
+import sqs
 from cost import counts
 from growth import Growth
 from loads import Programs
@@ -55,7 +56,9 @@ def main():
     cost = kinds.add_parser("cost", help="instructions and allocations per message, counted with valgrind")
     cost.add_argument("row", nargs="*", help='rows that contain one of these texts, such as "batches" (all)')
     cost.add_argument("--top", type=int, default=0, help="also list this many of the most expensive functions (0)")
-    for kind in (peers, growth, reads, security):
+    compatible = kinds.add_parser("sqs", help="send, receive and delete through the SQS API and the native one")
+    compatible.add_argument("--rounds", type=int, default=5, help="the figures are medians of so many rounds (5)")
+    for kind in (peers, growth, reads, security, compatible):
         kind.add_argument("--seconds", type=int, default=5, help="how long each measurement takes (5)")
     options = parser.parse_args()
 
@@ -64,6 +67,8 @@ def main():
     with tempfile.TemporaryDirectory(prefix="tandem-benchmark-") as folder:
         if options.kind == "peers":
             lines = Peers(Programs(folder), options.seconds).table(options.row, options.rounds)
+        elif options.kind == "sqs":
+            lines = sqs.comparison(options.seconds, options.rounds)
         elif options.kind == "security":
             lines = comparison(options.seconds, options.rounds)
         elif options.kind == "reads":

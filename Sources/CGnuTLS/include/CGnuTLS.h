@@ -16,6 +16,8 @@ const char *cgnutls_error_text(int code);
 #define CGNUTLS_DIGEST_BYTES 32
 int cgnutls_sha256(const uint8_t *bytes, size_t count, uint8_t *digest);
 int cgnutls_hmac_sha256(const uint8_t *key, size_t key_count, const uint8_t *bytes, size_t count, uint8_t *digest);
+/* Writes 16 bytes. */
+int cgnutls_md5(const uint8_t *bytes, size_t count, uint8_t *digest);
 /* Compares in constant time. */
 bool cgnutls_equal(const uint8_t *first, const uint8_t *second, size_t count);
 int cgnutls_random(uint8_t *bytes, size_t count);

@@ -8,11 +8,14 @@ package enum JWT {
 
     package static func sign(_ claims: TokenClaims, with secret: Secret) throws(TokenError) -> String {
         try claims.validate()
-        let content = base64URL(Array(#"{"alg":"HS256","typ":"JWT"}"#.utf8)) + "." + base64URL(claims.json)
-        let token =
-            content + "." + base64URL(signature(of: Array(content.utf8), issuer: claims.issuer, by: secret.signer))
+        let token = sign(payload: base64URL(claims.json), issuer: claims.issuer, by: secret.signer)
         guard token.utf8.count <= bytesMax else { throw tooLong }
         return token
+    }
+
+    static func sign(payload: String, issuer: String, by generation: Secret.Generation) -> String {
+        let content = base64URL(Array(#"{"alg":"HS256","typ":"JWT"}"#.utf8)) + "." + payload
+        return content + "." + base64URL(signature(of: Array(content.utf8), issuer: issuer, by: generation))
     }
 
     /// Checks the syntax and the signature. `TokenVerifier` also checks the time.

@@ -6,6 +6,7 @@ import HTTPServer
 import Logging
 import Node
 import Raft
+import SQS
 import Security
 import Storage
 
@@ -75,6 +76,7 @@ struct Serve: AsyncParsableCommand {
         var configuration = serverConfiguration
         configuration.replica.credentials = credentials
         configuration.gateway.server.credentials = credentials
+        configuration.gateway.adapter = SQSAdapter(credentials: credentials)
         try await Server(configuration: configuration).run()
     }
 

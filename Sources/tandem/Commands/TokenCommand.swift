@@ -52,6 +52,9 @@ struct TokenCommand: ParsableCommand {
         @Option(help: ArgumentHelp("Limit the requests or messages per second, on each node.", valueName: "count"))
         var rate: UInt64?
 
+        @Flag(help: "Print an access key for AWS SDKs instead of a token.")
+        var sqs = false
+
         @OptionGroup var file: SecretOption
 
         private static func scope(parsing text: String) throws -> Scope {
@@ -76,7 +79,13 @@ struct TokenCommand: ParsableCommand {
             }
         }
 
-        func run() throws { try StandardOutput.print(token(signedWith: file.read(), now: TokenClaims.now)) }
+        func run() throws {
+            let secret = try file.read()
+            let token = try token(signedWith: secret, now: TokenClaims.now)
+            guard sqs else { return try StandardOutput.print(token) }
+            let key = AccessKey(token: token, secret: secret)
+            try StandardOutput.print("AWS_ACCESS_KEY_ID=\(key.id)\nAWS_SECRET_ACCESS_KEY=\(key.secretKey)")
+        }
     }
 
     struct Key: ParsableCommand {

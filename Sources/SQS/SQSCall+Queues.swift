@@ -1,0 +1,170 @@
+import Coding
+import Consumers
+import Gateway
+import Messaging
+import Security
+
+/// The actions on queues, their attributes and their tags.
+extension SQSCall {
+    func createQueue() throws {
+        let fields = try fields("QueueName", "Attributes", "tags")
+        let name = ExactText(try fields.required("QueueName"))
+        if name.text.hasSuffix(".fifo") { throw SQSError.unsupported("FIFO queues") }
+        guard name.text.isIdentifier() else {
+            throw SQSError(.invalidParameterValue, "QueueName \(String.identifierRule).")
+        }
+        let (attributes, tags) = (try fields.dictionary("Attributes") ?? [:], try fields.dictionary("tags") ?? [:])
+        let create: @Sendable (ConsumerSettings?) throws -> ConsumerSettings = { current in
+            let existing = visibleQueue(name, current)
+            if existing == nil { try call.caller.require(.receive(nil)) }
+            var queue = existing ?? Queue(new: name)
+            try queue.setAttributes(attributes)
+            try queue.setTags(tags)
+            guard current == nil || queue == existing else {
+                throw SQSError(.queueNameExists, "A queue or consumer with this name has other attributes or tags.")
+            }
+            return queue.settings
+        }
+        call.read { snapshot in
+            try validate(attributes, of: name, in: snapshot)
+            _ = try create(snapshot[name]?.settings)
+            guard snapshot[name] == nil else { return respondWithURL(of: name) }
+            call.update(name, start: .latest, create) { _, _ in respondWithURL(of: name) }
+        }
+    }
+
+    func purgeQueue() throws {
+        call.perform(try request(.purge, on: fields("QueueUrl").queueName())) { _, _ in respond() }
+    }
+
+    func deleteQueue() throws {
+        let name = try fields("QueueUrl").queueName()
+        // Purging cancels the delayed messages, which a new queue with this name would otherwise get.
+        call.perform(try request(.purge, on: name)) { _, _ in
+            call.perform(try request(.remove, on: name)) { _, _ in respond() }
+        }
+    }
+
+    func getQueueURL() throws {
+        let fields = try fields("QueueName", "QueueOwnerAWSAccountId")
+        let name = ExactText(try fields.required("QueueName"))
+        guard try fields.string("QueueOwnerAWSAccountId") ?? Queue.account == Queue.account else {
+            throw SQSError.unsupported("a QueueOwnerAWSAccountId other than \(Queue.account)")
+        }
+        call.read { respondWithURL(of: try queue(name, $0[name]?.settings).name) }
+    }
+
+    private func respondWithURL(of name: ExactText) { respond { $0.add("QueueUrl", url(of: name)) } }
+
+    func listQueues() throws {
+        let fields = try fields("QueueNamePrefix", "NextToken", "MaxResults")
+        let prefix = try fields.string("QueueNamePrefix") ?? ""
+        try list(fields, as: "QueueUrls") { $0.name.text.hasPrefix(prefix) }
+    }
+
+    func listDeadLetterSources() throws {
+        let fields = try fields("QueueUrl", "NextToken", "MaxResults")
+        let target = try fields.queueName()
+        try list(fields, as: "queueUrls", relatedTo: target) { $0.settings.deadTo == target }
+    }
+
+    private func list(
+        _ fields: JSONFields,
+        as member: String,
+        relatedTo target: ExactText? = nil,
+        where matches: @escaping @Sendable (Queue) -> Bool
+    ) throws {
+        let after = ExactText(try fields.string("NextToken") ?? "")
+        let limit = try fields.number("MaxResults", in: 1...1000) ?? 1000
+        call.read { snapshot in
+            if let target { _ = try queue(target, snapshot[target]?.settings) }
+            // Queues have `keep`, so there is no need to visit every mailbox.
+            let queues = snapshot.monitored.compactMap { visibleQueue($0.name, $0.settings) }
+            let names = queues.filter { $0.name > after && matches($0) }.map(\.name)
+            respond { json in
+                if !names.isEmpty || target != nil { json.add(member, names.prefix(limit).map(url)) }
+                if names.count > limit { json.add("NextToken", names[limit - 1].text) }
+            }
+        }
+    }
+
+    func getAttributes() throws {
+        let fields = try fields("QueueUrl", "AttributeNames")
+        let (name, wanted) = (try fields.queueName(), try fields.strings("AttributeNames"))
+        let isWanted: @Sendable (String) -> Bool = { wanted.contains($0) || wanted.contains("All") }
+        call.read { snapshot in
+            guard let consumer = snapshot[name] else { throw SQSError.noSuchQueue }
+            var attributes = try queue(name, consumer.settings).attributes(created: consumer.created.timestamp)
+            let (visible, delayed) = ("ApproximateNumberOfMessages", "ApproximateNumberOfMessagesDelayed")
+            attributes["ApproximateNumberOfMessagesNotVisible"] = "\(consumer.counts.leased)"
+            if isWanted(delayed) {
+                attributes[delayed] = "\(snapshot.scheduledCount(matching: consumer.settings.filter))"
+            }
+            let known = ["All", "RedrivePolicy", visible] + Queue.unsupportedAttributes + attributes.keys
+            if let unknown = wanted.first(where: { !known.contains($0) }) {
+                throw SQSError(.invalidAttributeName, "The attribute \(unknown.excerpt) is unknown.")
+            }
+            let selected = attributes.filter { isWanted($0.key) }
+            guard isWanted(visible) else { return respond { $0.add("Attributes", selected) } }
+            call.countUnread(of: consumer, in: snapshot) { unread in
+                let complete = selected.merging([visible: "\(unread + consumer.counts.waiting)"]) { $1 }
+                respond { $0.add("Attributes", complete) }
+            }
+        }
+    }
+
+    func setAttributes() throws {
+        let fields = try fields("QueueUrl", "Attributes")
+        guard let attributes = try fields.dictionary("Attributes") else { throw SQSError.missing("Attributes") }
+        let (name, now) = (try fields.queueName(), call.now)
+        call.read { snapshot in
+            try validate(attributes, of: name, in: snapshot)
+            update(name) { queue in
+                try queue.setAttributes(attributes)
+                queue.markModified(at: now)
+            }
+        }
+    }
+
+    private func validate(_ attributes: [String: String], of name: ExactText, in snapshot: ConsumerSnapshot) throws {
+        var queue = Queue(new: name)
+        try queue.setAttributes(attributes)
+        if let target = queue.settings.deadTo, visibleQueue(target, snapshot[target]?.settings) == nil {
+            throw SQSError(
+                .invalidParameterValue,
+                "The dead-letter queue in RedrivePolicy does not exist. Create it first."
+            )
+        }
+    }
+
+    func listTags() throws {
+        let name = try fields("QueueUrl").queueName()
+        call.read { snapshot in
+            let tags = try queue(name, snapshot[name]?.settings).tags
+            respond { $0.add("Tags", tags) }
+        }
+    }
+
+    func tagQueue() throws {
+        let fields = try fields("QueueUrl", "Tags")
+        guard let tags = try fields.dictionary("Tags"), !tags.isEmpty else { throw SQSError.missing("Tags") }
+        update(try fields.queueName()) { try $0.setTags(tags) }
+    }
+
+    func untagQueue() throws {
+        let fields = try fields("QueueUrl", "TagKeys")
+        let removals = Dictionary(try fields.strings("TagKeys").map { ($0, String?.none) }) { $1 }
+        guard !removals.isEmpty else { throw SQSError.missing("TagKeys") }
+        update(try fields.queueName()) { try $0.setTags(removals) }
+    }
+
+    private func update(_ name: ExactText, _ change: @escaping @Sendable (inout Queue) throws -> Void) {
+        call.update(name, start: .latest) { current in
+            var queue = try queue(name, current)
+            try change(&queue)
+            return queue.settings
+        } then: { _, _ in
+            respond()
+        }
+    }
+}

@@ -1,0 +1,63 @@
+import Consumers
+import Gateway
+import HTTPServer
+import HTTPTypes
+import Messaging
+import Security
+
+/// One SQS request on the primary. Its extensions implement the actions.
+struct SQSCall: Sendable {
+    let call: ConsumerAttempt
+
+    func fields(_ names: String...) throws -> JSONFields { try JSONFields(call.request, names) }
+
+    func respond(_ members: @escaping @Sendable (inout [UInt8]) -> Void = { _ in }) { call.respond { .sqs(members) } }
+
+    func url(of name: ExactText) -> String {
+        "\(call.request.header(.adapterOrigin) ?? "")/\(Queue.account)/\(name.text)"
+    }
+
+    /// A caller sees the queues that it may receive from or send to.
+    func visibleQueue(_ name: ExactText, _ settings: ConsumerSettings?) -> Queue? {
+        call.caller.has(.receive(name)) || call.caller.maySend(from: Queue.sender, to: name)
+            ? Queue(name, settings) : nil
+    }
+
+    func queue(_ name: ExactText, _ settings: ConsumerSettings?) throws(SQSError) -> Queue {
+        guard let queue = visibleQueue(name, settings) else { throw .noSuchQueue }
+        return queue
+    }
+
+    /// The request for an operation that needs the scope to receive from the queue.
+    func request(_ operation: ConsumerOperation, on name: ExactText) throws -> ConsumerRequest {
+        try call.caller.require(.receive(name))
+        return .consumer(name, operation, recipients: [name])
+    }
+}
+
+extension JSONFields {
+    init(_ request: Request, _ names: [String]) throws {
+        try self.init(body: request.body, names: names, example: "{}")
+    }
+
+    /// Only the last part of the URL counts, so that a URL from one node is valid on all.
+    func queueName() throws -> ExactText {
+        let name = String(
+            decoding: try required("QueueUrl").utf8.split(separator: UInt8(ascii: "/")).last ?? ""[...].utf8,
+            as: UTF8.self
+        )
+        guard name.isIdentifier() else { throw SQSError.noSuchQueue }
+        return ExactText(name)
+    }
+
+    func required(_ name: String) throws -> String {
+        guard let text = try string(name), !text.isEmpty else { throw SQSError.missing(name) }
+        return text
+    }
+
+    func strings(_ name: String) throws -> [String] { try list(name, count: 0...100, of: "strings") { $0.text } ?? [] }
+
+    func refuse(_ names: String...) throws {
+        if let name = names.first(where: { self[$0] != nil }) { throw SQSError.unsupported(name) }
+    }
+}

@@ -1,0 +1,291 @@
+"""Every supported action and its errors, on the primary, through a backup, and through a backup with SigV4."""
+
+import concurrent.futures
+import datetime
+import functools
+import hashlib
+import json
+import struct
+import time
+import uuid
+
+import pytest
+from aws import access_key, client, fails
+from harness import Sandbox, find_primary
+from secured import Secret
+
+
+@pytest.fixture(scope="module", params=["primary", "backup", "signed"])
+def endpoint(request, tmp_path_factory):
+    with Sandbox(tmp_path_factory.mktemp("sqs")) as sandbox:
+        secret = Secret(sandbox) if request.param == "signed" else None
+        nodes = secret.cluster() if secret else sandbox.cluster(3, "--not-primary=redirect")
+        primary = find_primary(nodes)
+        node = primary if request.param == "primary" else next(node for node in nodes if node is not primary)
+        yield node, client(node, secret and access_key(secret, "app", "--scope", "send", "receive"))
+
+
+@pytest.fixture
+def sqs(endpoint):
+    return endpoint[1]
+
+
+@pytest.fixture
+def queue(sqs):
+    return Queue(sqs)
+
+
+class Queue:
+    """A new queue, with the client's methods bound to its URL."""
+
+    def __init__(self, sqs, **attributes):
+        self.sqs, self.name = sqs, uuid.uuid4().hex
+        self.url = sqs.create_queue(QueueName=self.name, Attributes=attributes)["QueueUrl"]
+
+    def __getattr__(self, action):
+        return functools.partial(getattr(self.sqs, action), QueueUrl=self.url)
+
+    def attributes(self):
+        return self.get_queue_attributes(AttributeNames=["All"])["Attributes"]
+
+    def counts(self):
+        attributes = self.attributes()
+        return [int(attributes[f"ApproximateNumberOfMessages{kind}"]) for kind in ("", "NotVisible", "Delayed")]
+
+    def receive(self, **options):
+        defaults = {"MaxNumberOfMessages": 10, "WaitTimeSeconds": 20, "MessageSystemAttributeNames": ["All"]}
+        return self.receive_message(**defaults | options)["Messages"]
+
+
+def entries(*items):
+    return [{"Id": str(number)} | item for number, item in enumerate(items)]
+
+
+def failures(response):
+    return {entry["Id"]: entry["Code"] for entry in response["Failed"]}
+
+
+def attribute_md5(attributes):
+    def field(value):
+        return struct.pack(">I", len(value)) + value
+
+    digest = hashlib.md5()
+    for name, item in sorted(attributes.items()):
+        value = (
+            b"\2" + field(item["BinaryValue"]) if "BinaryValue" in item else b"\1" + field(item["StringValue"].encode())
+        )
+        digest.update(field(name.encode()) + field(item["DataType"].encode()) + value)
+    return digest.hexdigest()
+
+
+def test_queues(endpoint, sqs, queue):
+    assert queue.url == f"{endpoint[0].url}/123456789012/{queue.name}"
+    assert sqs.get_queue_url(QueueName=queue.name)["QueueUrl"] == queue.url
+    assert sqs.create_queue(QueueName=queue.name, Attributes={"DelaySeconds": "0"})["QueueUrl"] == queue.url
+    with pytest.raises(sqs.exceptions.QueueNameExists, match="QueueAlreadyExists"):
+        sqs.create_queue(QueueName=queue.name, Attributes={"DelaySeconds": "1"})
+    for name in ["a b", "x" * 81, "é"]:
+        with fails("InvalidParameterValue", "QueueName"):
+            sqs.create_queue(QueueName=name)
+    second = sqs.create_queue(QueueName=queue.name + "-2")["QueueUrl"]
+    pages = sqs.get_paginator("list_queues").paginate(QueueNamePrefix=queue.name, PaginationConfig={"PageSize": 1})
+    assert [page["QueueUrls"] for page in pages] == [[queue.url], [second]]
+    assert "QueueUrls" not in sqs.list_queues(QueueNamePrefix="none")
+
+
+def test_purge_and_delete(sqs, queue):
+    for clear in [queue.purge_queue, lambda: queue.delete_queue() and sqs.create_queue(QueueName=queue.name)]:
+        for delay in [0, 0, 900]:
+            queue.send_message(MessageBody="x", DelaySeconds=delay)
+        handle = queue.receive(MaxNumberOfMessages=1)[0]["ReceiptHandle"]
+        assert queue.counts() == [1, 1, 1]
+        clear()
+        assert queue.counts() == [0, 0, 0]
+    queue.delete_queue()
+    for call in [
+        lambda: queue.send_message(MessageBody="x"),
+        lambda: queue.delete_message(ReceiptHandle=handle),
+        lambda: queue.tag_queue(Tags={"a": "b"}),
+        lambda: queue.set_queue_attributes(Attributes={}),
+        lambda: sqs.get_queue_url(QueueName=queue.name),
+        *[queue.receive, queue.attributes, queue.purge_queue, queue.delete_queue, queue.list_queue_tags],
+    ]:
+        with pytest.raises(sqs.exceptions.QueueDoesNotExist, match="AWS.SimpleQueueService.NonExistentQueue"):
+            call()
+
+
+def test_queue_attributes(queue):
+    for name, default, lowest, highest in [
+        ("DelaySeconds", 0, 0, 900),
+        ("MaximumMessageSize", 1048576, 1024, 1048576),
+        ("MessageRetentionPeriod", 345600, 60, 1209600),
+        ("ReceiveMessageWaitTimeSeconds", 0, 0, 20),
+        ("VisibilityTimeout", 30, 0, 43200),
+    ]:
+        assert queue.attributes()[name] == str(default)
+        for value in [highest, lowest]:
+            queue.set_queue_attributes(Attributes={name: str(value)})
+            assert queue.get_queue_attributes(AttributeNames=[name])["Attributes"] == {name: str(value)}
+        for value in [lowest - 1, highest + 1]:
+            with fails("InvalidAttributeValue", name):
+                queue.set_queue_attributes(Attributes={name: str(value)})
+    with fails("InvalidParameterValue", "1024"):
+        queue.send_message(MessageBody="x" * 1025)
+    with fails("InvalidAttributeName", "QueueArn"):
+        queue.set_queue_attributes(Attributes={"QueueArn": "x"})
+    with fails("InvalidAttributeName", "Color"):
+        queue.get_queue_attributes(AttributeNames=["Color"])
+
+
+def test_tags(queue):
+    queue.set_queue_attributes(Attributes={"DelaySeconds": "5"})
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(lambda key: queue.tag_queue(Tags={key: "é"}), "abcd"))
+    queue.untag_queue(TagKeys=["a", "missing"])
+    for tags in [{"sqs:DelaySeconds": "1"}, {"x" * 129: ""}, {str(number): "" for number in range(48)}]:
+        with fails("InvalidParameterValue"):
+            queue.tag_queue(Tags=tags)
+    assert queue.list_queue_tags()["Tags"] == dict.fromkeys("bcd", "é")
+
+
+def test_unsupported_features_are_named(sqs, queue):
+    for name, call in {
+        "FIFO": lambda: sqs.create_queue(QueueName="a.fifo"),
+        "KmsMasterKeyId": lambda: Queue(sqs, KmsMasterKeyId="key"),
+        "Policy": lambda: queue.set_queue_attributes(Attributes={"Policy": "{}"}),
+        "MessageGroupId": lambda: queue.send_message(MessageBody="x", MessageGroupId="g"),
+        "ReceiveRequestAttemptId": lambda: queue.receive(ReceiveRequestAttemptId="x"),
+        "support AddPermission": queue.add_permission,
+        "support StartMessageMoveTask": sqs.start_message_move_task,
+    }.items():
+        with fails("UnsupportedOperation", name):
+            call()
+
+
+def test_a_message_keeps_its_body_and_attributes(queue):
+    body = 'Zoë 😀 {"url":"http://x"}\r\n'
+    attributes = {
+        "a.text": {"DataType": "String", "StringValue": "Number:1"},
+        "a.number": {"DataType": "Number.float", "StringValue": "1.5"},
+        "Bytes": {"DataType": "Binary", "BinaryValue": bytes(range(256))},
+    }
+    trace = {"AWSTraceHeader": {"DataType": "String", "StringValue": "Root=1"}}
+    sent = queue.send_message(MessageBody=body, MessageAttributes=attributes, MessageSystemAttributes=trace)
+    assert sent["MD5OfMessageAttributes"] == attribute_md5(attributes)
+    assert sent["MD5OfMessageSystemAttributes"] == attribute_md5(trace)
+    for pattern, prefix in [("All", ""), (".*", ""), ("a.*", "a."), ("Bytes", "B")]:
+        [message] = queue.receive(MessageAttributeNames=[pattern], VisibilityTimeout=0)
+        assert message["MessageAttributes"] == {
+            name: item for name, item in attributes.items() if name.startswith(prefix)
+        }
+        assert message["MD5OfMessageAttributes"] == attribute_md5(message["MessageAttributes"])
+    assert (message["Body"], message["MessageId"]) == (body, str(uuid.UUID(sent["MessageId"])))
+    assert message["MD5OfBody"] == sent["MD5OfMessageBody"] == hashlib.md5(body.encode()).hexdigest()
+    assert message["Attributes"].items() >= {"ApproximateReceiveCount": "4", "AWSTraceHeader": "Root=1"}.items()
+
+
+def test_invalid_messages_and_parameters(queue):
+    for code, body in [
+        ("MissingParameter", ""),
+        ("InvalidMessageContents", "\0"),
+        ("InvalidMessageContents", "\uffff"),
+    ]:
+        with fails(code):
+            queue.send_message(MessageBody=body)
+    for name, kind, value in [
+        ("aws.x", "String", "x"),
+        ("a..b", "String", "x"),
+        ("a", "Text", "x"),
+        ("a", "String", ""),
+        ("a", "Number", "nan"),
+        ("a", "String", "x" * 8192),
+    ]:
+        with fails("InvalidParameterValue", "ttribute"):
+            queue.send_message(MessageBody="x", MessageAttributes={name: {"DataType": kind, "StringValue": value}})
+    for name, number in {"MaxNumberOfMessages": 11, "WaitTimeSeconds": 21, "VisibilityTimeout": 43201}.items():
+        with fails("InvalidParameterValue", name):
+            queue.receive(**{name: number})
+    assert queue.counts() == [0, 0, 0]
+
+
+def test_visibility(sqs, queue):
+    queue.send_message(MessageBody="x")
+    old = queue.receive()[0]["ReceiptHandle"]
+    assert "Messages" not in queue.receive_message()
+    queue.change_message_visibility(ReceiptHandle=old, VisibilityTimeout=1)
+    new = queue.receive()[0]["ReceiptHandle"]
+    with fails("MessageNotInflight"):
+        queue.change_message_visibility(ReceiptHandle=old, VisibilityTimeout=5)
+    with fails("ReceiptHandleIsInvalid"):
+        Queue(sqs).delete_message(ReceiptHandle=new)
+    for handle, in_flight in [(old, 1), (new, 0), (new, 0)]:
+        queue.delete_message(ReceiptHandle=handle)
+        assert queue.counts() == [0, in_flight, 0]
+
+
+def test_batches_succeed_entry_by_entry(queue):
+    sent = queue.send_message_batch(Entries=entries(*[{"MessageBody": body} for body in "a\0bc"]))
+    assert failures(sent) == {"1": "InvalidMessageContents"}
+    messages = queue.receive()
+    assert [message["MessageId"] for message in messages] == [entry["MessageId"] for entry in sent["Successful"]]
+    handles = [{"ReceiptHandle": message["ReceiptHandle"]} for message in messages]
+    changes = [handle | {"VisibilityTimeout": seconds} for handle, seconds in zip(handles, [0, 60, -1], strict=True)]
+    assert failures(queue.change_message_visibility_batch(Entries=entries(*changes))) == {"2": "InvalidParameterValue"}
+    assert [message["Body"] for message in queue.receive()] == ["a"]
+    deleted = queue.delete_message_batch(Entries=entries(*handles, handles[1], {"ReceiptHandle": "x"}))
+    assert failures(deleted) == {"4": "ReceiptHandleIsInvalid"}
+    assert queue.counts() == [0, 1, 0]
+
+
+def test_invalid_batches(queue):
+    cases = {
+        "EmptyBatchRequest": "",
+        "TooManyEntriesInBatchRequest": "abcdefghijk",
+        "BatchEntryIdsNotDistinct": "aa",
+        "InvalidBatchEntryId": "!",
+    }
+    for call in [queue.send_message_batch, queue.delete_message_batch, queue.change_message_visibility_batch]:
+        for code, ids in cases.items():
+            with fails(code):
+                call(Entries=[{"Id": name} for name in ids])
+    with fails("BatchRequestTooLong"):
+        queue.send_message_batch(Entries=entries({"MessageBody": "x" * 2**20}, {"MessageBody": "x"}))
+
+
+def test_delays_and_long_polls(sqs):
+    queue = Queue(sqs, DelaySeconds="1", ReceiveMessageWaitTimeSeconds="20")
+    start = time.monotonic()
+    sent = queue.send_message_batch(
+        Entries=entries({"MessageBody": "later"}, {"MessageBody": "now", "DelaySeconds": 0})
+    )
+    for entry in reversed(sent["Successful"]):
+        assert queue.receive_message()["Messages"][0]["MessageId"] == entry["MessageId"]
+    assert "Messages" not in queue.receive_message(WaitTimeSeconds=1)
+    assert time.monotonic() - start > 1.9
+
+
+def test_dead_letter_queue(sqs, queue):
+    policy = {"deadLetterTargetArn": queue.attributes()["QueueArn"], "maxReceiveCount": 2}
+    source = Queue(sqs, RedrivePolicy=json.dumps(policy | {"maxReceiveCount": "2"}), VisibilityTimeout="0")
+    assert json.loads(source.attributes()["RedrivePolicy"]) == policy
+    assert queue.list_dead_letter_source_queues()["queueUrls"] == [source.url]
+    source.send_message(MessageBody="poison")
+    assert [each.receive()[0]["Body"] for each in (source, source, queue)] == ["poison"] * 3
+    assert source.counts() == [0, 0, 0]
+    for invalid in ["{", json.dumps(policy), json.dumps({"deadLetterTargetArn": "arn:aws:sqs:r:1:missing"})]:
+        with fails("InvalidParameterValue", "RedrivePolicy"):
+            queue.set_queue_attributes(Attributes={"RedrivePolicy": invalid})
+    source.set_queue_attributes(Attributes={"RedrivePolicy": ""})
+    assert "RedrivePolicy" not in source.attributes()
+
+
+def test_the_native_api_shares_the_queue(endpoint, queue):
+    node = endpoint[0]
+    queue.send_message(MessageBody="sqs")
+    [stored] = node.messages(queue.name)
+    parse = datetime.datetime.fromisoformat
+    assert parse(stored["expires"]) - parse(stored["timestamp"]) == datetime.timedelta(days=4)
+    node.request("POST", f"/messages?sender=curl&recipient={queue.name}&attribute=k=v", data="native")
+    message = queue.receive(MessageAttributeNames=["All"])[1]
+    assert (message["Body"], message["MessageAttributes"]["k"]["StringValue"]) == ("native", "v")
+    assert node.get(f"/consumers/{queue.name}").json()["leased"] == 2
