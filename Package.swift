@@ -185,7 +185,8 @@ let package = Package(
         .testTarget(
             name: "NodeTests",
             dependencies: [
-                "HTTPClient", "HTTPServer", "MessageIndex", "Messaging", "Node", "Raft", "Replica", "SimulatedDisk",
+                "Consumers", "HTTPClient", "HTTPServer", "MessageIndex", "Messaging", "Node", "Raft", "Replica",
+                "SimulatedDisk",
                 "Storage", httpTypes, logging,
             ],
             swiftSettings: rules

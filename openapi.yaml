@@ -1445,6 +1445,43 @@ paths:
         '504': { $ref: '#/components/responses/TimedOut' }
         '505': { $ref: '#/components/responses/UnsupportedVersion' }
 
+  /backup:
+    get:
+      operationId: downloadBackup
+      tags: [administration]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Download a backup of the cluster.
+      description: |
+        Scope: `admin`.
+
+        Streams everything that was acknowledged before the request, as a file for `tandem restore`. The request is not
+        forwarded: a witness or a lagging node returns 421 and names the primary. A download can fail after the status
+        was sent, so verify the file with `tandem restore --check`.
+
+        ```
+        curl -sf -o tandem.backup localhost:12345/backup
+        ```
+      responses:
+        '200':
+          description: The backup. It is not encrypted, and contains the secrets of push consumers.
+          content:
+            application/octet-stream:
+              schema: { type: string, format: binary }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/BackupInProgress' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '500': { $ref: '#/components/responses/StorageFailure' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ReadUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+
   /revocations:
     get:
       operationId: listRevocations
@@ -3046,6 +3083,7 @@ components:
         - /problems/disk-full
         - /problems/timed-out
         - /problems/storage-failure
+        - /problems/backup-in-progress
         - /problems/token-missing
         - /problems/token-invalid
         - /problems/token-expired
@@ -3103,6 +3141,12 @@ components:
       headers:
         Retry-After: { description: Seconds to wait., schema: { type: integer } }
         RateLimit: { description: 'The exceeded limit, such as `"rate";r=0;t=2`.', schema: { type: string } }
+      content: *problem
+    BackupInProgress:
+      description: The node is serving another backup, or the token's rate limit is exceeded.
+      x-problems: [backup-in-progress, rate-limited]
+      headers:
+        Retry-After: { description: Seconds to wait., schema: { type: integer } }
       content: *problem
     NoSuchPath:
       description: The path does not exist.

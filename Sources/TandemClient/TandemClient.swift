@@ -150,7 +150,7 @@ public final class TandemClient: Sendable {
             stallTimeout: min(left, configuration.attemptTimeout),
             responseBytesMax: configuration.responseBytesMax,
             isRepeatable: call.isRepeatable,
-            streaming: call.isFollowed ? StreamSubscriber.streaming : nil
+            streaming: call.isFollowed ? StreamSubscriber.streaming : call.isDownload ? Self.download : nil
         )
         do throws(HTTPClientError) {
             let response = try await http.send(request)

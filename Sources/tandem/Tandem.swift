@@ -19,7 +19,8 @@ struct Tandem: AsyncParsableCommand {
             """,
         version: TandemVersion.text,
         subcommands: [
-            Serve.self, Send.self, Receive.self, Status.self, Member.self, Transfer.self, Promote.self, Salvage.self,
+            Serve.self, Send.self, Receive.self, Status.self, Member.self, Transfer.self, Promote.self, Backup.self,
+            Restore.self, Salvage.self,
             Retention.self, SecretCommand.self, TokenCommand.self, Bench.self, Version.self,
         ]
     )

@@ -87,6 +87,7 @@ final class StatusContractTests: XCTestCase {
                 "404": { try $0.ask(.get, "/messages/7") },
                 "410": Self.askForWhatIsGone("/messages/7"),
             ]) { $1 }
+        case "GET /backup": documentWays("/backup").merging(Self.backupWays) { $1 }
         case "POST /leader": leaderWays
         case "POST /promote": promotionWays
         case "POST /members":

@@ -74,7 +74,7 @@ struct PeerTarget: FuzzTarget {
             _ = try Command(payload: body)
         case "directive": _ = try Directive(payload: body)
         case "membership": _ = try MembershipCoding.decode(body)
-        case "state": _ = try Broker(base: body)
+        case "state": _ = try ReplicatedState(base: body)
         case PeerPath.form: _ = try WireJSON.decode(BootstrapRequest.self, from: body).founded?.membership
         case PeerPath.repair: _ = try WireJSON.decode(RequestEnvelope<RepairBody>.self, from: body).body.range
         case let path:

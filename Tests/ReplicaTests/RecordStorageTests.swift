@@ -1,6 +1,7 @@
 import Consumers
 import Messaging
 import Raft
+import SimulatedDisk
 import Storage
 import XCTest
 
@@ -145,9 +146,24 @@ final class RecordStorageTests: XCTestCase {
         let large = Draft(sender: "a", recipient: "b", content: String(repeating: "x", count: 1 << 20))
         replica.append([], [.schedule(Schedule(large, due: .latest))])
         try replica.settle()
-        let before = try XCTUnwrap(replica.directory.diskSpace.freeBytes)
         replica.runDiskWork()
-        XCTAssertGreaterThan(before - (try XCTUnwrap(replica.directory.diskSpace.freeBytes)), 1 << 20)
+        XCTAssertGreaterThan(try XCTUnwrap(replica.disk.size("reserve")), 2 << 20)
+    }
+
+    func testABackupDelaysTrimsUnlessSpaceIsShort() throws {
+        var replica = try primary()
+        for _ in 1...120 {
+            replica.append([draft], [])
+            try replica.settle()
+        }
+        XCTAssertNil(try replica.directory.pinLog())
+        _ = try replica.trim(through: 60)
+        XCTAssertNil(replica.directory.base)
+        replica.directory.movePin(to: 60)
+        XCTAssertEqual(try replica.trim(through: 60), replica.directory.base)
+        XCTAssertNotEqual(try replica.trim(through: 120), replica.directory.base)
+        replica.disk.setCapacity(64 << 20)
+        XCTAssertEqual(try replica.trim(through: 120), replica.directory.base)
     }
 }
 

@@ -43,6 +43,7 @@ final class RecordingShell: ReplicaShell {
 struct ReplicaOnPaper {
     static let cluster = ClusterID(high: 1, low: 2)
 
+    let disk = FaultyDisk(seed: 1)
     let directory: DataDirectory
     let shell = RecordingShell()
     let core: ReplicaCore
@@ -68,7 +69,7 @@ struct ReplicaOnPaper {
         var storage = StorageSettings(preparesInBackground: false)
         if let segmentBytes { (storage.firstSegmentBytes, storage.segmentBytes) = (segmentBytes, segmentBytes) }
         directory = try DataDirectory.open(
-            on: FaultyDisk(seed: 1),
+            on: disk,
             node: members[0],
             incarnation: Incarnation(1),
             settings: storage

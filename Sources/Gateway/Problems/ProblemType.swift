@@ -47,6 +47,7 @@ package struct ProblemType: CaseIterable, Sendable {
         .notPrimary, .noPrimary, .notAMember, .noQuorum, .tooFewCopies, .forming, .overwritten, .changeUnderWay,
         .memberBehind, .transferUnderWay, .transferFailed, .promotionTooSoon, .overloaded, .stopping, .notCaughtUp,
         .peerNotReady, .repairing, .indexing, .historyDiffers, .diskFull, .timedOut, .storageFailure,
+        .backupInProgress,
         // The caller may not do it.
         .tokenMissing, .tokenInvalid, .tokenExpired, .tokenRevoked, .tlsRequired, .peersOnly, .scopeMissing,
         .rateLimited,

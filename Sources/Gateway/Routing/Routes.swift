@@ -46,6 +46,7 @@ package enum Routes {
             .put("/retention", needs: .scope(.admin), administration.setRetention),
             .get("/revocations", needs: .scope(.admin), administration.listRevocations),
             .post("/revocations", needs: .scope(.revoke), administration.revoke),
+            .get("/backup", needs: .scope(.admin), clients.backup),
 
             .get("/status", needs: .peerOr(.status), status.report),
             .get("/metrics", needs: .scope(.status), metrics.report),

@@ -18,10 +18,10 @@ package final class NodeRuntime: Sendable {
     let addresses = PeerDNSCache()
     let view: BackgroundIndexer?
     let bootstrap: ClusterBootstrap
-    private let scrubber: ScrubberThread
+    let scrubber: ScrubberThread
     let copies: RepairServer
     let replyEncoder: ReplyEncoder
-    private let logger: Logger
+    let logger: Logger
     private let onFailure: @Sendable (String) -> Void
     let inbox = Inbox<ThreadInput>()
     let answers = DeferredCompletions()
@@ -30,6 +30,7 @@ package final class NodeRuntime: Sendable {
     let lastConsumerCall = Atomic<UInt64>(0)
     let feed: MessageFeed
     let throttle: WriteThrottle
+    let isServingBackup = Atomic(false)
     private let tlsMaintenance = TLSMaintenance()
     private let thread = WorkerThread(name: "replica")
 

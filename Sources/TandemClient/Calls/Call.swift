@@ -15,6 +15,8 @@ struct Call: Hashable, Sendable {
     var isKeyOptional = false
     /// Whether the answer is wanted as an event stream without end. Releases without streams send a page.
     var isFollowed = false
+    /// Whether the response is a file, which is read as it arrives.
+    var isDownload = false
     /// The last event that was received, for continuing a stream.
     var lastEvent: String?
     /// Whether it is about the very node that answers.
@@ -46,6 +48,7 @@ struct Call: Hashable, Sendable {
         var headers: HTTPFields = [
             .accept: isFollowed ? "text/event-stream, application/json;q=0.5" : "application/json"
         ]
+        if isDownload { headers[.accept] = TandemClient.download.mediaType }
         if let lastEvent, let name = HTTPField.Name("Last-Event-ID") { headers[name] = lastEvent }
         if !body.isEmpty { headers[.contentType] = "application/json" }
         if let token { headers[.authorization] = "Bearer \(token)" }

@@ -39,17 +39,17 @@ struct StandardInput {
     }
 
     /// The bytes that have arrived, after waiting for some; empty at the end.
-    private static func read() throws -> [UInt8] {
+    static func read(from source: Int32 = STDIN_FILENO, named name: String = "standard input") throws -> [UInt8] {
         var buffer = [UInt8](repeating: 0, count: 65_536)
         while true {
-            let count = Glibc.read(STDIN_FILENO, &buffer, buffer.count)
+            let count = Glibc.read(source, &buffer, buffer.count)
             if count >= 0 { return Array(buffer[..<count]) }
             if errno == EAGAIN {
-                var descriptor = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
+                var descriptor = pollfd(fd: source, events: Int16(POLLIN), revents: 0)
                 _ = poll(&descriptor, 1, -1)
             } else if errno != EINTR {
                 let reason = String(cString: strerror(errno))
-                throw CommandFailure(status: .refused, message: "can't read standard input: \(reason)")
+                throw CommandFailure(status: .refused, message: "can't read \(name): \(reason)")
             }
         }
     }

@@ -125,7 +125,7 @@ struct NodeOptions: ParsableArguments {
     )
     var pushTo: [PushOrigin] = []
 
-    private static let usualAddress = SocketAddress(host: "localhost", port: 12345)
+    static let usualAddress = SocketAddress(host: "localhost", port: 12345)
 
     /// The data directory.
     var directory: String { data ?? "tandem-\(id.text)" }

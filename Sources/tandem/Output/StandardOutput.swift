@@ -20,13 +20,15 @@ enum StandardOutput {
     }
 
     /// Writes all of the text. Nothing is buffered.
-    static func write(_ text: String) throws(Failure) {
-        let bytes = Array(text.utf8)
+    static func write(_ text: String) throws(Failure) { try write(Array(text.utf8)) }
+
+    /// Writes all bytes, to standard output or to a blocking descriptor.
+    static func write(_ bytes: [UInt8], to descriptor: Int32 = STDOUT_FILENO) throws(Failure) {
         var written = 0
         while written < bytes.count {
             // A pipe may take only a part. Copying the rest each time must stay cheap.
             let part = Array(bytes[written..<min(written + 65_536, bytes.count)])
-            let count = Glibc.write(STDOUT_FILENO, part, part.count)
+            let count = Glibc.write(descriptor, part, part.count)
             if count >= 0 {
                 written += count
             } else if errno == EAGAIN {

@@ -60,6 +60,7 @@ struct Server {
     private func start(onFailure: @escaping @Sendable (String) -> Void) throws -> Parts {
         do {
             let disk = try RealDisk(path: configuration.directory)
+            try RestoreTarget.requireComplete(disk, at: configuration.directory)
             let directory = try DataDirectory.open(
                 on: disk,
                 node: configuration.replica.id,

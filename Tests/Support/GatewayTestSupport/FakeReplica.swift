@@ -38,6 +38,8 @@ package final class FakeReplica: ReplicaService {
         package var membershipOutcomes: [MembershipOutcome] = []
         /// The outcomes of the next retention changes and revocations. Later ones succeed.
         package var directiveOutcomes: [DirectiveOutcome] = []
+        /// With nil, `backup` never completes.
+        package var backupOutcome: BackupOutcome? = .busy
         /// Whether `propose` answers at all.
         package var isSilent = false
         /// Replaces the wall clock.
@@ -163,6 +165,10 @@ package final class FakeReplica: ReplicaService {
         }
         state.status.appliedIndex = last
         return .committed(ids: first...last, stamps: (first...last).map(stamp), copies: 2)
+    }
+
+    package func backup(hold: Duration, completion: @escaping @Sendable (BackupOutcome) -> Void) {
+        if let outcome = state.withLock({ $0.backupOutcome }) { completion(outcome) }
     }
 
     package func read(hold: Duration, completion: @escaping @Sendable (ReadOutcome) -> Void) {

@@ -96,4 +96,12 @@ extension ProblemType {
         means: "The node failed to read messages from its disk, and logged the cause.",
         remedy: "Use another node. Operators: check the disk and the node's log output."
     )
+
+    static let backupInProgress = ProblemType(
+        "backup-in-progress",
+        .tooManyRequests,
+        "Another backup is in progress",
+        means: "A node serves one backup at a time, to limit the load on its disk.",
+        remedy: "Retry when the other backup has finished, or use another node."
+    )
 }

@@ -1,0 +1,77 @@
+import Messaging
+import Raft
+import Storage
+
+/// Reads a snapshot and the committed entries after it as the frames of a backup.
+struct BackupEncoder {
+    private let log: SegmentedLog
+    private var header: BackupHeader
+    private var state: ArraySlice<UInt8>
+    private var checksum = CRC32C()
+    private var hasStarted = false
+    /// The last entry that was read.
+    private(set) var position: LogIndex
+    private(set) var isFinished = false
+
+    private static let frameBytes = 256 << 10
+    /// The average by which an entry is larger in the log than in a backup.
+    private static let logOverhead = 10
+
+    init(log: SegmentedLog, base: StoredSnapshot?, through: UInt64, cluster: ClusterID, epoch: UInt64, now: Timestamp) {
+        self.log = log
+        state = base?.state[...] ?? []
+        position = base?.entry.index ?? .zero
+        header = BackupHeader(
+            cluster: cluster,
+            epoch: epoch,
+            base: base?.entry ?? .zero,
+            baseChain: base?.chain ?? .empty,
+            lastIndex: max(through, position.rawValue),
+            createdAt: now.millisecondsSinceEpoch,
+            estimatedBytes: UInt64(state.count)
+        )
+    }
+
+    /// The next bytes. The response has begun by now, so an error becomes the last frame.
+    mutating func next(onError: (StorageError) -> Void) -> [UInt8] {
+        let prefix = hasStarted ? [] : BackupFrame.magic
+        let frame: BackupFrame
+        do {
+            frame = try nextFrame()
+        } catch {
+            onError(error)
+            let isTrimmed = error.code == .outOfRange
+            let reason = isTrimmed ? "its disk is nearly full, or it fell behind the primary" : "it can't read its log"
+            frame = BackupFrame(kind: .failure, payload: Array(reason.utf8))
+        }
+        (hasStarted, isFinished) = (true, frame.kind == .end || frame.kind == .failure)
+        return prefix + frame.encoded(updating: &checksum)
+    }
+
+    private mutating func nextFrame() throws(StorageError) -> BackupFrame {
+        guard hasStarted else { return try headerFrame() }
+        guard state.isEmpty else {
+            defer { state = state.dropFirst(Self.frameBytes) }
+            return BackupFrame(kind: .state, payload: Array(state.prefix(Self.frameBytes)))
+        }
+        let entries = try log.entries(
+            from: position.next,
+            through: LogIndex(header.lastIndex),
+            bytesMax: Self.frameBytes
+        )
+        position = position.advanced(by: entries.count)
+        return BackupFrame(kind: entries.isEmpty ? .end : .entries, payload: EntryCoding.encode(entries))
+    }
+
+    private mutating func headerFrame() throws(StorageError) -> BackupFrame {
+        var last = LogIndex(header.lastIndex)
+        if position < last {
+            // A node may have applied part of a batch, but batches are committed whole.
+            while try log.entry(at: last).continues { last = last.next }
+            header.lastIndex = last.rawValue
+            let bytes = log.bytes(of: position.next...last) - position.distance(to: last) * Self.logOverhead
+            header.estimatedBytes += UInt64(clamping: bytes)
+        }
+        return BackupFrame(kind: .header, payload: header.encoded)
+    }
+}

@@ -1,0 +1,148 @@
+import Coding
+import Consumers
+package import Messaging
+import Raft
+import Replica
+package import Storage
+
+/// What a backup contains.
+package struct BackupSummary: Sendable {
+    package var header: BackupHeader
+    package var messages: Int
+    package var consumers: Int
+    package var scheduled: Int
+    /// The limits that a restore removes; nil if there were none.
+    package var retention: RetentionPolicy?
+    /// How many push consumers a restore pauses.
+    package var pushes: Int
+}
+
+/// Verifies a backup by replaying it, and can write it as the log of a new cluster with a single voter.
+///
+/// Entries keep their indexes, terms and payloads. Memberships name the old cluster, so the first is replaced and the
+/// others become no-ops, which changes all chain values.
+package struct BackupRestorer {
+    package private(set) var parser = BackupParser()
+    private let directory: DataDirectory?
+    private let url: String
+    private let cluster = ClusterID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max))
+    private var state = ReplicatedState()
+    /// The parts of the snapshot; nil once it is complete.
+    private var snapshot: [UInt8]? = []
+    private var last = EntryID.zero
+    private var (originalChain, chain) = (ChainValue.empty, ChainValue.empty)
+    private var unwritten: [Entry] = []
+    private var unwrittenBytes = 0
+    private var writes: UInt64 = 0
+
+    private static let writeBytes = 2 << 20
+
+    /// - Parameters:
+    ///   - directory: a new data directory; nil only verifies.
+    ///   - url: the address of its node.
+    package init(into directory: DataDirectory? = nil, url: String = "") {
+        (self.directory, self.url) = (directory, url)
+    }
+
+    /// - Throws: `BackupError` or `StorageError`.
+    package mutating func read(_ bytes: [UInt8]) throws {
+        do {
+            for frame in try parser.read(bytes) where frame.kind != .header {
+                if frame.kind == .state {
+                    snapshot?.append(contentsOf: frame.payload)
+                    continue
+                }
+                if let header = parser.header, let snapshot = snapshot.take() { try begin(header, snapshot) }
+                try replay(frame.payload)
+            }
+        } catch let error as ByteCodingError {
+            throw BackupError.corrupt("\(error), after entry \(last.index)")
+        }
+    }
+
+    /// Call this at the end of the input. The data is durable on return.
+    package mutating func finish() throws -> BackupSummary {
+        let header = try parser.finish()
+        guard last.index.rawValue == header.lastIndex, last != .zero else {
+            throw BackupError.corrupt("entries are missing")
+        }
+        let pause = state.consumers.recordPausingPushes
+        let summary = BackupSummary(
+            header: header,
+            messages: Int(state.broker.messageCount) - state.consumers.deleted.count,
+            consumers: state.consumers.consumerCount,
+            scheduled: state.consumers.scheduledCount,
+            retention: state.broker.retention.flatMap { $0.isUnlimited ? nil : $0 },
+            pushes: pause?.changes.count ?? 0
+        )
+        // An age limit would empty an old backup at once, and a trial restore must not call production webhooks.
+        if summary.retention != nil { try append(.directive, Directive.retain(RetentionPolicy()).payload) }
+        if let pause {
+            var payload = RecordPayload.unstamped(pause.body)
+            Command.stamp(&payload, with: state.broker.latestStamp)
+            try append(.record, payload)
+        }
+        try write()
+        directory?.keepCheckpoint(at: last, chain: chain) { [state] in state.encodedAsCheckpoint }
+        return summary
+    }
+
+    private mutating func begin(_ header: BackupHeader, _ snapshot: [UInt8]) throws {
+        state = try ReplicatedState(base: snapshot.isEmpty ? nil : snapshot)
+        guard state.broker.appliedIndex == header.base.index.rawValue else {
+            throw BackupError.corrupt("its snapshot does not match its header")
+        }
+        (last, originalChain, chain) = (header.base, header.baseChain, header.baseChain)
+        guard let directory else { return }
+        // Ids after the backup are assigned again. A new epoch tells that to subscribers that resume a stream.
+        let epoch = Epoch(
+            number: header.epoch + 1,
+            id: .random(in: 1 ... .max),
+            parent: 0,
+            fork: LogIndex(header.lastIndex)
+        )
+        let identity = directory.identity
+        let member = Membership.Member(id: identity.node, kind: .voter, incarnation: identity.incarnation, url: url)
+        let membership = Membership([member], epoch: epoch, format: .latest)
+        try directory.adopt(cluster: cluster, bootstrap: MembershipCoding.encode(membership, cluster: cluster))
+        if last.index > .zero { try write(Snapshot(last: last, chain: chain, membership: membership, state: snapshot)) }
+    }
+
+    private mutating func replay(_ payload: [UInt8]) throws {
+        guard let entries = EntryCoding.decode(payload[...]), entries.last?.continues != true else {
+            throw ByteCodingError("invalid entries")
+        }
+        for entry in entries {
+            guard entry.index == last.index.next, entry.term >= last.term, !entry.payloadElsewhere,
+                entry.follows(originalChain)
+            else { throw ByteCodingError("the log has a gap") }
+            originalChain = entry.chain
+            if entry.index == 1, let bootstrap = directory?.identity.bootstrap {
+                try append(.membership, bootstrap, like: entry)
+            } else if entry.kind == .membership {
+                try append(.noop, [], like: entry)
+            } else {
+                try append(entry.kind, entry.payload, like: entry)
+            }
+        }
+        unwrittenBytes += payload.count
+        if unwrittenBytes >= Self.writeBytes { try write() }
+    }
+
+    private mutating func append(_ kind: Entry.Kind, _ payload: [UInt8], like original: Entry? = nil) throws {
+        let id = original?.id ?? EntryID(term: last.term, index: last.index.next)
+        let entry = Entry(id: id, kind: kind, continues: original?.continues ?? false, payload: payload, after: chain)
+        try state.apply(entry)
+        (last, chain) = (id, entry.chain)
+        unwritten.append(entry)
+    }
+
+    private mutating func write(_ snapshot: Snapshot? = nil) throws {
+        writes += 1
+        let vote = HardState(term: last.term, vote: nil)
+        try directory?.persist([
+            Persist(token: PersistToken(writes), hardState: vote, install: snapshot, entries: unwritten)
+        ])
+        (unwritten, unwrittenBytes) = ([], 0)
+    }
+}

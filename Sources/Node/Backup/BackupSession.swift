@@ -1,0 +1,109 @@
+import Dispatch
+import Logging
+import Raft
+package import Replica
+import Storage
+import Synchronization
+
+/// The result of asking a node for a backup.
+package enum BackupOutcome: Sendable {
+    case started(any BackupStream)
+    /// The node is serving another backup.
+    case busy
+    case notAccepted(NotAccepted)
+    case failed(ReadFailure)
+}
+
+/// The bytes of a backup.
+package protocol BackupStream: Sendable {
+    /// Reads the next bytes in the background. Don't call it after the last ones.
+    func next(_ completion: @escaping @Sendable (_ bytes: [UInt8], _ isLast: Bool) -> Void)
+}
+
+/// A backup in progress. It delays trims of the log until it is finished or deallocated.
+final class BackupSession: BackupStream {
+    private let node: NodeRuntime
+    private let queue = DispatchQueue(label: "tandem.backup")
+    private let encoder = Mutex<BackupEncoder?>(nil)
+    private let isReleased = Atomic(false)
+    private let logEnd = Atomic<UInt64>(0)
+    /// Until when the node counts as busy, in the nanoseconds of `DispatchTime`.
+    private let busyUntil = Atomic<UInt64>(0)
+
+    /// While clients write, the backup pauses this many times as long as it worked.
+    private static let pauseFactor: UInt64 = 4
+    private static let busyNanoseconds: UInt64 = 100_000_000
+
+    fileprivate init?(_ node: NodeRuntime) {
+        if node.isServingBackup.exchange(true, ordering: .acquiring) { return nil }
+        self.node = node
+    }
+
+    deinit { release() }
+
+    private func release() {
+        if isReleased.exchange(true, ordering: .relaxed) { return }
+        node.directory.movePin(to: nil)
+        node.isServingBackup.store(false, ordering: .releasing)
+    }
+
+    /// The snapshot is taken before the read barrier, so the backup has the retention directive that led to it.
+    fileprivate func start(hold: Duration, completion: @escaping @Sendable (BackupOutcome) -> Void) {
+        queue.async { [self] in
+            let base: StoredSnapshot?
+            do { base = try node.directory.pinLog() } catch { return completion(.failed(.storage("\(error)"))) }
+            node.read(hold: hold) { [self] in completion(begin(after: $0, base: base)) }
+        }
+    }
+
+    private func begin(after barrier: ReadOutcome, base: StoredSnapshot?) -> BackupOutcome {
+        switch barrier {
+        case .notAccepted(let reason):
+            release()
+            return .notAccepted(reason)
+        case .readable(let index):
+            guard let cluster = node.directory.identity.cluster else { return .notAccepted(.forming) }
+            let (log, epoch, now) = (node.directory.log, node.status.epoch, node.reader.now)
+            encoder.withLock {
+                $0 = BackupEncoder(log: log, base: base, through: index, cluster: cluster, epoch: epoch, now: now)
+            }
+            node.logger.notice("serving a backup", metadata: ["through": "\(index)"])
+            return .started(self)
+        }
+    }
+
+    func next(_ completion: @escaping @Sendable (_ bytes: [UInt8], _ isLast: Bool) -> Void) {
+        queue.async { [self] in
+            guard var current = encoder.withLock({ $0.take() }) else { preconditionFailure("the backup is finished") }
+            let start = DispatchTime.now().uptimeNanoseconds
+            let bytes = current.next { error in
+                node.logger.warning("aborted a backup", metadata: ["error": "\(error)"])
+                if error.isCorruption { node.scrubber.reportCorruption() }
+            }
+            guard !current.isFinished else {
+                release()
+                return completion(bytes, true)
+            }
+            node.directory.movePin(to: current.position)
+            encoder.withLock { [current] in $0 = current }
+            queue.asyncAfter(deadline: endOfPause(workingSince: start)) { completion(bytes, false) }
+        }
+    }
+
+    private func endOfPause(workingSince start: UInt64) -> DispatchTime {
+        let (now, end) = (DispatchTime.now().uptimeNanoseconds, node.directory.log.summary.last.index.rawValue)
+        if logEnd.exchange(end, ordering: .relaxed) != end {
+            busyUntil.store(now + Self.busyNanoseconds, ordering: .relaxed)
+        }
+        let pauseEnd = min(now + (now - start) * Self.pauseFactor, busyUntil.load(ordering: .relaxed))
+        return DispatchTime(uptimeNanoseconds: max(now, pauseEnd))
+    }
+}
+
+extension NodeRuntime {
+    /// Starts a backup of everything that was acknowledged before this call.
+    package func backup(hold: Duration, completion: @escaping @Sendable (BackupOutcome) -> Void) {
+        guard let session = BackupSession(self) else { return completion(.busy) }
+        session.start(hold: hold, completion: completion)
+    }
+}

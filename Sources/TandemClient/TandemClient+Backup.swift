@@ -1,0 +1,16 @@
+import HTTPClient
+import HTTPTypes
+
+extension TandemClient {
+    static let download = HTTPClientRequest.Streaming(mediaType: "application/octet-stream", silenceMax: .seconds(60))
+
+    /// Downloads a backup. It also returns if the connection is lost, so the caller must verify the bytes.
+    package func backup(_ receive: ([UInt8]) throws -> Void) async throws {
+        var call = Call(.get, "/backup", isWrite: false)
+        call.isDownload = true
+        guard let stream = try await perform(call).stream else {
+            throw TandemError(.invalidResponse, "the response is not a backup; check that the URL points to Tandem")
+        }
+        while let bytes = await stream.next() { try receive(bytes) }
+    }
+}

@@ -1,0 +1,58 @@
+import ArgumentParser
+import Glibc
+import Node
+import TandemClient
+
+/// `tandem backup`
+struct Backup: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Save a backup of a running cluster.",
+        discussion: """
+            The backup has all messages, consumers and revocations that were acknowledged before the command started. \
+            It is verified during the download, and only then replaces an earlier backup of the same name. It is not \
+            encrypted, and contains push secrets. Use tandem restore to check or restore it.
+            """
+    )
+
+    @Argument(help: "The file to write, or - for standard output.")
+    var file: String
+
+    @OptionGroup(title: "Cluster") var cluster: ClientOptions
+
+    func validate() throws {
+        if file.isEmpty { throw ValidationError("The file name is empty.") }
+        if file == "-", isatty(STDOUT_FILENO) == 1 {
+            throw ValidationError("A backup is binary. Redirect standard output, or name a file.")
+        }
+    }
+
+    func run() async throws {
+        var output = try BackupOutput(file)
+        defer { output.discard() }
+        let signals = StopSignals(leavingIgnored: true) { [output] signal in
+            output.discard()
+            _exit(128 + signal.number)
+        }
+        defer { withExtendedLifetime(signals) {} }
+        var (parser, progress) = (BackupParser(), BackupProgress())
+        do {
+            try await cluster.withClient { client in
+                defer { progress.clear() }
+                try await client.backup { bytes in
+                    try parser.read(bytes)
+                    try output.write(bytes)
+                    progress.show(parser)
+                }
+            }
+            let header = try parser.finish()
+            try output.commit()
+            let report = "Saved a backup through id \(header.lastIndex) (\(BackupProgress.size(parser.byteCount)))."
+            if output.isStream { StandardError.write(report) } else { try StandardOutput.print(report) }
+        } catch BackupError.truncated(let bytes) {
+            let message = "The connection was lost after \(bytes) bytes, so the backup is incomplete. Retry."
+            throw CommandFailure(status: .tryAgain, message: message)
+        } catch let error as BackupError {
+            throw CommandFailure(status: error == .newer ? .refused : .tryAgain, message: "\(error)")
+        }
+    }
+}

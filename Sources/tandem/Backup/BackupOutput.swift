@@ -1,0 +1,69 @@
+import FoundationEssentials
+import Glibc
+import Node
+import Storage
+
+/// The destination of a backup. A file gets its name only once it is complete and durable.
+struct BackupOutput: Sendable {
+    private let name: String
+    private var descriptor = STDOUT_FILENO
+    /// Nil for a pipe or a device.
+    private var paths: (temporary: String, final: URL)?
+    private var unsyncedBytes = 0
+
+    /// One large sync at the end would stall a node that uses the same disk.
+    private static let syncBytes = 2 << 20
+
+    var isStream: Bool { paths == nil }
+
+    init(_ path: String) throws {
+        name = path == "-" ? "standard output" : path
+        guard path != "-" else { return }
+        var status = stat()
+        if stat(path, &status) == 0 {
+            guard status.st_mode & S_IFMT == S_IFREG else {
+                descriptor = try checked(open(path, O_WRONLY | O_CLOEXEC))
+                return
+            }
+            let existing = try checked(open(path, O_RDONLY | O_CLOEXEC))
+            defer { close(existing) }
+            let start = try StandardInput.read(from: existing, named: path)
+            guard start.isEmpty || start.starts(with: BackupFrame.magic) else {
+                throw CommandFailure(status: .refused, message: "\(path) exists and is not a backup. Use another name.")
+            }
+        }
+        let final = URL(filePath: path).absoluteURL.resolvingSymlinksInPath()
+        let temporary = "\(final.path).\(UInt32.random(in: 0 ... .max)).part"
+        descriptor = try checked(open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600))
+        paths = (temporary, final)
+    }
+
+    mutating func write(_ bytes: [UInt8]) throws {
+        do { try StandardOutput.write(bytes, to: descriptor) } catch { throw failure(error.code) }
+        unsyncedBytes += bytes.count
+        guard !isStream, unsyncedBytes >= Self.syncBytes else { return }
+        try checked(fdatasync(descriptor))
+        unsyncedBytes = 0
+    }
+
+    func commit() throws {
+        guard let paths else { return }
+        try checked(fsync(descriptor))
+        try checked(close(descriptor))
+        try checked(rename(paths.temporary, paths.final.path))
+        try RealDisk(path: paths.final.deletingLastPathComponent().path, isMade: false).syncDirectory("")
+    }
+
+    /// Removes the temporary file, if it still exists.
+    func discard() { if let paths { unlink(paths.temporary) } }
+
+    @discardableResult
+    private func checked(_ result: Int32) throws -> Int32 {
+        guard result >= 0 else { throw failure(errno) }
+        return result
+    }
+
+    private func failure(_ code: Int32) -> CommandFailure {
+        CommandFailure(status: .refused, message: "can't write to \(name): \(String(cString: strerror(code)))")
+    }
+}

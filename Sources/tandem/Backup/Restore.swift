@@ -1,0 +1,96 @@
+import ArgumentParser
+import Glibc
+import Messaging
+import Node
+import Raft
+import Storage
+import TandemAPI
+
+/// `tandem restore`
+struct Restore: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Create a new cluster's data directory from a backup.",
+        discussion: """
+            Messages keep their ids and timestamps. Idempotency keys, consumers, schedules and revocations are restored \
+            too. Retention limits are removed, and push consumers are paused. Start the restored node with tandem \
+            serve, then add other nodes with --join.
+            """
+    )
+
+    @Argument(help: "A file from tandem backup, or - for standard input.")
+    var file: String
+
+    @Option(help: ArgumentHelp("The data directory to create. It must be empty or missing.", valueName: "dir"))
+    var data: String?
+
+    @Option(
+        help: ArgumentHelp("The restored node's name.", valueName: "name", default: NodeName.first.text),
+        transform: NodeName.init(parsing:)
+    )
+    var id = NodeName.first
+
+    @Option(
+        help: ArgumentHelp(
+            "The restored node's URL. If it starts with another one, it updates the membership itself.",
+            valueName: "url"
+        ),
+        transform: BaseURL.init(parsingReachable:)
+    )
+    var advertise: BaseURL?
+
+    @Flag(help: "Only verify the backup and describe its contents.")
+    var check = false
+
+    func validate() throws {
+        if !check, data?.isEmpty != false {
+            throw ValidationError("Use --data DIR to restore the backup, or --check to verify it.")
+        }
+        if file == "-", StandardInput.isTerminal { throw ValidationError("Redirect standard input, or name a file.") }
+    }
+
+    func run() throws {
+        let source = file == "-" ? STDIN_FILENO : open(file, O_RDONLY | O_CLOEXEC)
+        guard source >= 0 else {
+            throw CommandFailure(status: .refused, message: "can't read \(file): \(String(cString: strerror(errno)))")
+        }
+        guard let data, !check else {
+            return try StandardOutput.print("Verified \(Self.describe(try read(source, into: nil))).")
+        }
+        let summary = try RestoreTarget.fill(data, as: NodeID(id.text)) { try read(source, into: $0) }
+        var lines = ["Restored \(Self.describe(summary))."]
+        if let policy = summary.retention {
+            let limits: [String?] = [
+                policy.maxAge.map { "--max-age \(Duration.milliseconds($0).shortForm)" },
+                policy.maxMessages.map { "--max-messages \($0)" },
+                policy.maxBytes.map { "--max-bytes \(ByteCount(bytes: Int(clamping: $0)).text)" },
+            ]
+            let options = limits.compactMap { $0 }.joined(separator: " ")
+            lines.append("Retention is off. To enable it again: tandem retention set \(options)")
+        }
+        if summary.pushes > 0 {
+            lines.append("Paused \(Self.count(summary.pushes, "push consumer")). Resume each with tandem consumer set.")
+        }
+        lines.append("Start the node with --id \(id.text) and this --data, then add other nodes with --join.")
+        try StandardOutput.print(lines.joined(separator: "\n"))
+    }
+
+    private func read(_ source: Int32, into directory: DataDirectory?) throws -> BackupSummary {
+        var restorer = BackupRestorer(into: directory, url: advertise?.memberURL ?? NodeOptions.usualAddress.url)
+        var progress = BackupProgress()
+        defer { progress.clear() }
+        while case let bytes = try StandardInput.read(from: source, named: file), !bytes.isEmpty {
+            try restorer.read(bytes)
+            progress.show(restorer.parser)
+        }
+        return try restorer.finish()
+    }
+
+    private static func describe(_ summary: BackupSummary) -> String {
+        let header = summary.header
+        return "the backup of cluster \(header.clusterID) from \(Timestamp(millisecondsSinceEpoch: header.createdAt)), "
+            + "through id \(header.lastIndex): \(count(summary.messages, "message")), "
+            + "\(count(summary.consumers, "consumer")), \(summary.scheduled) scheduled"
+    }
+
+    private static func count(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }
+}

@@ -1,0 +1,23 @@
+import GatewayTestSupport
+import HTTPTypes
+import Node
+import Replica
+
+extension StatusContractTests {
+    private struct OneByte: BackupStream {
+        func next(_ completion: @escaping @Sendable ([UInt8], Bool) -> Void) { completion([1], true) }
+    }
+
+    static var backupWays: [String: (ContractNode) throws -> Reply] {
+        let outcomes: [String: BackupOutcome?] = [
+            "200": .started(OneByte()), "429": .busy, "500": .failed(.storage("corrupt")),
+            "503": .notAccepted(.noPrimary), "504": nil,
+        ]
+        return outcomes.mapValues { outcome in
+            { node in
+                node.replica.update { $0.backupOutcome = outcome }
+                return try node.ask(.get, "/backup")
+            }
+        }
+    }
+}
