@@ -39,6 +39,7 @@ extension SQSCall {
 
     func deleteQueue() throws {
         let name = try fields("QueueUrl").queueName()
+        try call.caller.require(.receive(nil))
         // Purging cancels the delayed messages, which a new queue with this name would otherwise get.
         call.perform(try request(.purge, on: name)) { _, _ in
             call.perform(try request(.remove, on: name)) { _, _ in respond() }

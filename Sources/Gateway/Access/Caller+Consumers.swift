@@ -22,6 +22,12 @@ extension Caller {
         return consumer
     }
 
+    /// Using a push consumer would suppress or replay its webhooks, and removing a consumer turns its settings off.
+    func require(_ operation: ConsumerOperation, on settings: ConsumerSettings) throws(Problem) {
+        if settings.push != nil { try require(.admin) }
+        if case .remove = operation, settings.keep || settings.deadTo != nil { try require(.receive(nil)) }
+    }
+
     /// Turning a privileged setting off needs the same scope as turning it on.
     func requireChange(of name: ExactText, from old: ConsumerSettings?, to new: ConsumerSettings) throws(Problem) {
         try require(.receive(new.recipient))

@@ -64,9 +64,7 @@ extension ClientHandler {
     func cancelScheduled(_ call: RoutedRequest) throws(Problem) {
         let number = try call.messageID()
         try readConsumers(call) { step, snapshot in
-            guard let sender = snapshot.scheduled(number: number)?.draft.sender,
-                call.caller.has(.send(ExactText(sender)))
-            else {
+            guard let draft = snapshot.scheduled(number: number)?.draft, call.caller.denial(of: draft) == nil else {
                 throw Problem(ConsumerError.noSuchMessage)
             }
             step.perform(.cancelScheduled(number), then: step.respond(with:copies:))
@@ -80,9 +78,13 @@ extension ClientHandler {
             guard id <= snapshot.log.applied else { throw missing }
             step.replica.message(id: id) { result in
                 step.run {
-                    let sender: String? =
-                        if case .failure(.expired(let sender, _)) = result { sender } else { try result.get()?.sender }
-                    guard let sender, call.caller.has(.send(ExactText(sender))) else { throw missing }
+                    let names: (String, String)? =
+                        switch result {
+                        case .failure(.expired(let sender, let recipient)): (sender, recipient)
+                        default: try result.get().map { ($0.sender, $0.recipient) }
+                        }
+                    guard let (sender, recipient) = names, call.caller.maySend(from: sender, to: ExactText(recipient))
+                    else { throw missing }
                     step.perform(.deleteMessage(id), then: step.respond(with:copies:))
                 }
             }

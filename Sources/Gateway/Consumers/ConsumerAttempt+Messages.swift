@@ -29,11 +29,12 @@ extension ConsumerAttempt {
                 duration: duration,
                 wait: max(.zero, pending.begun + wait - .now)
             )
-            let id = perform(.consumer(name, operation, recipients: caller.recipients)) { result, copies in
+            perform(.consumer(name, operation, recipients: caller.recipients)) { result, copies in
                 guard case .leased(let deliveries) = result else { preconditionFailure("a lease returns deliveries") }
                 deliver(deliveries) { render($0).stored(copies: copies) }
+            } submitted: { id in
+                waiter.begun { [replica] in replica.cancelLease(id) }
             }
-            waiter.begun { [replica] in replica.cancelLease(id) }
         }
     }
 

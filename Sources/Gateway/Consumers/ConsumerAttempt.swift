@@ -5,6 +5,7 @@ package import Messaging
 import Node
 package import Raft
 import Replica
+import Security
 import Synchronization
 
 /// One attempt at a request about consumers, shared by the native API and protocol adapters.
@@ -99,20 +100,35 @@ package struct ConsumerAttempt: Sendable {
     }
 
     /// Continuations run on the replica's thread, so they must be quick.
-    @discardableResult
+    ///
+    /// - Parameter submitted: gets the identifier with which to cancel a lease request.
     package func perform(
         _ change: ConsumerRequest,
         key: IdempotencyKey? = nil,
         then next: @escaping @Sendable (ConsumerResult, _ copies: Int) throws -> Void,
-        otherwise recover: @escaping @Sendable (ConsumerError) throws -> Void = { throw Problem($0) }
-    ) -> UInt64 {
-        replica.perform(change, key: key, copies: copies, hold: pending.hold) { outcome in
-            handler.activity.record(change, outcome)
-            switch outcome {
-            case .success(let result, let copies): run { try next(result, copies) }
-            case .failure(let error): run { try recover(error) }
-            case .notAccepted(let reason): handler.relay.settle(pending, after: reason)
+        otherwise recover: @escaping @Sendable (ConsumerError) throws -> Void = { throw Problem($0) },
+        submitted: @escaping @Sendable (UInt64) -> Void = { _ in }
+    ) {
+        authorize(change) {
+            let id = replica.perform(change, key: key, copies: copies, hold: pending.hold) { outcome in
+                handler.activity.record(change, outcome)
+                switch outcome {
+                case .success(let result, let copies): run { try next(result, copies) }
+                case .failure(let error): run { try recover(error) }
+                case .notAccepted(let reason): handler.relay.settle(pending, after: reason)
+                }
             }
+            submitted(id)
+        }
+    }
+
+    /// Checks the scopes that depend on the settings. The replica checks the recipient when it decides.
+    private func authorize(_ change: ConsumerRequest, then next: @escaping @Sendable () -> Void) {
+        guard case .consumer(let name, let operation, _) = change, !caller.has(.admin) else { return next() }
+        if case .set = operation { return next() }
+        settings(of: name) { settings in
+            if let settings, caller.has(.receive(settings.recipient)) { try caller.require(operation, on: settings) }
+            next()
         }
     }
 

@@ -16,11 +16,13 @@ final class Pusher: Sendable {
     private struct State {
         /// The lease request of each consumer. The replica never completes one whose outcome is unknown.
         var polls: [ExactText: (call: UInt64, deadline: ContinuousClock.Instant)] = [:]
-        var requests: [ExactText: Int] = [:]
+        var inFlight: [ExactText: (requests: Int, bytes: Int)] = [:]
         var bytes = 0
     }
 
     private static let requestsPerConsumerMax = 64
+    /// Keeps one slow receiver from using the memory of all.
+    private static let bytesPerConsumerMax = 1 << 20
     private static let pollWait = Duration.seconds(10)
 
     private let configuration: GatewayConfiguration
@@ -69,7 +71,7 @@ final class Pusher: Sendable {
 
     private var canLease: Bool {
         !lifecycle.isStopping && replica.status.role == .leader
-            && state.withLock(\.bytes) < configuration.server.memory.limit / 8
+            && state.withLock(\.bytes) < configuration.server.memory.limit / 4
     }
 
     private func target(of consumer: Consumer?) -> ConsumerSettings.Push? {
@@ -80,8 +82,10 @@ final class Pusher: Sendable {
     }
 
     private func poll(_ name: ExactText) {
-        let count = state.withLock {
-            $0.polls[name] == nil ? Self.requestsPerConsumerMax - $0.requests[name, default: 0] : 0
+        let count = state.withLock { state in
+            let (requests, bytes) = state.inFlight[name] ?? (0, 0)
+            return state.polls[name] == nil && bytes < Self.bytesPerConsumerMax
+                ? Self.requestsPerConsumerMax - requests : 0
         }
         guard count > 0, canLease, target(of: replica.recentConsumers[name]) != nil else { return }
         let deadline = ContinuousClock.now + Self.pollWait + configuration.requestTimeout
@@ -139,8 +143,8 @@ final class Pusher: Sendable {
 
     private func count(_ change: Int, ofSize size: Int, for name: ExactText) {
         state.withLock { state in
-            let requests = state.requests[name, default: 0] + change
-            state.requests[name] = requests > 0 ? requests : nil
+            let (requests, bytes) = state.inFlight[name] ?? (0, 0)
+            state.inFlight[name] = requests + change > 0 ? (requests + change, bytes + change * size) : nil
             state.bytes += change * size
         }
     }

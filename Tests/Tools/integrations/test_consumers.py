@@ -1,10 +1,12 @@
-"""The guide's first example, scheduled delivery and webhooks."""
+"""The guide's first example, waiting workers, scheduled delivery and webhooks."""
 
 import base64
 import datetime
+import http.client
 import http.server
 import json
 import queue
+import signal
 import threading
 import time
 
@@ -72,6 +74,30 @@ def test_a_queue_in_four_commands(sandbox, node):
     assert delivery["message"]["content"] == "resize photo 17"
     sandbox.run("sh", "-c", commands[3].replace("LEASE", delivery["lease"]))
     assert is_idle(node, "jobs")
+
+
+@pytest.mark.parametrize("stop", [signal.SIGTERM, signal.SIGKILL])
+def test_300_workers_wait_on_a_backup_through_a_failover(sandbox, stop):
+    """That is more than a backup has connections for ordinary requests."""
+    nodes = sandbox.cluster(3, "--hold=15s", "--request-timeout=20s")
+    primary = find_primary(nodes)
+    backup = [node for node in nodes if node is not primary][-1]
+    assert backup.request("PUT", "/consumers/bob", json={"recipient": "bob"}).ok
+    workers = [http.client.HTTPConnection(backup.address, timeout=TIMEOUT) for _ in range(310)]
+    for worker in workers:
+        sandbox.callback(worker.close)
+        worker.request("POST", "/consumers/bob/lease?wait=45s", "{}")
+    parked = 'tandem_http_parked_requests{loop="streams"}'
+    wait_until("the forwarded leases", lambda: primary.metric(parked) == 310)
+    assert backup.request("POST", "/messages?sender=a&recipient=other", data="x").ok
+    for worker in workers[300:]:
+        worker.close()
+    wait_until("the cancellations", lambda: primary.metric(parked) == 300)
+    primary.process.send_signal(stop)
+    primary.process.wait(TIMEOUT)
+    find_primary([node for node in nodes if node is not primary]).send(*range(300))
+    deliveries = [json.load(worker.getresponse())["deliveries"][0] for worker in workers[:300]]
+    assert sorted((each["message"]["content"], each["attempt"]) for each in deliveries) == [(n, 1) for n in range(300)]
 
 
 def test_signed_pushes_are_retried_until_the_receiver_accepts(sandbox, receiver):

@@ -58,6 +58,7 @@ def test_scopes_limits_and_revocation(secret, backup):
         lambda: bob.receive_message(QueueUrl="alice"),
         lambda: bob.delete_message(QueueUrl="alice", ReceiptHandle="alice:1-1"),
         lambda: bob.purge_queue(QueueUrl="alice"),
+        lambda: bob.delete_queue(QueueUrl="bob"),
         lambda: bob.create_queue(QueueName="new"),
         lambda: bob.send_message(QueueUrl="bob", MessageBody="x"),
         lambda: producer.receive_message(QueueUrl="alice"),
