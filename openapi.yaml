@@ -2023,7 +2023,7 @@ components:
       name: attribute
       in: query
       description: An attribute for a raw body, as `name=value`. Repeat the parameter for each attribute.
-      schema: { type: array, maxItems: 32, items: { type: string, pattern: '^[^=]+=' } }
+      schema: { type: array, maxItems: 32, items: { type: string, pattern: '^[^=\u0000]+=[^\u0000]*$' } }
     textExpires:
       name: expires
       in: query

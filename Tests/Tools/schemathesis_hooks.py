@@ -2,6 +2,7 @@
 
 import ast
 import json
+import socket
 import threading
 
 import schemathesis
@@ -18,6 +19,10 @@ def parse_alone(*arguments, **options):
 
 ast.parse = parse_alone
 
+# The node connects to each member that is added. This port is reserved and refuses connections.
+unreachable = socket.socket()
+unreachable.bind(("127.0.0.1", 0))
+
 
 @schemathesis.serializer("application/x-ndjson")
 def lines(_, value):
@@ -31,3 +36,7 @@ def before_call(_context: schemathesis.HookContext, case: schemathesis.Case, _kw
     """With both names in the URL any body is valid content, which the JSON schemas can't express."""
     if case.operation.label == "POST /messages" and case.media_type != "text/plain" and "sender" in (case.query or {}):
         case.query.pop("recipient", None)
+    # A generated URL could name a real host.
+    if case.operation.label == "POST /members" and isinstance(case.body, dict):
+        if isinstance(url := case.body.get("url"), str) and url.strip().lower().startswith(("http://", "https://")):
+            case.body["url"] = f"http://127.0.0.1:{unreachable.getsockname()[1]}"
