@@ -31,8 +31,9 @@ struct TicketTable<Value> {
     }
 
     /// Returns the previous value.
-    mutating func replace(_ ticket: Ticket, with value: consuming Value?) -> Value? {
+    mutating func replace(_ ticket: Ticket, with value: Value?) -> Value? {
         guard let position = position(of: ticket) else { return nil }
+        var value = value
         if case .some = value { count += 1 }
         swap(&slots[position].value, &value)
         if case .some = value { count -= 1 }
