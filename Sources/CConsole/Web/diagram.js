@@ -43,7 +43,7 @@ function node({ id, url, kind, reachable, matchIndex, clockOffsetMs }, monitor) 
       canLead && may("admin") && button("Make primary", () => transfer(id), "small end")),
     h("small", { class: "clip", title: url }, url.replace(/^\w+:\/\//, ""), own && ` · v${own.node.version}`),
     h("dl", "",
-      fact("Log index", count(own?.lastIndex ?? (matchIndex || null))),
+      fact("Log index", count(matchIndex || own?.lastIndex)),
       fact("Clock offset", offset(isDown ? null : clockOffsetMs)),
       fact("Uptime", duration(own && Math.max(1, own.node.uptimeSeconds) * 1000))))
 }

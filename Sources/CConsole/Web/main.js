@@ -47,7 +47,8 @@ function navigate(monitor) {
 function showConnection({ isOffline, responds, status, homeStatus }) {
   document.body.classList.toggle("offline", isOffline)
   patch(byId("connection"), isOffline ? h("span", "dot bad", "Reconnecting…")
-    : responds.size > 0 && h("span", "dot good", status ? `Connected to node ${status.node.id}` : "Connected"))
+    : responds.size > 0 && h("span", "dot good", "Connected",
+      status && h("span", "wide-only", ` to node ${status.node.id}`)))
   const lost = `Lost the connection to ${homeStatus ? `node ${homeStatus.node.id}` : location.host}.`
   patch(byId("banner"), isOffline
     ? notice("bad", lost, "The data below may be out of date. Retrying every second.")
