@@ -46,7 +46,9 @@ struct Queue: Equatable, Sendable {
 
     /// The native API can store any label, so an invalid one counts as unset.
     subscript(setting: Setting) -> Int {
-        guard let value = settings.labels[Self.labelPrefix + setting.name].flatMap({ Int($0) }) else {
+        guard !settings.labels.isEmpty,
+            let value = settings.labels[Self.labelPrefix + setting.name].flatMap({ Int($0) })
+        else {
             return setting.standard
         }
         return setting.range.contains(value) ? value : setting.standard

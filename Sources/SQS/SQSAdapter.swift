@@ -32,7 +32,7 @@ package final class SQSAdapter: ProtocolAdapter {
                 "Tandem supports only the JSON protocol of SQS. Upgrade the AWS SDK or CLI."
             )
         }
-        let operation = String(target.trimmingPrefix("AmazonSQS."))
+        let operation = target.hasPrefix("AmazonSQS.") ? String(target.dropFirst("AmazonSQS.".count)) : target
         let host = request.targetAuthority ?? request.header(.hostField) ?? "localhost"
         var headers: HTTPFields = [
             .hostField: host, .adapterOperation: operation,
@@ -41,7 +41,8 @@ package final class SQSAdapter: ProtocolAdapter {
         headers[.authorization] = try authorization(of: request, now: now)
         // An SDK keeps this id when it retries a call.
         if operation.hasPrefix("SendMessage"), let invocation = request.header(.invocationID) {
-            headers[.idempotencyKey] = "sqs:" + Crypto.hex(Crypto.sha256(invocation.utf8 + request.body).prefix(16))
+            headers[.idempotencyKey] =
+                "sqs:" + Crypto.hex(Crypto.sha256(Array(invocation.utf8) + request.body).prefix(16))
         }
         // Only the primary finds out how long a receive waits, so allow for the longest wait.
         let wait = operation == "ReceiveMessage" ? "\(Queue.Setting.wait.range.upperBound)s" : nil

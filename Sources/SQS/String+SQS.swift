@@ -5,7 +5,11 @@ extension String {
 
     /// Whether XML 1.0 allows every character, as SQS requires of messages.
     var isXMLText: Bool {
-        unicodeScalars.allSatisfy { $0.value >= 0x20 ? $0.value | 1 != 0xFFFF : $0 == "\t" || $0 == "\n" || $0 == "\r" }
+        // U+FFFE and U+FFFF start with 0xEF. Scanning bytes is much faster than decoding them.
+        if utf8.withContiguousStorageIfAvailable({ $0.allSatisfy { $0 >= 0x20 && $0 != 0xEF } }) == true { return true }
+        return unicodeScalars.allSatisfy {
+            $0.value >= 0x20 ? $0.value | 1 != 0xFFFF : $0 == "\t" || $0 == "\n" || $0 == "\r"
+        }
     }
 
     /// Whether the string is a valid queue name or batch entry id.

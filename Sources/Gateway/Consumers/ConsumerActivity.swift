@@ -15,13 +15,13 @@ final class ConsumerActivity: Sendable {
     let counts = Mutex(Counts())
     private let changedAt = Mutex(ContinuousClock.now)
 
-    /// Whether `recentConsumers` may still lack a change of settings.
+    /// Whether `recentConsumers` may still have outdated settings.
     var hasRecentChange: Bool { changedAt.withLock { .now < $0 + .seconds(1) } }
 
     func record(_ request: ConsumerRequest, _ outcome: ConsumerOutcome) {
         guard case .consumer(_, let operation, _) = request, case .success(let result, _) = outcome else { return }
         switch (operation, result) {
-        case (.set, _), (.remove, _): changedAt.withLock { $0 = .now }
+        case (.set, .consumer(_, isNew: false)), (.remove, _): changedAt.withLock { $0 = .now }
         case (_, .leased(let deliveries)): counts.withLock { $0.leased += deliveries.count }
         case (.ack(let leases, _), _): counts.withLock { $0.acknowledged += leases.count }
         case (.nack(let leases, _, _, _), _): counts.withLock { $0.rejected += leases.count }
