@@ -115,3 +115,32 @@ groups:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
           description: Raise the limit on open files, or find the client that leaks connections.
           runbook_url: docs/alerts.md#tandemfiledescriptorslow
+
+      - alert: TandemDeadLetters
+        expr: max by (job, consumer) (tandem_consumer_messages{state="dead"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Consumer {{ $labels.consumer }} has {{ $value }} dead letters"
+          description: List them with `tandem consumer dead`, fix the cause, and run `tandem consumer redrive`.
+          runbook_url: docs/alerts.md#tandemdeadletters
+
+      - alert: TandemPushFailing
+        expr: |
+          sum by (job) (rate(tandem_push_attempts_total{result="failure"}[15m]))
+          / sum by (job) (rate(tandem_push_attempts_total[15m])) > 0.5
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the pushes from {{ $labels.job }} fail"
+          description: Find the consumer with waiting messages in `tandem consumer list`, and repair its endpoint.
+          runbook_url: docs/alerts.md#tandempushfailing
+
+      - alert: TandemConsumerStateFilling
+        expr: max by (job) (tandem_consumer_state_bytes) > 64 * 1024 * 1024
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The consumer state of {{ $labels.job }} uses {{ $value | humanize1024 }}B of 80 MiB"
+          description: Remove unused consumers, discard dead letters, or cancel scheduled messages.
+          runbook_url: docs/alerts.md#tandemconsumerstatefilling

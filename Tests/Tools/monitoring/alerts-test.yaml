@@ -160,6 +160,45 @@ tests:
         exp_samples:
           - { labels: '{job="tandem",instance="a",severity="warning"}', value: 1 }
 
+  - name: TandemDeadLetters
+    interval: 1m
+    input_series:
+      - { series: 'tandem_consumer_messages{job="tandem",instance="a",consumer="jobs",state="dead"}', values: 2x9 }
+      - { series: 'tandem_consumer_messages{job="tandem",instance="b",consumer="jobs",state="dead"}', values: 2x9 }
+      - { series: 'tandem_consumer_messages{job="tandem",instance="a",consumer="busy",state="leased"}', values: 2x9 }
+    alert_rule_test: [{ alertname: TandemDeadLetters, eval_time: 4m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemDeadLetters",alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{job="tandem",consumer="jobs",severity="warning"}', value: 1 }
+
+  - name: TandemPushFailing
+    interval: 1m
+    input_series:
+      - { series: 'tandem_push_attempts_total{job="tandem",instance="a",result="failure"}', values: 0+6x20 }
+      - { series: 'tandem_push_attempts_total{job="tandem",instance="a",result="success"}', values: 0+4x20 }
+      - { series: 'tandem_push_attempts_total{job="healthy",instance="a",result="failure"}', values: 0+4x20 }
+      - { series: 'tandem_push_attempts_total{job="healthy",instance="a",result="success"}', values: 0+6x20 }
+    alert_rule_test: [{ alertname: TandemPushFailing, eval_time: 15m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemPushFailing",alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - { labels: '{job="tandem",severity="warning"}', value: 1 }
+
+  - name: TandemConsumerStateFilling
+    interval: 1m
+    input_series:
+      - { series: 'tandem_consumer_state_bytes{job="tandem",instance="a"}', values: 70000000x20 }
+      - { series: 'tandem_consumer_state_bytes{job="healthy",instance="a"}', values: 60000000x20 }
+    alert_rule_test: [{ alertname: TandemConsumerStateFilling, eval_time: 9m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemConsumerStateFilling",alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{job="tandem",severity="warning"}', value: 1 }
+
   - name: A problem links to its page on the node
     interval: 1m
     input_series: [{ series: 'tandem_problem{instance="a:12345",name="disk-full"}', values: 1x9 }]

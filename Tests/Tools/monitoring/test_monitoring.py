@@ -43,6 +43,13 @@ class Prometheus:
         return {alert["labels"]["alertname"] for alert in self.get("alerts")["alerts"]}
 
 
+def create_dead_letter(node):
+    node.request("PUT", "/consumers/jobs", json={"keep": True}).raise_for_status()
+    node.send("poison")
+    [delivery] = node.request("POST", "/consumers/jobs/lease?wait=20s", json={}).json()["deliveries"]
+    node.request("POST", "/consumers/jobs/nack", json={"leases": [delivery["lease"]], "dead": True}).raise_for_status()
+
+
 def test_every_alert_has_a_test_and_a_remedy():
     names = [rule["alert"] for rule in RULES]
     tests = yaml.safe_load((ROOT / "Tests/Tools/monitoring/alerts-test.yaml").read_text())["tests"]
@@ -57,6 +64,8 @@ def test_queries_return_data_and_an_outage_raises_alerts(sandbox, report):
     nodes = secret.cluster("--hold=200ms")
     prometheus = Prometheus(sandbox, secret, nodes)
     wait_until("the first scrapes", lambda: len(prometheus.series("up == 1")) == len(nodes))
+    create_dead_letter(nodes[0])
+    wait_until("the alert for the dead letter", lambda: "TandemDeadLetters" in prometheus.alerts())
 
     def wait_for_data(query):
         return wait_until(query, lambda: prometheus.series(query) or nodes[0].send("hello"))
