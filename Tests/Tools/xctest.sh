@@ -28,13 +28,15 @@ run_classes() {
     selections=$(awk -F/ '{ printf "%s%s", NR == 1 ? "" : $1 == class ? "," : "\n", $0; class = $1 }')
     remaining=$(wc -l <<<"$selections")
     mkdir -p "$logs"
+    # More processes than cores, because many tests mostly wait for timeouts.
+    local jobs=$(($(nproc) * 3 / 2))
     # shellcheck disable=SC2016 # Expanded by the shell that xargs starts.
     local run='timeout --foreground --verbose --signal KILL "$3" "$1" "$4" >"$2/${4%%/*}" 2>&1
         echo "${4%%/*} $? $SECONDS"'
     while read -r class status seconds; do
         report_class "$logs/$class" "$status" "$seconds"
         remaining=$((remaining - 1))
-    done < <(xargs --no-run-if-empty --max-procs "$(nproc)" --max-args 1 bash -c "$run" - "$bundle" "$logs" "$limit" \
+    done < <(xargs --no-run-if-empty --max-procs "$jobs" --max-args 1 bash -c "$run" - "$bundle" "$logs" "$limit" \
         <<<"$selections")
     ((remaining == 0)) || say "$remaining test classes did not run."
     ((failed == before && remaining == 0))
