@@ -17,10 +17,7 @@ extension AdministrationHandler {
         let request = call.exchange.request
         try MediaType.requireJSON(request)
         try MediaType.requireAcceptsJSON(request)
-        let update = try MemberUpdate(json: request.body)
-        change(call) { pending in
-            relay.onPrimary(pending) { take(update, for: pending) }
-        }
+        submit(try MemberUpdate(json: request.body), call) { .init(field: $0) }
     }
 
     func removeMember(_ call: RoutedRequest) throws(Problem) {
@@ -30,11 +27,7 @@ extension AdministrationHandler {
         let fields = try StringFields(json: request.body, names: ["id", "incarnation"], example: #"{"id":"d"}"#)
         let id = try MemberUpdate.id(fields)
         let incarnation = try MemberUpdate.incarnation(fields)
-        change(call) { pending in
-            relay.onPrimary(pending) {
-                remove(id, incarnation, for: pending) { Problem.Members(field: $0) }
-            }
-        }
+        submit(MemberUpdate(id, incarnation, isRemoval: true), call) { .init(field: $0) }
     }
 
     /// The same without a body, because some proxies drop it.
@@ -47,25 +40,23 @@ extension AdministrationHandler {
         let text = try call.query.one("incarnation")
         let incarnation = text.flatMap(Incarnation.init(hexadecimal:))
         if let text, incarnation == nil { throw Query.invalid("incarnation", text, MemberUpdate.incarnationRule) }
-        change(call) { pending in
-            relay.onPrimary(pending) {
-                remove(id, incarnation, for: pending) { Problem.Members(parameter: $0) }
-            }
-        }
+        submit(MemberUpdate(id, incarnation, isRemoval: true), call) { .init(parameter: $0) }
     }
 
-    private func take(_ update: MemberUpdate, for pending: PendingRequest) {
+    private func submit(
+        _ update: MemberUpdate,
+        _ call: RoutedRequest,
+        _ named: @escaping @Sendable (String) -> Problem.Members
+    ) {
+        change(call) { pending in relay.onPrimary(pending) { apply(update, for: pending, named) } }
+    }
+
+    private func apply(_ update: MemberUpdate, for pending: PendingRequest, _ named: (String) -> Problem.Members) {
         let status = replica.status
-        let step: MembershipStep
-        do throws(Problem) {
-            step = try MembershipStep(towards: update, from: status.members.map(\.member))
-        } catch {
-            return refuse(error, status, pending)
-        }
-        switch step {
-        case .done(let member):
-            guard status.areMembersSettled else { return pending.exchange.refuse(Problem(.unsettled)) }
-            answer(.ok, member, status, pending)
+        switch update.step(from: status.members.map(\.member), isCommitted: status.areMembersSettled) {
+        case .unsettled: pending.exchange.refuse(Problem(.unsettled))
+        case .rejected(let rejection): pending.exchange.refuse(update.problem(rejection, named))
+        case .done(let member): answer(.ok, member, status, pending)
         case .change(let change, let member, let isLast):
             make(change, for: pending) {
                 if !isLast { return answer(.accepted, member, status, pending) }
@@ -73,30 +64,6 @@ extension AdministrationHandler {
                 answer(.ok, member, status, pending)
             }
         }
-    }
-
-    /// - Parameter named: the part of the request to blame.
-    private func remove(
-        _ id: NodeID,
-        _ incarnation: Incarnation?,
-        for pending: PendingRequest,
-        _ named: (String) -> Problem.Members
-    ) {
-        let status = replica.status
-        guard let member = status.members.first(where: { $0.id == id })?.member else {
-            return refuse(Problem(.noSuchMember, "Member \(id) not found. See /members.", named("id")), status, pending)
-        }
-        guard incarnation == nil || incarnation == member.incarnation else {
-            let detail = "Member \(id) has a different incarnation. See /members."
-            return refuse(Problem(.memberExists, detail, named("incarnation")), status, pending)
-        }
-        make(.remove(id), for: pending) { answer(.ok, member, status, pending) }
-    }
-
-    /// Refuses a change. While another one is under way, this one may still become possible, so the client is told to
-    /// try again.
-    private func refuse(_ problem: Problem, _ status: ReplicaStatus, _ pending: PendingRequest) {
-        pending.exchange.refuse(status.areMembersSettled ? problem : Problem(.unsettled))
     }
 
     private func make(
