@@ -58,6 +58,8 @@ package struct ReplicaSettings: Sendable {
         /// How long expired messages stay in the log. Their keys go with them, and a client may still be sending one
         /// again that it got no answer for.
         package var expiredStay = Duration.seconds(60)
+        package var bootstrapRetry = Duration.milliseconds(100)
+        package var joinRetry = Duration.milliseconds(500)
         package var memberCheck = Duration.milliseconds(200)
         /// How long members may hear another process of this node before this one ends.
         package var duplicateProcessMax = Duration.seconds(2)

@@ -4,6 +4,7 @@ import HTTPServer
 import HTTPTypes
 import Messaging
 import Raft
+import Replica
 import SimulatedDisk
 import Storage
 import Synchronization
@@ -17,10 +18,6 @@ final class AddedNodeTests: XCTestCase {
 
     func testANodeTakesPartInTheClusterThatSpeaksToItByItsIncarnation() throws {
         try withNode(joining: JoinRequest(url: "http://127.0.0.1:1", kind: .voter)) { replica, directory in
-            // Whoever had its name before, or a cluster that means another node at this address.
-            XCTAssertTrue(try isUnavailable(replica, heartbeatTo: "d", 254))
-            XCTAssertTrue(try isUnavailable(replica, heartbeatTo: "e", 255))
-            XCTAssertNil(replica.bootstrap.speaking.withLock { $0 })
             XCTAssertTrue(try isUnavailable(replica, heartbeatTo: "d", 255))
             waitUntilItBelongs(directory)
             XCTAssertFalse(directory.identity.isWitness)
@@ -66,17 +63,14 @@ final class AddedNodeTests: XCTestCase {
     /// The cluster may need its vote to have a primary. But it may address the node before the change is committed, and
     /// where it never is, the node must ask again, as a new one.
     func testANodeThatNoPrimaryAnswersTakesPartAndAsksAgain() throws {
-        let hasPrimary = Atomic(false)
-        let server = try MembersServer(of: cluster) { _ in
-            Response(status: hasPrimary.load(ordering: .relaxed) ? .unprocessableContent : .serviceUnavailable)
-        }
+        let server = try MembersServer(of: cluster) { _ in Response(status: .serviceUnavailable) }
         defer { server.stop() }
         try withNode(joining: JoinRequest(url: server.url, kind: .voter)) { replica, directory in
             XCTAssertTrue(try isUnavailable(replica, heartbeatTo: "d", 255))
             waitUntilItBelongs(directory)
-            hasPrimary.store(true, ordering: .relaxed)
-            // As a member it does not say where it is reached, only as a new one.
-            waitUntil { server.questions.map(\.url).suffix(2) == [nil, "http://d:1"] }
+            let asked = server.questions.count
+            waitUntil { server.questions.count > asked }
+            XCTAssertEqual(server.questions.last?.url, "http://d:1")
         }
     }
 
@@ -84,22 +78,15 @@ final class AddedNodeTests: XCTestCase {
     func testANodeThatItsClusterDoesNotKnowAsksToBeTakenInAgain() throws {
         try withServer(answering: .unprocessableContent) { server in
             try withNode(joining: JoinRequest(url: server.url, kind: .voter), of: cluster) { _, _ in
-                waitUntil { server.questions.count >= 2 }
-                XCTAssertEqual(server.questions.map(\.url), [nil, "http://d:1"])
+                waitUntil { server.questions.count >= 1 }
+                XCTAssertEqual(server.questions, [.init(id: "d", url: "http://d:1", incarnation: "00000000000000ff")])
             }
         }
     }
 
     /// A backup that does not redirect (`--not-primary reject`): another node may be asked, or it itself later.
     func testWhoIsNotThePrimaryIsAskedAgain() throws {
-        try withServer(answering: .misdirectedRequest) { server in
-            let client = HTTPClient(name: "joining")
-            defer { client.close() }
-            let own = MemberIdentity(id: "d", incarnation: Incarnation(255))
-            let joinRequest = JoinRequest(url: server.url, kind: .voter)
-            let joining = JoinClient(joinRequest: joinRequest, own: own, url: "http://d:1", client: client)
-            guard case .later = joining.ask(isNew: false) else { return XCTFail("given up") }
-        }
+        guard case .unavailable = ServerLifecycleShell.reply(.misdirectedRequest, []) else { return XCTFail("final") }
     }
 
     /// It is to be one of the first members of a cluster, and waits for its founding.

@@ -69,28 +69,6 @@ final class BootstrapTests: XCTestCase {
         try cluster.stopWithoutItsDisk(node)
     }
 
-    /// The first voter would take an answer without complaint for a way to itself, and form the cluster.
-    func testNobodyAnswersTheFirstVoterBeforeLookingForIt() throws {
-        let cluster = try LocalCluster(2)
-        self.cluster = cluster
-        cluster.nodes[0].url = "http://127.0.0.1:1"
-        let replica = try cluster.open(cluster.nodes[1])
-        let bootstrap = replica.bootstrap
-        let question = BootstrapRequest(
-            from: "a",
-            list: bootstrap.configuration.members.map(BootstrapRequest.Listed.init)
-        )
-        func answer() throws -> PeerHTTPResponse { bootstrap.answer(try WireJSON.encode(question)) }
-        guard case .unavailable(let reason) = try answer() else { return XCTFail("it knows nothing of a yet") }
-        XCTAssertTrue(reason.contains("is starting"), reason)
-        replica.start()
-        let reply = try cluster.eventually("it has looked for a") { () -> BootstrapReply? in
-            guard case .answer(let body, _)? = try? answer() else { return nil }
-            return try? WireJSON.decode(BootstrapReply.self, from: body)
-        }
-        XCTAssertNotNil(reply.senderUnreachable)
-    }
-
     /// Backups would lead every client and every message to an address where nobody answers.
     func testNoClusterFormsAroundAWrongURLOfItsFirstVoter() throws {
         let cluster = try LocalCluster(2)

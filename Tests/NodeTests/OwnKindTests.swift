@@ -12,14 +12,14 @@ final class OwnKindTests: XCTestCase {
     func testANodeThatJoinedIsWhatItsLogSaysWhateverItsFlagsAre() throws {
         let directory = try directory(of: "w", 9)
         XCTAssertEqual(configuration("w").ownKind(in: directory), .voter)
-        try BootstrapRecord(cluster: cluster, membership: .empty).record(in: directory)
+        try directory.adopt(cluster: cluster, bootstrap: nil)
         try begin(directory, [("a", .voter, 1), ("b", .voter, 2), ("w", .witness, 9)])
         XCTAssertEqual(configuration("w").ownKind(in: directory), .witness)
     }
 
     func testWhatAFormerNodeOfThatNameWasSaysNothing() throws {
         let directory = try directory(of: "w", 9)
-        try BootstrapRecord(cluster: cluster, membership: .empty).record(in: directory)
+        try directory.adopt(cluster: cluster, bootstrap: nil)
         try begin(directory, [("a", .voter, 1), ("b", .voter, 2), ("w", .witness, 8)])
         XCTAssertEqual(configuration("w").ownKind(in: directory), .voter)
     }
@@ -28,7 +28,7 @@ final class OwnKindTests: XCTestCase {
     func testAWitnessThatJoinedIsOneThoughTheEntryThatSaysSoIsDamaged() throws {
         let disk = FaultyDisk(seed: 1)
         let directory = try directory(of: "w", 9, on: disk)
-        try BootstrapRecord(cluster: cluster, membership: .empty, isWitness: true).record(in: directory)
+        try directory.adopt(cluster: cluster, bootstrap: nil, isWitness: true)
         try begin(directory, [("a", .voter, 1), ("b", .voter, 2), ("w", .witness, 9)])
         try directory.close()
         let path = "log/0000000001.log"

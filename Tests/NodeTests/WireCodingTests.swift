@@ -149,7 +149,8 @@ final class WireCodingTests: XCTestCase {
             .init(id: "b", kind: .voter, incarnation: Incarnation(.max), url: "http://127.0.0.1:2"),
             .init(id: "a", kind: .witness, incarnation: 1, url: "http://127.0.0.1:1"),
         ])
-        let founded = try roundTrip(BootstrapRequest.Announcement(cluster: cluster, membership: membership))
+        let request = BootstrapRequest(from: "b", list: [], founded: .init(cluster: cluster, membership: membership))
+        let founded = try XCTUnwrap(roundTrip(request).founded)
         XCTAssertEqual(founded.membership?.0, cluster)
         XCTAssertEqual(founded.membership?.1, membership)
         var twice = founded

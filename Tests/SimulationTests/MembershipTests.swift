@@ -54,17 +54,4 @@ final class MembershipTests: XCTestCase {
         XCTAssertFalse(Oracle.quorumsIntersect(voters(["a", "b", "c"]), voters(["a", "d", "e"])))
         XCTAssertFalse(Oracle.quorumsIntersect(voters(["a"]), voters(["b"])))
     }
-
-    func testAGoalIsReachedOnceTheClusterWasAsWished() {
-        let none = MembershipVersion(index: .zero, membership: .empty)
-        let with = MembershipVersion(index: 1, membership: voters(["a", "b"]))
-        let without = MembershipVersion(index: 2, membership: voters(["a"]))
-        let gone = MemberGoal.gone(MemberIdentity(id: "b", incarnation: incarnation(of: "b")))
-        XCTAssertFalse(gone.wasReached(in: [none, with]))
-        XCTAssertTrue(gone.wasReached(in: [none, with, without]))
-        XCTAssertFalse(gone.wasReached(in: [none, with, without, with]))
-        let present = MemberGoal.member(with.membership.members[1])
-        XCTAssertTrue(present.wasReached(in: [none, with, without]))
-        XCTAssertFalse(present.wasReached(in: [none, without]))
-    }
 }

@@ -3,6 +3,7 @@ import Foundation
 import HTTPServer
 import Node
 import Raft
+import Replica
 import Storage
 import TandemClient
 import XCTest

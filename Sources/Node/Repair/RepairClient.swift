@@ -2,6 +2,7 @@ import HTTPClient
 import HTTPTypes
 import Messaging
 import Raft
+import Replica
 import Storage
 
 /// Fetches copies of entries from one peer, blocking for each reply.
@@ -50,21 +51,21 @@ struct RepairClient: CopySource {
             hlc: .zero,
             body: RepairBody(range)
         )
-        let answer = client.ask(
-            peer.url,
-            PeerPath.repair,
-            question,
-            for: ReplyEnvelope<RepairReplyBody>.self,
-            timeout: Self.timeout,
-            stallTimeout: Self.stallTimeout,
-            responseBytesMax: Self.responseBytesMax
-        )
-        switch answer {
-        case .success(let answer):
-            return answer.body.map { .success($0) }
-                ?? .failure(CopyUnavailable(reason: "\(peer.id) sent an empty reply"))
-        case .failure(let silence):
-            return .failure(CopyUnavailable(reason: "the request to \(peer.id) failed: \(silence.message)"))
+        do {
+            let request = HTTPClientRequest.toPeer(
+                at: peer.url,
+                PeerPath.repair,
+                try WireJSON.encode(question),
+                timeout: Self.timeout,
+                connectTimeout: .seconds(1),
+                stallTimeout: Self.stallTimeout,
+                responseBytesMax: Self.responseBytesMax
+            )
+            let reply: ReplyEnvelope<RepairReplyBody> = try WireJSON.reply(from: client.exchange(request)).get()
+            return reply.body.map { .success($0) } ?? .failure(.init(reason: "\(peer.id) sent an empty reply"))
+        } catch {
+            let reason = (error as? NoReply)?.message ?? "\(error)"
+            return .failure(CopyUnavailable(reason: "the request to \(peer.id) failed: \(reason)"))
         }
     }
 }

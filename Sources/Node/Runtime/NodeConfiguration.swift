@@ -1,21 +1,8 @@
 package import Messaging
 package import Raft
-import Replica
+package import Replica
 package import Security
-
-/// A member as an operator lists it on the command line, before it has an incarnation.
-package struct ListedMember: Hashable, Sendable {
-    package var id: NodeID
-    package var kind: Membership.Member.Kind
-    /// For example `http://127.0.0.1:12345`, without a slash at the end.
-    package var url: String
-
-    package init(id: NodeID, kind: Membership.Member.Kind, url: String) {
-        self.id = id
-        self.kind = kind
-        self.url = url
-    }
-}
+package import Storage
 
 /// The configuration of a `NodeRuntime`.
 package struct NodeConfiguration: Sendable {
@@ -79,6 +66,16 @@ package struct NodeConfiguration: Sendable {
 }
 
 extension NodeConfiguration {
+    /// This node's kind: as its log has it; if that can't be read, as it joined; and before that, as it is listed or
+    /// wants to join.
+    package func ownKind(in directory: DataDirectory) -> Membership.Member.Kind {
+        // The start itself reports what can't be read.
+        let known = (try? directory.everyKnownMember()) ?? []
+        let own = known.first { $0.id == id && $0.incarnation == directory.identity.incarnation }
+        let joined: Membership.Member.Kind? = directory.identity.isWitness ? .witness : nil
+        return own?.kind ?? joined ?? members.first { $0.id == id }?.kind ?? joining?.kind ?? .voter
+    }
+
     /// The part of these settings that the replica itself needs.
     var replica: ReplicaSettings {
         ReplicaSettings(

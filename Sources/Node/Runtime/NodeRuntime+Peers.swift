@@ -3,6 +3,7 @@ import HTTPClient
 import Messaging
 package import Raft
 import Replica
+import Storage
 
 // Peers' requests, and the ends of their connections.
 extension NodeRuntime {
@@ -31,9 +32,11 @@ extension NodeRuntime {
         if !hasOwnChecksum, let reason = ContentDigest.mismatch(of: body, with: digest) {
             return respond(.malformed(reason))
         }
-        if path == PeerPath.form { return bootstrap.answer(body, respond: respond) }
-        let received = Clocks.wallMicroseconds()
-        guard let identity = bootstrap.identity else { return respond(bootstrap.replyAsNewcomer(body)) }
+        guard path != PeerPath.form, let cluster = directory.identity.cluster else {
+            let handle = path == PeerPath.form ? lifecycle.reply : lifecycle.reject
+            do { return try handle(body, respond) } catch { return respond(.malformed("invalid request: \(error)")) }
+        }
+        let (identity, received) = (InboundRPC.Receiver(cluster: cluster, member: own), Clocks.wallMicroseconds())
         if path == PeerPath.repair { return copies.answer(body, receiver: identity, respond: respond) }
         let answering = InboundRPC.ReplyTarget(coding: replyEncoder, received: received, respond: respond)
         switch InboundRPC.decode(path: path, body: body, receiver: identity, answering: answering) {
@@ -46,9 +49,10 @@ extension NodeRuntime {
 
     /// A request that is not for this node may be for a node of its name, which another cluster expects here.
     private func recordClaim(_ body: [UInt8]) {
-        guard status.members.count == 1, let identity = bootstrap.identity,
-            let (address, _) = try? WireJSON.decodeHead(EnvelopeHeader.self, of: body),
-            let claim = Claim(address, at: identity.member, in: identity.cluster, now: Clocks.monotonic())
+        let now = Clocks.monotonic()
+        guard status.members.count == 1, let (head, _) = try? WireJSON.decodeHead(EnvelopeHeader.self, of: body),
+            head.cluster != directory.identity.cluster,
+            let claim = Claim(cluster: head.cluster, by: head.from.id, to: head.to, own: own, at: now)
         else { return }
         inbox.send(.replica(.claimed(claim)))
     }

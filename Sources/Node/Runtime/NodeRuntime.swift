@@ -17,8 +17,9 @@ package final class NodeRuntime: Sendable {
     let client: HTTPClient
     let addresses = PeerDNSCache()
     let view: BackgroundIndexer?
-    let bootstrap: ClusterBootstrap
     let scrubber: ScrubberThread
+    let own: MemberIdentity
+    let lifecycle = LifecycleThread()
     let copies: RepairServer
     let replyEncoder: ReplyEncoder
     let logger: Logger
@@ -85,22 +86,16 @@ package final class NodeRuntime: Sendable {
             logger: logger
         )
         feed = MessageFeed(time: { [reader] in reader.now }, isCutOff: { [published] in published.status().isCutOff })
-        bootstrap = ClusterBootstrap(
-            configuration: configuration,
-            directory: directory,
-            client: client,
-            logger: logger,
-            inbox: inbox
-        )
+        own = directory.owner
         replyEncoder = ReplyEncoder(
-            own: bootstrap.own,
+            own: own,
             ownBoots: EncodedBoots(directory.recovered.boots),
             reads: configuration.settings.reads,
             isIndexOverloaded: isIndexOverloaded
         )
         copies = RepairServer(
             directory: directory,
-            own: bootstrap.own,
+            own: own,
             published: published,
             logger: logger,
             onCorruption: { scrubber.reportCorruption() }
@@ -110,7 +105,7 @@ package final class NodeRuntime: Sendable {
     /// Starts the threads. A member of a cluster takes its place again; another node waits until a cluster is formed.
     package func start() {
         thread.start { [self] in run() }
-        bootstrap.start()
+        lifecycle.start(for: self, logger: logger)
         tlsMaintenance.start(for: self, logger: logger)
     }
 
@@ -124,8 +119,8 @@ package final class NodeRuntime: Sendable {
     /// Ends the threads, and closes the client for peers: some threads wait for an answer. Waiting client requests are
     /// answered `.stopping`.
     package func stop() {
+        lifecycle.stop()
         client.close()
-        bootstrap.stop()
         tlsMaintenance.stop()
         throttle.stop()
         inbox.send(.stop)
@@ -143,11 +138,6 @@ package final class NodeRuntime: Sendable {
         case .formed(let formed): cluster = formed
         case .failed(let reason): return onFailure(reason)
         case .whole, .stopped: return
-        }
-        do {
-            if let reason = try findOriginal() { return onFailure(reason) }
-        } catch {
-            return onFailure("can't read the membership: \(error)")
         }
         scrubber.start(configuration)
         view?.start()
@@ -178,7 +168,7 @@ package final class NodeRuntime: Sendable {
             directory: directory,
             transport: PeerTransport(
                 cluster: formed.cluster,
-                sender: bootstrap.own,
+                sender: own,
                 ownBoots: replyEncoder.ownBoots,
                 client: client,
                 addresses: addresses,
@@ -194,7 +184,7 @@ package final class NodeRuntime: Sendable {
             revocations: published.revocations,
             consumers: publishedConsumers,
             reader: reader,
-            ownAddress: AddressProbe(own: bootstrap.own, start: directory.recovered.boots.latest, client: client),
+            lifecycle: lifecycle,
             inbox: inbox,
             logger: logger
         )
@@ -206,7 +196,7 @@ package final class NodeRuntime: Sendable {
         let core = try ReplicaCore(
             settings: settings,
             cluster: formed.cluster,
-            identity: bootstrap.own,
+            identity: own,
             directory: directory,
             lastIndexed: view?.position,
             health: published.status().health,

@@ -18,7 +18,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
     private let revocations: PublishedRevocations
     private let consumers: PublishedConsumers
     let reader: MessageReader
-    private let ownAddress: AddressProbe
+    private let lifecycle: LifecycleThread
     let inbox: Inbox<ThreadInput>
     let logger: Logger
     /// A queue of its own, so that peers that need entries don't wait for work that may take longer.
@@ -37,7 +37,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
         revocations: PublishedRevocations,
         consumers: PublishedConsumers,
         reader: MessageReader,
-        ownAddress: AddressProbe,
+        lifecycle: LifecycleThread,
         inbox: Inbox<ThreadInput>,
         logger: Logger
     ) {
@@ -49,7 +49,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
         self.revocations = revocations
         self.consumers = consumers
         self.reader = reader
-        self.ownAddress = ownAddress
+        self.lifecycle = lifecycle
         self.inbox = inbox
         self.logger = logger
         writer = LogWriterThread(inbox: inbox, logger: logger)
@@ -84,11 +84,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
 
     func reportCorruption() { scrubber.reportCorruption() }
 
-    func ask(whoIsAt url: String) {
-        choresQueue.async { [ownAddress, inbox] in
-            inbox.send(.replica(.ownAddress(ownAddress.ask(at: url), at: url)))
-        }
-    }
+    func ask(whoIsAt url: String) { lifecycle.queue.send { $0.lifecycle.ask(whoIsAt: url) } }
 
     // MARK: Readers
 

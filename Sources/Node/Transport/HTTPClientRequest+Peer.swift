@@ -1,5 +1,6 @@
 import HTTPClient
 import HTTPTypes
+import Replica
 
 extension HTTPClientRequest {
     /// A request to a peer. Its receiver can check the content, and may get it any number of times.
@@ -36,42 +37,25 @@ extension HTTPClientRequest {
     }
 }
 
-extension HTTPClient {
-    /// The reason why a peer gave no usable reply.
-    struct NoReply: Error {
-        var message: String
+extension WireJSON {
+    /// Decodes a peer's reply, and verifies its digest.
+    static func reply<Reply: WireValue>(from result: Result<HTTPClientResponse, HTTPClientError>) -> Result<
+        Reply, NoReply
+    > {
+        reply(from: result) { try decode(Reply.self, from: $0) }
     }
 
-    /// Asks a peer and waits for the answer. Only for threads that have nothing else to do.
-    func ask<Reply: WireValue>(
-        _ url: String,
-        _ path: String,
-        _ question: some WireValue,
-        for reply: Reply.Type = Reply.self,
-        timeout: Duration = .seconds(1),
-        stallTimeout: Duration? = nil,
-        responseBytesMax: Int = 64 << 10
+    static func reply<Reply>(
+        from result: Result<HTTPClientResponse, HTTPClientError>,
+        _ decode: (HTTPClientResponse) throws -> Reply
     ) -> Result<Reply, NoReply> {
-        do {
-            let request = HTTPClientRequest.toPeer(
-                at: url,
-                path,
-                try WireJSON.encode(question),
-                timeout: timeout,
-                connectTimeout: .seconds(1),
-                stallTimeout: stallTimeout,
-                responseBytesMax: responseBytesMax
-            )
-            switch exchange(request) {
-            case .success(let response) where response.status == .ok:
-                return .success(try WireJSON.decode(Reply.self, from: response))
-            case .success(let response):
-                let text = String(decoding: response.body.prefix(200), as: UTF8.self)
-                return .failure(NoReply(message: "returned \(response.status.code): \(text)"))
-            case .failure(let error): return .failure(NoReply(message: error.message))
-            }
-        } catch {
-            return .failure(NoReply(message: "invalid response: \(error)"))
+        switch result {
+        case .success(let response) where response.status == .ok:
+            return Result { try decode(response) }.mapError { NoReply(message: "invalid response: \($0)") }
+        case .success(let response):
+            let text = String(decoding: response.body.prefix(200), as: UTF8.self)
+            return .failure(NoReply(message: "returned \(response.status.code): \(text)"))
+        case .failure(let error): return .failure(NoReply(message: error.message))
         }
     }
 }

@@ -1,6 +1,7 @@
 import HTTPClient
 import Logging
 import Raft
+import Replica
 import Security
 import Threads
 
@@ -44,7 +45,7 @@ extension NodeRuntime {
         let status = status
         guard status.role == .follower, status.kind == .voter else { return }
         // A bootstrap request without a record has no effect, and puts its connection on the peers' loop.
-        let body = try WireJSON.encode(BootstrapRequest(from: status.nodeID.rawValue, list: []))
+        let body = try WireJSON.encode(BootstrapRequest.probe(from: status.nodeID))
         for member in status.members where member.id != status.nodeID {
             let host = addresses[member.url]
             let known = host.known

@@ -5,15 +5,15 @@ package import Raft
 /// It may be the node's own former cluster, after its data directory was lost: then it must not take messages. Or a
 /// foreign cluster uses the same names, and once used this address. This node can't tell which.
 package struct Claim: Hashable, Sendable {
-    package var cluster: String
+    package var cluster: ClusterID
     /// The member whose request said so.
-    package var by: String
+    package var by: NodeID
     package var at: Instant
 
-    package init(cluster: String, by: String, at: Instant) {
-        self.cluster = cluster
-        self.by = by
-        self.at = at
+    /// Nil unless an RPC of `cluster` is addressed to another incarnation of this node's name.
+    package init?(cluster: ClusterID, by: NodeID, to receiver: MemberIdentity, own: MemberIdentity, at: Instant) {
+        guard receiver.id == own.id, receiver != own else { return nil }
+        (self.cluster, self.by, self.at) = (cluster, by, at)
     }
 
     /// How long a claim counts after the last request. Members send many requests a second.

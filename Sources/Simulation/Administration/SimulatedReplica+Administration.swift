@@ -4,44 +4,41 @@ import Replica
 // Passes operators' requests to the replica, and its answers back.
 extension SimulatedReplica {
     func administer(_ call: AdministrationCall) {
-        guard node.role == .leader else { return world.answer(call, .notAccepted(primary: otherPrimary)) }
-        // A membership that is in force but not committed may yet be cut off, so nobody can tell.
-        guard node.status.membershipIndex <= node.commit else { return world.answer(call, .refused(isFinal: false)) }
-        switch call.goal.step(in: node.membership, isNew: call.isNew) {
-        case .done:
-            oracle.reached(call.goal, by: self)
-            world.answer(call, .done)
-        case .refused: world.answer(call, .refused(isFinal: true))
-        case .change(let change, let isLast):
-            call.isLast = isLast
+        guard node.role == .leader else { return call.respond(.unavailable("not the primary")) }
+        let isCommitted = node.status.membershipIndex <= node.commit
+        switch call.update.step(from: node.membership.members, isCommitted: isCommitted) {
+        case .unsettled: call.respond(.unavailable("a change is in progress"))
+        case .rejected(let rejection):
+            if call.update.isRemoval { oracle.reached(call.update, at: node.commit, by: self) }
+            call.respond(.refused("\(rejection)", isFinal: true))
+        case .done(let member):
+            oracle.reached(call.update, at: node.commit, by: self)
+            call.respond(.member(of: node.cluster, member.kind))
+        case .change(let change, let member, _):
             let last = node.status.last
             changes.append(call)
             let (completions, number) = (completions, changes.count - 1)
-            core.handle(.change(change) { completions.enqueue(.change(number, $0)) })
+            core.handle(.change(change) { completions.enqueue(.change(number, member.kind, $0)) })
             if node.status.last > last { call.entry = node.status.last }
         }
     }
 
-    private var otherPrimary: Int? {
+    var otherPrimary: Int? {
         guard let leader = node.leader, leader != machine.id, let member = node.membership[leader] else { return nil }
         return world.machine(of: member.identity).number
     }
 
-    func conclude(_ call: AdministrationCall, _ outcome: MembershipOutcome) {
+    func conclude(_ call: AdministrationCall, _ kind: Membership.Member.Kind, _ outcome: MembershipOutcome) {
         switch outcome {
         case .changed(let index):
+            world.statistics.membershipChanges += 1
             oracle.changed(call, at: LogIndex(index), by: self)
-            world.answer(call, .changed(isLast: call.isLast))
-        case .refused(.unsettled), .refused(.lagging):
-            oracle.refused(call)
-            world.answer(call, .refused(isFinal: false))
-        case .refused:
-            oracle.refused(call)
-            world.answer(call, .refused(isFinal: true))
-        case .notAccepted:
-            oracle.refused(call)
-            world.answer(call, .notAccepted(primary: otherPrimary))
+            return call.respond(.member(of: node.cluster, kind))
+        case .refused(.unsettled), .refused(.lagging), .notAccepted: call.respond(.unavailable("retry"))
+        case .refused(let refusal):
+            call.respond(.refused("\(refusal)", isFinal: refusal == .unknownMember || refusal == .duplicateMember))
         }
+        oracle.refused(call)
     }
 
     func transfer(to target: NodeID?) {

@@ -37,7 +37,7 @@ extension World {
     func mayPromote(_ promotion: SimulatedPromotion) -> Bool {
         let identity = machines[promotion.machine].identity
         return (promotion.care == .unaware || promotion.epoch >= oracle.newestEpoch)
-            && !adminTasks.contains { $0.goal == .gone(identity) }
+            && !removals.contains(identity.incarnation)
     }
 
     func pursue(_ promotion: SimulatedPromotion) {

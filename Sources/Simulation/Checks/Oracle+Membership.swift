@@ -1,4 +1,5 @@
 import Raft
+import Replica
 
 // The membership: each node follows its own log, and all follow the committed one.
 extension Oracle {
@@ -102,6 +103,7 @@ extension Oracle {
         guard let id = call.entry, index == id.index, committed.entry(at: index)?.id == id else {
             return violation(.operatorMisled, "\(replica.machine.id) reports \(index) done, which is not the change")
         }
+        reached(call.update, at: index, by: replica)
     }
 
     /// A change was reported as not made.
@@ -109,10 +111,13 @@ extension Oracle {
         if let id = call.entry, chains[id] != nil { refusedChanges.append(id) }
     }
 
-    /// The wished state was reported as already reached.
-    func reached(_ goal: MemberGoal, by replica: SimulatedReplica) {
-        if !goal.wasReached(in: committed.memberships) {
-            violation(.operatorMisled, "\(replica.machine.id) says that \(goal) is so, and it never was")
+    /// An update was reported as complete, so the committed membership at this index must reflect it.
+    func reached(_ update: MemberUpdate, at index: LogIndex, by replica: SimulatedReplica) {
+        let isPresent = committed.membership(at: index)?.members.contains {
+            $0.incarnation == update.incarnation && $0.kind == update.kind ?? $0.kind && $0.url == update.url ?? $0.url
+        }
+        if isPresent == update.isRemoval {
+            violation(.operatorMisled, "\(replica.machine.id) wrongly reports \(update) as complete at \(index)")
         }
     }
 

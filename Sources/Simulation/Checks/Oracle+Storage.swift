@@ -143,10 +143,12 @@ extension Oracle {
         }
         let hardState = directory.hardState
         let states = [record.storedHardState] + record.unsynced.compactMap(\.hardState)
-        if machine.boot > 1, !states.contains(hardState) {
+        if record.storedHardState != .initial, !states.contains(hardState) {
             violation(.durableThingsLost, "\(machine.id) had \(record.storedHardState) on disk and finds \(hardState)")
         }
         if let (id, chain) = found.entry(at: found.last) { recordEntry(id, chain) }
+        // Bootstrap writes entry 1 before the replica starts.
+        if let first = found.entry(at: 1)?.id { memberships[first] = found.membership(at: 1) }
         cameBack(with: found.baseEntry)
         records[machine.number].stored = found
         records[machine.number].handedOut = max(found.base, directory.recovered.checkpoint?.entry.index ?? .zero)

@@ -49,11 +49,9 @@ final class Oracle {
         var term: Term
     }
 
-    /// - Parameter founding: the membership in the first entry of every log.
-    init(machines: [Machine], bootstrapRecord: Membership) {
+    init(machines: [Machine]) {
         (number, epoch, parent, survivor, certain) = (0, .initial, nil, nil, nil)
         self.machines = machines
-        memberships[EntryID(term: 1, index: 1)] = bootstrapRecord
         records = machines.map { _ in MachineRecord() }
     }
 

@@ -10,6 +10,7 @@ final class Packet {
     let to: Int
     /// The machine that gets it, which is not `to` if the address led elsewhere.
     let line: Int
+    let cluster: ClusterID
     let sender: MemberIdentity
     /// The starts of the sender.
     let boots: BootHistory
@@ -25,6 +26,7 @@ final class Packet {
         fromBoot = replica.boot
         self.to = to
         self.line = line
+        cluster = replica.core.context.cluster
         sender = replica.machine.identity
         boots = replica.directory.recovered.boots
         senderURL = replica.machine.address

@@ -12,7 +12,7 @@ final class CompletionQueue: Sendable {
         case read(UInt64, ReadOutcome)
         case applied(UInt64, Bool)
         /// An answer to an operator, by the number of the request.
-        case change(Int, MembershipOutcome)
+        case change(Int, Membership.Member.Kind, MembershipOutcome)
         case transfer(askedIn: Term, TransferOutcome)
         case promotion(Int, PromotionOutcome)
         /// An answer to a peer, by the number that its parcel got here.

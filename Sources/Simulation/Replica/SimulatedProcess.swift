@@ -9,6 +9,16 @@ final class SimulatedProcess: BackgroundShell {
     unowned(unsafe) let world: World
     unowned(unsafe) let machine: Machine
     let directory: DataDirectory
+    /// Set once the lifecycle lets the replica start.
+    var formed: FormedCluster?
+    private(set) lazy var adminClient = AdminClient(world, machine.boot << 8 | machine.number)
+    private(set) lazy var lifecycle = NodeLifecycle(
+        settings: ReplicaSettings(world, machine),
+        listed: machine.isInitialMember ? world.listedMembers : [],
+        joining: machine.joining,
+        directory: directory,
+        shell: self
+    )
 
     init(world: World, machine: Machine, directory: DataDirectory) {
         (self.world, self.machine, self.directory) = (world, machine, directory)
@@ -16,7 +26,12 @@ final class SimulatedProcess: BackgroundShell {
 
     var now: Instant { machine.clock.read(at: world.now) }
 
-    func report(_ input: ReplicaInput) { machine.replica?.receive(.replica(input)) }
+    func report(_ input: ReplicaInput) {
+        if case .failed(let reason) = input, machine.replica == nil {
+            run(in: .zero, needsDisk: false) { [self] in world.exit(machine, because: reason) }
+        }
+        machine.replica?.receive(.replica(input))
+    }
 
     func log(_ level: LogLevel, _ text: String, _ details: [String: String]) {
         world.trace("\(machine.id): \(text) \(details)")

@@ -26,7 +26,7 @@ final class SimulatedReplica {
     private var isTurnDue = false
     /// The earliest wake-up on the agenda, by the machine's clock.
     private var wakeAt: Instant?
-    var campaignsAtOnce = false
+    private var campaignsAtOnce: Bool
     /// The last entry that was trimmed, or is about to be.
     var lastTrim: UInt64
 
@@ -40,16 +40,16 @@ final class SimulatedReplica {
     /// How many hand-overs of operators have no answer yet.
     var openTransfers = 0
 
-    init(_ process: SimulatedProcess) throws(StorageError) {
+    init(_ process: SimulatedProcess, in formed: FormedCluster) throws(StorageError) {
         let directory = process.directory
         (world, machine) = (process.world, process.machine)
-        boot = machine.boot
+        (boot, campaignsAtOnce) = (machine.boot, formed.campaignsAtOnce)
         shell = SimulatedShell(process)
         lastTrim = directory.log.summary.base.index.rawValue
         do {
             core = try ReplicaCore(
                 settings: ReplicaSettings(world, machine),
-                cluster: world.cluster,
+                cluster: formed.cluster,
                 identity: machine.identity,
                 directory: directory,
                 lastIndexed: nil,
@@ -150,7 +150,7 @@ final class SimulatedReplica {
             case .write(let number, let outcome): openCalls[number].map { answer(to: $0, outcome) }
             case .read(let number, let outcome): openCalls[number].map { answer(to: $0, outcome) }
             case .applied(let number, let isApplied): openCalls[number].map { answer(to: $0, isApplied: isApplied) }
-            case .change(let number, let outcome): conclude(changes[number], outcome)
+            case .change(let number, let kind, let outcome): conclude(changes[number], kind, outcome)
             case .transfer(let term, let outcome):
                 openTransfers -= 1
                 oracle.transferred(outcome, askedIn: term, by: self)
@@ -169,7 +169,7 @@ final class SimulatedReplica {
             let (id, chain) = oracle.committed.entry(at: LogIndex(broker.appliedIndex))
         else { return }
         lastTrim = broker.appliedIndex
-        let membership = MembershipCoding.encode(node.membership(at: id.index), cluster: world.cluster)
+        let membership = MembershipCoding.encode(node.membership(at: id.index), cluster: node.cluster)
         let state = core.applier.state.encodedAsBase
         shell.trim(to: StoredSnapshot(entry: id, chain: chain, membership: membership, state: state))
     }
@@ -190,6 +190,8 @@ extension ReplicaSettings {
         tuning.checkpointEntriesMax = knobs.checkpointAfter
         tuning.clockTransfer = .seconds(1)
         if knobs.keepMessages > 0 { tuning.retentionCheck = .milliseconds(50) }
+        tuning.joinRetry = .microseconds(knobs.joinRetry)
+        tuning.bootstrapRetry = tuning.joinRetry / 5
         tuning.expiredStay = .zero
         // A former process's messages may be repeated late. A real connection keeps nothing back for so long.
         if world.scenario.knobs.echoPermille > 0 { tuning.duplicateProcessMax += .microseconds(knobs.echoMax) }

@@ -48,7 +48,7 @@ final class SimulatedScrubber {
             world.statistics.repaired += 1
             world.oracle(of: machine).repaired(machine, directory)
         }
-        if machine.replica == nil, directory.log.corruption.lostRanges.isEmpty { try world.begin(machine, directory) }
+        if machine.replica == nil, directory.log.corruption.lostRanges.isEmpty { try world.begin(process) }
     }
 }
 

@@ -23,12 +23,7 @@ final class SimulatedShell: ReplicaShell {
 
     func reportCorruption() { machine.scrubber?.wake() }
 
-    func ask(whoIsAt url: String) {
-        world.schedule(
-            .addressAsked(machine: machine.number, boot: machine.boot, url),
-            in: .microseconds(world.knobs.delayMax)
-        )
-    }
+    func ask(whoIsAt url: String) { process.lifecycle.ask(whoIsAt: url) }
 
     // MARK: Readers: a call reads the log itself
 

@@ -16,9 +16,9 @@ extension InjectedFault {
             guard let setting = Setting(rawValue: rest[0]), let value = Int(rest[1]) else { return nil }
             self = .set(setting, value)
         case ("remove", 1): self = .membership(.remove(rest[0] == "any" ? nil : NodeID(rest[0])))
-        case ("join", 3):
+        case ("join", 3), ("rejoin", 3):
             guard let kind = Membership.Member.Kind(name: rest[2]) else { return nil }
-            self = .membership(.join(NodeID(rest[0]), as: NodeID(rest[1]), kind))
+            self = .membership(.join(NodeID(rest[0]), as: NodeID(rest[1]), kind, rejoin: verb == "rejoin"))
         case ("promote", 2):
             guard let care = PromotionPolicy(rawValue: rest[1]) else { return nil }
             self = .promote(NodeID(rest[0]), care)
@@ -53,6 +53,7 @@ extension InjectedFault {
         case "wipe": self = .wipe(id)
         case "promote": self = .promote(id)
         case "demote": self = .membership(.demote(id))
+        case "readdress": self = .membership(.readdress(id))
         case "backup": self = .backUp(id)
         case "restore": self = .restore(id)
         case "move": self = .move(id)
@@ -102,9 +103,10 @@ extension InjectedFault {
         case .install(let id, let format): ["install", id.rawValue, "\(format.rawValue)"]
         case .flip(let id, let target, let number): ["flip", id.rawValue, target.rawValue, "\(number)"]
         case .promote(let id, let care): ["promote", id.rawValue] + (care == .full ? [] : [care.rawValue])
-        case .membership(.join(let machine, let id, let kind)):
-            ["join", machine.rawValue, id.rawValue, kind.name]
+        case .membership(.join(let machine, let id, let kind, let rejoin)):
+            [rejoin ? "rejoin" : "join", machine.rawValue, id.rawValue, kind.name]
         case .membership(.remove(let id)): ["remove", id?.rawValue ?? "any"]
+        case .membership(.readdress(let id)): ["readdress", id.rawValue]
         case .membership(.demote(let id)): ["demote", id.rawValue]
         }
     }

@@ -162,8 +162,8 @@ extension InjectedFault {
             [id]
         case .cut(let from, let to), .restoreLink(let from, let to), .swap(let from, let to): [from, to]
         case .transfer(let id): id.map { [$0] } ?? []
-        case .membership(.join(let id, _, _)): [id]
-        case .membership(.remove), .membership(.demote), .set: []
+        case .membership(.join(let id, _, _, _)): [id]
+        case .membership, .set: []
         }
     }
 }

@@ -67,6 +67,8 @@ package struct Knobs: Hashable, Sendable {
 
     /// Machines that are not members at first.
     package var spares = 0
+    /// The delay between join requests; bootstrap retries five times as often. The server waits 500 ms.
+    package var joinRetry = 20_000
     /// How long faults happen.
     package var duration = 4_000_000
 
@@ -93,7 +95,7 @@ package struct Knobs: Hashable, Sendable {
         ("duplicatePermille", \.duplicatePermille), ("lateAnswers", \.lateAnswers), ("appendStall", \.appendStall),
         ("clients", \.clients), ("thinkMax", \.thinkMax), ("readPermille", \.readPermille), ("batchMax", \.batchMax),
         ("contentBytesMax", \.contentBytesMax), ("copiesPermille", \.copiesPermille), ("keyPermille", \.keyPermille),
-        ("hold", \.hold),
+        ("hold", \.hold), ("joinRetry", \.joinRetry),
         ("requestTimeout", \.requestTimeout), ("spares", \.spares), ("duration", \.duration),
     ]
 }

@@ -35,6 +35,7 @@ package struct Swarm {
         faults = Self.addingShortages(to: faults, seed: seed, swarm.topology, duration: swarm.knobs.duration)
         var addresses = AddressSwarm(seed: seed, topology: swarm.topology)
         addresses.change(&swarm.knobs, &faults)
+        swarm.drawLifecycle(seed: seed, &faults)
         swarm.drawKeys(seed: seed)
         swarm.drawRetention(seed: seed)
         swarm.drawIdleness(seed: seed)
@@ -152,6 +153,29 @@ package struct Swarm {
             faults += drawFault(random.pick(kinds), at: time)
         }
         return faults.filter { $0.time < knobs.duration }.sorted { $0.time < $1.time }
+    }
+
+    /// Adds faults during bootstrap, nodes that rejoin after losing their disk, and operators who report moves.
+    private mutating func drawLifecycle(seed: UInt64, _ faults: inout [TimedFault]) {
+        random = Seeds(seed: seed).random(.swarm, 20)
+        knobs.joinRetry = random.pick([20_000, 20_000, 100_000, 500_000])
+        // A new member cannot recognize an old copy of a directory.
+        let mayRejoin = !faults.contains { [.rollback, .promotion, .copy].contains($0.fault.kind) }
+        for timed in faults {
+            let later = timed.time + random.next(in: 1000...300_000)
+            if case .move(let id) = timed.fault, random.hits(permille: 500) {
+                faults.append(TimedFault(at: later, .membership(.readdress(id))))
+            } else if case .wipe(let id) = timed.fault, mayRejoin, random.hits(permille: 700) {
+                let event = MemberEvent.join(Scenario.spares[knobs.spares], as: id, topology.kind(of: id), rejoin: true)
+                faults.append(TimedFault(at: later, .membership(event)))
+                knobs.spares += 1
+            }
+        }
+        for _ in 0..<random.pick([0, 0, 0, 0, 2, 5]) {
+            let kind = random.pick([FaultKind.crash, .powerCut, .trap, .trap, .cut, .loss, .fullDisk, .failedDisk])
+            faults += drawFault(kind, at: random.next(in: 0...knobs.joinRetry / 5 + knobs.delayMax * 4))
+        }
+        faults = faults.filter { $0.time < knobs.duration }.sorted { $0.time < $1.time }
     }
 
     private mutating func drawFault(_ kind: FaultKind, at time: Int) -> [TimedFault] {

@@ -1,4 +1,5 @@
 import Raft
+import Replica
 import SimulatedDisk
 import Storage
 
@@ -17,6 +18,7 @@ final class Machine {
     /// The address where others reach it, and how often it has changed.
     var address: String
     var moves = 0
+    var hasMoved: Bool { address != "http://\(name)" }
     /// The others' addresses in the flags of its process.
     var flags: [NodeID: String] = [:]
     /// The latest format that its installed release reads.
@@ -29,16 +31,14 @@ final class Machine {
     var boot = 0
     var process: SimulatedProcess?
     var replica: SimulatedReplica?
-    /// Exists from when a process has opened the directory until its end.
+    /// Exists while the process belongs to a cluster.
     var scrubber: SimulatedScrubber?
     /// When a bit of its log last flipped; nil while the whole log is known to be good.
     var corruptAt: Instant?
     /// The bytes of each segment that a later batch vouches for.
     var vouched: [String: Int] = [:]
-    /// Set while the process asks to join the cluster.
-    var joining: DataDirectory?
-    /// Whether a member has addressed it meanwhile.
-    var isAddressed = false
+    /// The `--join` flags of its process.
+    var joining: JoinRequest?
     /// Whether it runs, or is to run, a node that is or wants to be a member.
     var isInUse: Bool
     /// Whether its log has ever begun.
@@ -114,7 +114,16 @@ final class Machine {
         var used: [String: Int] = [:]
         for name in (try? disk.list("log")) ?? [] where name.hasSuffix(".log") {
             let path = "log/" + name
-            used[path] = disk.bytes(of: path).flatMap { bytes in bytes.lastIndex { $0 != 0 } }.map { $0 + 1 }
+            used[path] = disk.bytes(of: path).flatMap { bytes in
+                // Most of a segment is preallocated zeros, so skip them in blocks.
+                var end = bytes.count
+                while end >= 16,
+                    bytes.withUnsafeBytes({ $0.loadUnaligned(fromByteOffset: end - 16, as: UInt128.self) }) == 0
+                {
+                    end -= 16
+                }
+                return bytes[..<end].lastIndex { $0 != 0 }.map { $0 + 1 }
+            }
         }
         return used
     }

@@ -13,26 +13,21 @@ enum SimulationEvent {
     case work(SimulatedProcess, needsDisk: Bool, () throws -> Void)
     /// Something happens outside of all processes.
     case action(() -> Void)
-    /// A node asks who is at the address where the cluster lists it.
-    case addressAsked(machine: Int, boot: Int, String)
     /// A process that ended by itself is started again.
     case restart(machine: Int, boot: Int)
     /// A connection to the leader ended, and its machine is asked whether anybody listens.
     case probe(machine: Int, boot: Int, leader: Int)
     case requestArrives(Packet)
-    case replyArrives(Packet, DeliveryResult)
+    /// Boxed, because its size would make every event expensive to copy.
+    indirect case replyArrives(Packet, DeliveryResult)
     /// The oldest request of a lane may have timed out.
     case laneTimeout(from: Int, boot: Int, to: Int, lane: RPCRequest.Lane)
     case clientActs(Int)
     case callArrives(ClientCall)
     case callAnswered(ClientCall, CallOutcome)
     case callExpires(ClientCall)
-    case adminTask(Int)
     /// An operator asks a node to go on alone.
     case promotion(SimulatedPromotion)
-    case administrationArrives(AdministrationCall)
-    case administrationAnswered(AdministrationCall, AdministrationOutcome)
-    case administrationExpires(AdministrationCall)
     case fault(Int)
     /// The faults end.
     case heal

@@ -28,7 +28,7 @@ extension World {
     }
 
     private func restart(_ moved: [Machine], _ body: () -> Void) {
-        let running = moved.filter { $0.scrubber != nil || $0.joining != nil }
+        let running = moved.filter { $0.process != nil }
         for machine in running {
             resume(machine)
             crash(machine, power: nil, operations: 0)
@@ -48,7 +48,7 @@ extension World {
             }
             return other.address == member.url || other.address == machine.flags[other.id]
         }
-        guard !isFound, !findsSomebody else { return }
+        guard machine.isTakenIn, formedAt != nil, !isFound, !findsSomebody else { return }
         let members = prevailing.committed.membership
         let others = machines.filter { $0 !== machine && members.recognises($0.identity) }
         let knowsMember = others.contains { other in known.contains { $0.identity == other.identity } }
@@ -78,25 +78,7 @@ extension World {
         copy.disk = backup.disk.copy()
         copy.isInUse = true
         copy.isOutdated = true
-        copy.ownOracle = Oracle(machines: machines, bootstrapRecord: bootstrapRecord)
+        copy.ownOracle = Oracle(machines: machines)
         start(copy)
-    }
-}
-
-// Nodes that are not at their listed addresses.
-extension World {
-    /// Answers a node that asks who is at this address.
-    func answer(whoIsAt url: String, by machine: Machine) {
-        let found = self.machine(at: url)
-        let isReached = found.map { $0.replica != nil && isConnected(machine, $0) } ?? false
-        let answer: AddressProbeResult =
-            if !isReached || found?.identity != machine.identity {
-                .nobody
-            } else if found === machine {
-                .thisNode
-            } else {
-                .anotherProcess
-            }
-        machine.replica?.receive(.replica(.ownAddress(answer, at: url)))
     }
 }

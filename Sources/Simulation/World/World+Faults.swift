@@ -4,6 +4,11 @@ import SimulatedDisk
 // What goes wrong.
 extension World {
     func perform(_ fault: InjectedFault) {
+        switch fault {
+        // Bootstrap needs every listed node, at its listed address.
+        case .wipe, .backUp, .move, .swap, .promote: if formedAt == nil { return }
+        default: break
+        }
         if let kind = fault.kind, !kind.isConditional { statistics.count(kind) }
         trace("fault: \(fault)")
         hash.mix(5)
@@ -15,7 +20,7 @@ extension World {
             machine(id).trapPower = power
             machine(id).disk.inject(.powerCutWithin, at: machine(id).disk.operations + operation)
         case .start(let id): start(machine(id))
-        case .pause(let id): if machine(id).scrubber != nil { machine(id).isPaused = true }
+        case .pause(let id): if machine(id).process != nil { machine(id).isPaused = true }
         case .resume(let id): resume(machine(id))
         case .cut(let from, let to): links[machine(from).number][machine(to).number].isCut = true
         case .restoreLink(let from, let to): links[machine(from).number][machine(to).number].isCut = false

@@ -28,9 +28,13 @@ extension World {
         let entry = 2 * knobs.delayMax + knobs.diskMax + 2 * knobs.turnMax
         let entries = Int(prevailing.committed.last.rawValue) * entry
         // A joining node may have asked one that is gone.
-        let join = knobs.spares > 0 ? knobs.requestTimeout : 0
+        let join = knobs.spares > 0 ? knobs.requestTimeout * 2 + knobs.joinRetry * 4 : 0
+        // A bootstrap request or an address probe may have to time out, and announcements back off.
+        let formedInTime = formedAt.map { $0 < .zero + .microseconds(knobs.duration) } ?? false
+        let startup = formedInTime ? (machines.contains(where: \.hasMoved) ? 1_000_000 : 0) : 3_000_000
         let repairBackoff = hasFlips ? 10_000_000 : 0
-        return .microseconds(knobs.appendStall + entries + join + repairBackoff) + settings.electionTimeout * 20
+        return .microseconds(knobs.appendStall + entries + join + startup + repairBackoff) + settings.electionTimeout
+            * 20
             + .seconds(1)
     }
 
@@ -47,8 +51,6 @@ extension World {
             for to in links.indices { links[from][to].isCut = false }
         }
         for number in clients.indices { clients[number].isDone = true }
-        // Joining nodes continue to ask. Operators don't.
-        for adminTask in adminTasks where adminTask.joiner == nil { adminTask.isOver = true }
         let chosen = chooseCore()
         for machine in machines {
             resume(machine)
@@ -132,7 +134,8 @@ extension World {
         var random = seeds.random(.swarm, 1)
         var core = machines.filter { $0.isInUse && !$0.isLost }.map(\.number)
         // A machine with lost entries may need copies from any other one.
-        guard random.next(below: 2) == 0, !machines.contains(where: { $0.corruptAt != nil }), !isForked, !isLostToSome
+        guard random.next(below: 2) == 0, !machines.contains(where: { $0.corruptAt != nil }), !isForked, !isLostToSome,
+            formedAt != nil
         else {
             return core
         }
@@ -150,7 +153,7 @@ extension World {
     /// addresses.
     private var isLostToSome: Bool {
         machines.contains { machine in
-            machine.address != "http://\(machine.name)"
+            machine.hasMoved
                 && oracle.records[machine.number].stored.membership != prevailing.committed.membership
         }
     }
@@ -204,9 +207,20 @@ extension World {
                 let machine = machines[number]
                 guard let replica = machine.replica, let scrubber = machine.scrubber else { return false }
                 return scrubber.isIntact && machine.corruptAt == nil && replica.broker.appliedIndex == last.rawValue
-                    && replica.directory.log.summary.last.index == last
+                    && replica.directory.log.summary.last.index == last && isJoinRecorded(machine)
             }
             && keepTheSame(members)
+    }
+
+    /// Whether a node considers its join complete if, and only if, it has had the role that it asked for.
+    private func isJoinRecorded(_ machine: Machine) -> Bool {
+        guard let kind = machine.joining?.kind else { return true }
+        let hadRole = prevailing.committed.memberships.contains {
+            $0.membership.recognises(machine.identity) && $0.membership[machine.id]?.kind == kind
+        }
+        let isComplete = machine.process?.directory.identity.hasSettledIn == true
+        // A snapshot can hide a former role from the node.
+        return isComplete ? hadRole : prevailing.committed.membership[machine.id]?.kind != kind
     }
 
     /// Whether the machine lost entries while it was away that the others have removed, with all of its log. An

@@ -5,15 +5,16 @@ import Storage
 // Disks that are lost as a whole: empty, or replaced by an older copy.
 extension World {
     func wipe(_ machine: Machine) {
-        guard machine.scrubber == nil, isSpare(machine) else { return }
+        guard machine.process == nil, isSpare(machine) else { return }
         statistics.count(.wipe)
-        machine.isWiped = true
+        // If the machine stayed off, a node that rejoins would spend most of the run waiting for its probe.
+        (machine.isWiped, machine.isOff) = (true, machine.isOff && knobs.spares == 0)
         forget(machine)
     }
 
     /// Copies the directory of a machine whose process is down.
     func backUp(_ machine: Machine) {
-        guard machine.scrubber == nil, !machine.isLost else { return }
+        guard machine.process == nil, !machine.isLost else { return }
         machine.backup = Machine.Backup(disk: machine.disk.copy(), boots: machine.boots)
     }
 
@@ -21,7 +22,7 @@ extension World {
     func restore(_ machine: Machine) {
         // Messages that are repeated much later can't be told from those that the copy sends.
         guard knobs.echoPermille == 0 else { return }
-        guard machine.scrubber == nil, !machine.isLost, let backup = machine.backup, isSpare(machine) else { return }
+        guard machine.process == nil, !machine.isLost, let backup = machine.backup, isSpare(machine) else { return }
         let others = machines.filter { $0.number != machine.number && $0.isInUse && $0.kind != .learner && !$0.isLost }
         guard others.allSatisfy({ $0.recordedBoots[machine.id].map(backup.boots.lacks) ?? false }) else { return }
         trace("\(machine.id) is put back from a copy of start \(backup.boots.count)")
@@ -31,7 +32,7 @@ extension World {
         machine.isOutdated = true
         // Messages of its last process that are still on their way stay valid.
         machine.boots = BootHistory(count: 0)
-        machine.ownOracle = Oracle(machines: machines, bootstrapRecord: bootstrapRecord)
+        machine.ownOracle = Oracle(machines: machines)
         forget(machine)
     }
 

@@ -30,7 +30,7 @@ extension World {
     }
 
     /// Sends something on its way, unless it gets lost; perhaps twice.
-    private func travel(from: Int, to: Int, _ arrival: () -> SimulationEvent) {
+    func travel(from: Int, to: Int, _ arrival: () -> SimulationEvent) {
         guard !links[from][to].isCut else { return }
         if links[from][to].random.hits(permille: knobs.lossPermille) {
             statistics.messagesLost += 1
@@ -63,8 +63,12 @@ extension World {
             return replica.receive(.replica(.inboundRPC(request(packet, to: replica))))
         }
         if receiver.isOff { return }
-        if receiver.joining != nil, receiver.identity == packet.message.receiver { receiver.isAddressed = true }
-        let isServed = receiver.isWiped || receiver.scrubber != nil || receiver.joining != nil
+        if let process = receiver.process, process.directory.identity.cluster == nil {
+            let (sender, member) = (packet.sender.id, packet.message.receiver)
+            let reason = process.lifecycle.rejectRPC(of: packet.cluster, from: sender, to: member)
+            return answer(packet, .notReady(reason))
+        }
+        let isServed = receiver.isWiped || receiver.process != nil
         answer(packet, isServed ? .unserved("nobody of this name takes part here") : .refused)
     }
 
@@ -212,7 +216,7 @@ extension World {
 
     func probe(_ leader: Int, by machine: Int, _ boot: Int) {
         guard let replica = machines[machine].replica(boot: boot), replica.node.leader == machines[leader].id,
-            machines[leader].scrubber == nil, !machines[leader].isOff, !machines[leader].isWiped,
+            machines[leader].process == nil, !machines[leader].isOff, !machines[leader].isWiped,
             !links[machine][leader].isCut, !links[leader][machine].isCut
         else { return }
         replica.receive(.replica(.connectionRefused(machines[leader].id)))

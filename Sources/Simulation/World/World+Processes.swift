@@ -1,4 +1,5 @@
 import Raft
+import Replica
 import SimulatedDisk
 import Storage
 
@@ -6,7 +7,7 @@ import Storage
 extension World {
     /// Starts a process, unless one runs.
     func start(_ machine: Machine) {
-        guard machine.scrubber == nil, machine.joining == nil, !machine.isWiped, machine.isInUse else { return }
+        guard machine.process == nil, !machine.isWiped, machine.isInUse else { return }
         machine.isOff = false
         machine.boot += 1
         let members = prevailing.committed.membership
@@ -21,33 +22,37 @@ extension World {
         _ = machine.clock.read(at: now)
         do throws(StorageError) {
             let directory = try open(machine)
-            machine.process = SimulatedProcess(world: self, machine: machine, directory: directory)
-            machine.boots = directory.recovered.boots
-            guard directory.identity.cluster != nil else { return beginJoining(machine, directory) }
-            if startScrubbing(machine, directory) { try begin(machine, directory) }
+            let process = SimulatedProcess(world: self, machine: machine, directory: directory)
+            (machine.process, machine.boots) = (process, directory.recovered.boots)
+            process.after(.zero, process.lifecycle.step)
         } catch {
             startFailed(machine, error)
         }
     }
 
-    func begin(_ machine: Machine, _ directory: DataDirectory) throws(StorageError) {
-        guard let process = machine.process else { return }
+    /// The `--voter` and `--witness` flags of the initial members.
+    var listedMembers: [ListedMember] {
+        machines.filter(\.isInitialMember).map { ListedMember(id: $0.id, kind: $0.kind, url: $0.address) }
+    }
+
+    /// Starts the replica, unless its log must be repaired first.
+    func begin(_ process: SimulatedProcess) throws(StorageError) {
+        guard let formed = process.formed else { return }
+        let (machine, directory) = (process.machine, process.directory)
+        let replica: SimulatedReplica
         machine.isTakenIn = true
         do throws(StorageError) {
             try chooseLine(of: machine, directory)
             try oracle(of: machine).recovered(machine, directory)
+            replica = try SimulatedReplica(process, in: formed)
         } catch  where error.isCorruption {
             // The oracle reads more of a log than a start does. Damage that it finds is repaired first.
             return machine.scrubber?.wake() ?? ()
         }
-        let replica: SimulatedReplica
-        do throws(StorageError) {
-            replica = try SimulatedReplica(process)
-        } catch  where error.isCorruption {
-            return machine.scrubber?.wake() ?? ()
-        }
         if machine.disk.isDead { return trapped(machine) }
         machine.replica = replica
+        let isFormed = machines.allSatisfy { !$0.isInitialMember || oracle.lastStored(on: $0.number) > .zero }
+        if isFormed, formedAt == nil { formedAt = now }
         replica.shell.writer.wait(until: process.now)
         oracle(of: machine).restored(replica)
         machine.troubled = now
@@ -63,24 +68,14 @@ extension World {
         restartLater(machine)
     }
 
-    /// Opens the data directory. A new one begins like that of every member of a new cluster.
     private func open(_ machine: Machine) throws(StorageError) -> DataDirectory {
-        let directory = try DataDirectory.open(
+        try DataDirectory.open(
             on: machine.disk,
             node: machine.id,
             incarnation: machine.incarnation,
             start: seeds.value(.start, machine.number, machine.boot) | 1,
             settings: storageSettings(of: machine)
         )
-        guard machine.isInitialMember else { return directory }
-        let bootstrapRecord = MembershipCoding.encode(bootstrapRecord, cluster: cluster)
-        if directory.identity.cluster == nil { try directory.adopt(cluster: cluster, bootstrap: bootstrapRecord) }
-        if directory.log.summary.last == .zero {
-            let id = EntryID(term: 1, index: 1)
-            let entry = Entry(id: id, kind: .membership, payload: bootstrapRecord, after: .empty)
-            try directory.begin(HardState(term: 1, vote: nil), [entry])
-        }
-        return directory
     }
 
     private func storageSettings(of machine: Machine) -> StorageSettings {
@@ -100,7 +95,7 @@ extension World {
     /// Ends a process like `kill -9`, or, with `power`, like a power cut. The current write completes this many disk
     /// operations.
     func crash(_ machine: Machine, power: PowerLossEffect?, operations: Int) {
-        guard machine.scrubber != nil || machine.joining != nil else { return }
+        guard machine.process != nil else { return }
         machine.replica?.shell.writer.interrupt(after: operations)
         endProcess(of: machine, power: power)
         if power != nil { machine.isOff = true }
@@ -135,7 +130,6 @@ extension World {
         machine.trapPower = nil
         machine.process = nil
         machine.scrubber = nil
-        machine.joining = nil
         guard let replica = machine.replica else { return }
         machine.replica = nil
         oracle(of: machine).ended(replica)

@@ -21,9 +21,9 @@ extension World {
         guard let former = oracle.leaders.filter({ $0.key < term }).max(by: { $0.key < $1.key })?.value,
             !isTroubled, knobs.spares == 0
         else { return false }
-        let voters = bootstrapRecord.voters.compactMap(oracle.number)
+        let voters = initialMembers.voters.compactMap(oracle.number)
         let healthy = voters.filter { !isTroubled(machines[$0]) && !isTroubled(former, $0) && !isTroubled($0, former) }
-        return healthy.contains(former) && healthy.count >= bootstrapRecord.quorum
+        return healthy.contains(former) && healthy.count >= initialMembers.quorum
     }
 
     /// Anybody waits for twice the timeout at most, and a campaign takes some time.

@@ -1,5 +1,6 @@
 import Messaging
 import Raft
+import Replica
 
 /// A cluster and everything around it, in one thread: processes, disks, clocks, a network and clients. A scenario
 /// decides everything that happens.
@@ -9,9 +10,8 @@ package final class World {
     /// The present knobs. Faults change some of them.
     var knobs: Knobs
     let settings: RaftSettings
-    /// The membership that the cluster was formed with.
-    let bootstrapRecord: Membership
-    let cluster: ClusterID
+    /// The members that are to form the cluster.
+    let initialMembers: Membership
     let machines: [Machine]
     /// Whether bits flip in this scenario.
     let hasFlips: Bool
@@ -20,8 +20,11 @@ package final class World {
     var eventQueue = EventQueue()
     var links: [[Link]]
     var clients: [SimulatedClient] = []
-    /// What operators and joining nodes ask of the cluster.
-    var adminTasks: [AdminTask] = []
+    private(set) lazy var adminClient = AdminClient(self, 0)
+    /// The nodes whose removal was ever requested.
+    var removals: Set<Incarnation> = []
+    /// When the last initial member first started its replica.
+    var formedAt: Instant?
     /// When the network or all disks last changed, or an operator did something.
     var troubled: Instant = .zero
     /// The machines that work after the faults.
@@ -46,7 +49,6 @@ package final class World {
         knobs = scenario.knobs
         settings = RaftSettings(scenario.knobs)
         seeds = Seeds(seed: scenario.seed)
-        cluster = ClusterID(high: 0x7A4D, low: scenario.seed)
         let seeds = seeds
         let members = scenario.topology.ids
         let machines = scenario.machines.enumerated().map { number, name in
@@ -58,12 +60,9 @@ package final class World {
         let hasOlder = scenario.faults.contains { if case .install(_, .first) = $0.fault { true } else { false } }
         // Who joins later has the latest release: an earlier one can't read the log of a cluster that has moved on.
         for machine in machines where hasOlder && machine.isInitialMember { machine.reads = .first }
-        bootstrapRecord = Membership(
-            machines.filter(\.isInitialMember).map { $0.member($0.kind) },
-            format: hasOlder ? .first : .latest
-        )
+        initialMembers = Membership(machines.filter(\.isInitialMember).map { $0.member($0.kind) })
         links = machines.map { from in machines.map { to in Link(seeds.random(.link, from.number, to.number)) } }
-        oracle = Oracle(machines: machines, bootstrapRecord: bootstrapRecord)
+        oracle = Oracle(machines: machines)
         lines = [oracle]
     }
 
@@ -98,7 +97,6 @@ package final class World {
 
     private func begin() {
         for machine in machines where machine.isInitialMember { start(machine) }
-        machines[0].replica?.campaignsAtOnce = true
         for number in 0..<knobs.clients {
             clients.append(SimulatedClient(number: number, random: seeds.random(.client, number)))
             schedule(.clientActs(number), in: .microseconds(10_000 + 1000 * number))
@@ -129,8 +127,6 @@ package final class World {
         case .wake(let machine, let boot): machines[machine].replica(boot: boot)?.wake()
         case .work(let process, let needsDisk, let work): process.perform(needsDisk: needsDisk, work)
         case .action(let action): action()
-        case .addressAsked(let machine, let boot, let url):
-            if machines[machine].boot == boot { answer(whoIsAt: url, by: machines[machine]) }
         case .restart(let machine, let boot): if machines[machine].boot == boot { start(machines[machine]) }
         case .probe(let machine, let boot, let leader): probe(leader, by: machine, boot)
         case .requestArrives(let packet): arrive(packet)
@@ -140,11 +136,7 @@ package final class World {
         case .callArrives(let call): arrive(call)
         case .callAnswered(let call, let outcome): answered(call, outcome)
         case .callExpires(let call): expire(call)
-        case .adminTask(let number): pursue(number)
         case .promotion(let promotion): pursue(promotion)
-        case .administrationArrives(let call): arrive(call)
-        case .administrationAnswered(let call, let outcome): answered(call, outcome)
-        case .administrationExpires(let call): expire(call)
         case .fault(let number): perform(scenario.faults[number].fault)
         case .heal: heal()
         case .settleCore: settleCore()
@@ -158,17 +150,15 @@ extension SimulationEvent {
     /// The machine whose process must run for this event.
     fileprivate var process: Int? {
         switch self {
-        case .turn(let machine, _), .wake(let machine, _),
-            .addressAsked(let machine, _, _), .probe(let machine, _, _):
+        case .turn(let machine, _), .wake(let machine, _), .probe(let machine, _, _):
             machine
         case .work(let process, _, _): process.machine.number
         case .requestArrives(let packet): packet.to
         case .replyArrives(let packet, _): packet.from
         case .laneTimeout(let from, _, _, _): from
         case .callArrives(let call): call.machine
-        case .administrationArrives(let call): call.machine
-        case .action, .restart, .clientActs, .callAnswered, .callExpires, .adminTask, .promotion,
-            .administrationAnswered, .administrationExpires, .fault, .heal, .settleCore, .inspect, .checkSplitBrain:
+        case .action, .restart, .clientActs, .callAnswered, .callExpires, .promotion, .fault, .heal, .settleCore,
+            .inspect, .checkSplitBrain:
             nil
         }
     }

@@ -6,6 +6,7 @@ import HTTPServer
 import Logging
 import Node
 import Raft
+import Replica
 import SQS
 import Security
 import Storage

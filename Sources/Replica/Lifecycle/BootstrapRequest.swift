@@ -1,8 +1,7 @@
-import Messaging
-import Raft
+package import Raft
 
 /// The body of `POST /form`: asks whether a member is ready to bootstrap, or announces the new cluster.
-package struct BootstrapRequest: CodableWireValue {
+package struct BootstrapRequest: Codable, Sendable {
     package struct Listed: Codable, Hashable, Sendable {
         package var id: String
         package var kind: String
@@ -10,19 +9,27 @@ package struct BootstrapRequest: CodableWireValue {
     }
 
     /// Announces a bootstrapped cluster.
-    package struct Announcement: CodableWireValue, Hashable {
+    package struct Announcement: Codable, Sendable, Hashable {
         package var cluster: String
-        package var members: [InitialMember]
+        package var members: [Member]
         /// The latest `Format` that all members read; absent if that is the first one.
         package var format: UInt8?
     }
 
-    /// A member of the initial membership.
-    package struct InitialMember: Codable, Hashable, Sendable {
+    /// A member, in the same form as in `GET /members`.
+    package struct Member: Codable, Hashable, Sendable {
         package var id: String
         package var kind: String
         package var incarnation: String
         package var url: String
+
+        /// Nil if a value is not valid.
+        package var member: Membership.Member? {
+            guard let kind = Membership.Member.Kind(name: kind), let number = UInt64(incarnation, radix: 16) else {
+                return nil
+            }
+            return Membership.Member(id: NodeID(id), kind: kind, incarnation: Incarnation(number), url: url)
+        }
     }
 
     package var from: String
@@ -30,10 +37,13 @@ package struct BootstrapRequest: CodableWireValue {
     package var list: [Listed]
     /// The cluster that was formed; absent in a question.
     package var founded: Announcement?
+
+    /// A request without effect, whose reply identifies the receiver.
+    package static func probe(from id: NodeID) -> Self { Self(from: id.rawValue, list: []) }
 }
 
 /// The response body of `POST /form`.
-package struct BootstrapReply: CodableWireValue {
+package struct BootstrapReply: Codable, Sendable {
     package var id: String
     package var incarnation: String
     /// The cluster this node belongs to; absent if it belongs to none.
@@ -46,6 +56,10 @@ package struct BootstrapReply: CodableWireValue {
     package var start: String?
     /// The latest `Format` that this node reads; absent from releases that read only the first.
     package var reads: UInt8?
+
+    var sender: MemberIdentity? {
+        UInt64(incarnation, radix: 16).map { MemberIdentity(id: NodeID(id), incarnation: Incarnation($0)) }
+    }
 }
 
 extension BootstrapRequest.Listed {
@@ -61,7 +75,7 @@ extension BootstrapRequest.Announcement {
         self.cluster = cluster.description
         format = membership.format == .first ? nil : membership.format.rawValue
         members = membership.members.map {
-            BootstrapRequest.InitialMember(
+            BootstrapRequest.Member(
                 id: $0.id.rawValue,
                 kind: $0.kind.name,
                 incarnation: $0.incarnation.rawValue.hexadecimal,
@@ -71,23 +85,10 @@ extension BootstrapRequest.Announcement {
     }
 
     /// The cluster and its members; nil if a value is not valid.
-    var membership: (ClusterID, Membership)? {
+    package var membership: (ClusterID, Membership)? {
         guard let format = format.map(Format.init) ?? .first else { return nil }
         guard let cluster = ClusterID(cluster), Set(members.map(\.id)).count == members.count else { return nil }
-        var founders: [Membership.Member] = []
-        for member in members {
-            guard let kind = Membership.Member.Kind(name: member.kind),
-                let incarnation = UInt64(member.incarnation, radix: 16)
-            else { return nil }
-            founders.append(
-                Membership.Member(
-                    id: NodeID(member.id),
-                    kind: kind,
-                    incarnation: Incarnation(incarnation),
-                    url: member.url
-                )
-            )
-        }
-        return (cluster, Membership(founders, format: format))
+        let valid = members.compactMap(\.member)
+        return valid.count == members.count ? (cluster, Membership(valid, format: format)) : nil
     }
 }

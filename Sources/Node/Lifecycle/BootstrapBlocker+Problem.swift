@@ -1,21 +1,7 @@
 import Raft
 import Replica
 
-/// The reason why the cluster is not bootstrapped yet.
-enum BootstrapBlocker {
-    case waitingFor([String])
-    case waitingToBeTold
-    /// Other members don't find this node at its listed URL.
-    case unreachable(at: String, from: [String])
-    case differentLists(peer: NodeID)
-    case clusterExists(peer: ListedMember, cluster: String)
-    case anotherNode(url: String, listed: NodeID, found: String)
-    case diskFull(String)
-    case claimed(Claim, id: NodeID, url: String)
-    /// The cluster that this node asked to join answered, but did not admit it.
-    case joining(url: String, reason: String)
-    case nobodyToJoin(url: String, reason: String)
-
+extension BootstrapBlocker {
     var problem: ReplicaStatus.Problem {
         switch self {
         case .waitingFor(let missing):
@@ -75,5 +61,19 @@ enum BootstrapBlocker {
                     + "its data directory, including any messages, and restart it with the list."
             )
         }
+    }
+}
+
+extension Claim {
+    /// - Parameter url: the address of this node.
+    func problem(for id: NodeID, at url: String) -> ReplicaStatus.Problem {
+        ReplicaStatus.Problem(
+            name: .notAMember,
+            detail:
+                "\(by) in cluster \(cluster) expects member \(id) at this address, but this node has no messages. If "
+                + "its data is elsewhere, correct --data. If the data is lost, start the node with an empty "
+                + "directory, --join with the URL of \(by), and --rejoin. To run a separate cluster, use a different "
+                + "--id, or an address other than \(url)."
+        )
     }
 }

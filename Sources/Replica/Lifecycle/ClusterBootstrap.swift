@@ -1,0 +1,176 @@
+package import Raft
+import Storage
+
+/// A member as an operator lists it on the command line, before it has an incarnation.
+package struct ListedMember: Hashable, Sendable {
+    package var id: NodeID
+    package var kind: Membership.Member.Kind
+    /// For example `http://127.0.0.1:12345`, without a slash at the end.
+    package var url: String
+
+    package init(id: NodeID, kind: Membership.Member.Kind, url: String) {
+        self.id = id
+        self.kind = kind
+        self.url = url
+    }
+}
+
+/// Creates a cluster from nodes that have never belonged to one.
+///
+/// The first listed voter is the founder. Once every member confirms that it has no cluster and the same list, the
+/// founder persists the bootstrap record, and only then announces it. Every member repeats the announcement, also after
+/// a restart, until all have persisted it. A node that lost its disk has a new incarnation, which is not in the record.
+final class ClusterBootstrap {
+    private typealias Replies = [NodeID: Result<BootstrapReply, NoReply>]
+
+    /// A cluster that takes this node for a member, although its directory is new.
+    var claim: Claim?
+    private unowned let node: NodeLifecycle
+    private let listed: [ListedMember]
+    private let peers: [ListedMember]
+    /// The result of the last poll, on a node other than the founder.
+    private var polled: Replies = [:]
+    /// The peers that have not confirmed the announcement.
+    private var unconfirmed: [ListedMember]
+    private var retryDelay: Duration
+
+    init(_ node: NodeLifecycle, listed: [ListedMember]) {
+        (self.node, self.listed, peers) = (node, listed, listed.filter { $0.id != node.own.id })
+        (unconfirmed, retryDelay) = (peers, node.settings.tuning.bootstrapRetry)
+    }
+
+    private var founder: NodeID? { listed.first { $0.kind == .voter }?.id }
+    var isFounder: Bool { founder == node.own.id }
+
+    func step() throws {
+        if let record = try BootstrapRecord.read(from: node.directory) {
+            if record.hasMembers { try announce(record) }
+        } else if isFounder, peers.isEmpty {
+            // A member that lost its directory and its flags must not form a second cluster. Listen for the old one.
+            node.shell.after(node.settings.raft.heartbeatInterval * 2) { [self] in
+                guard let claim, claim.counts(now: node.shell.now) else { return try found([:]) }
+                retry(.claimed(claim, id: node.own.id, url: node.settings.url))
+            }
+        } else {
+            try send(nil, to: peers, then: isFounder ? found : awaitFounder)
+        }
+    }
+
+    private func retry(_ blocker: BootstrapBlocker?) { node.retry(after: retryDelay, because: blocker) }
+
+    /// Polls the peers in parallel, or announces a record to them.
+    private func send(_ record: BootstrapRecord?, to peers: [ListedMember], then: @escaping (Replies) throws -> Void)
+        throws
+    {
+        var request = BootstrapRequest(from: node.own.id.rawValue, list: listed.map(BootstrapRequest.Listed.init))
+        request.founded = record.map { .init(cluster: $0.cluster, membership: $0.membership) }
+        var replies: Replies = [:]
+        if peers.isEmpty { try then(replies) }
+        for peer in peers {
+            node.shell.send(request, to: peer.url, timeout: .seconds(1)) { reply in
+                replies[peer.id] = reply
+                if replies.count == peers.count { try then(replies) }
+            }
+        }
+    }
+
+    private func existingCluster(in replies: Replies) -> BootstrapBlocker? {
+        for peer in peers {
+            guard case .success(let reply) = replies[peer.id], let cluster = reply.cluster else { continue }
+            return .clusterExists(peer: peer, cluster: cluster)
+        }
+        return nil
+    }
+
+    private func awaitFounder(_ replies: Replies) {
+        // Report a cluster only when it is seen twice, because its announcement may be in flight.
+        retry(existingCluster(in: polled).flatMap { _ in existingCluster(in: replies) } ?? .waitingToBeTold)
+        polled = replies
+    }
+
+    private func found(_ replies: Replies) throws {
+        if let blocker = existingCluster(in: replies) { return retry(blocker) }
+        var members: [Membership.Member] = []
+        var (missing, cutOff, format) = ([String](), [String](), node.settings.raft.reads)
+        for peer in listed {
+            var incarnation = node.own.incarnation
+            switch replies[peer.id] {
+            case nil: break
+            case .failure(let failure): missing.append("\(peer.id) (\(failure.message))")
+            case .success(let reply):
+                guard reply.sameList else { return retry(.differentLists(peer: peer.id)) }
+                guard let sender = reply.sender, sender.id == peer.id,
+                    !members.contains(where: { $0.incarnation == sender.incarnation })
+                else { return retry(.anotherNode(url: peer.url, listed: peer.id, found: reply.id)) }
+                if let reason = reply.senderUnreachable { cutOff.append("\(peer.id) (\(reason))") }
+                format = min(format, reply.reads.map { Format(rawValue: $0) ?? .latest } ?? .first)
+                incarnation = sender.incarnation
+            }
+            members.append(Membership.Member(id: peer.id, kind: peer.kind, incarnation: incarnation, url: peer.url))
+        }
+        guard missing.isEmpty else { return retry(.waitingFor(missing)) }
+        // With a wrong URL for its first primary, a cluster would serve only that node's own clients.
+        guard cutOff.isEmpty else { return retry(.unreachable(at: node.settings.url, from: cutOff)) }
+        let record = BootstrapRecord(cluster: node.shell.newClusterID, membership: Membership(members, format: format))
+        guard try node.attempt({ try record.persist(in: node.directory) }) else { return retry(nil) }
+        node.shell.log(.notice, "bootstrapped a new cluster", ["cluster": "\(record.cluster)"])
+        // The peers start first, so that they can vote in the first election.
+        try send(record, to: peers) { [self] _ in try node.step() }
+    }
+
+    private func announce(_ record: BootstrapRecord) throws {
+        try send(record, to: unconfirmed) { [self] replies in
+            unconfirmed.removeAll { peer in
+                guard case .success(let reply) = replies[peer.id] else { return false }
+                if reply.cluster == record.cluster.description { return true }
+                // The same incarnation may still be unable to write. No other one can take its place.
+                if reply.cluster == nil, reply.sender == record.membership[peer.id]?.identity { return false }
+                let details = ["peer": "\(peer.id)", "url": peer.url, "itsCluster": reply.cluster ?? "none"]
+                node.shell.log(.warning, "the node at this address is not the initial member of the cluster", details)
+                return true
+            }
+            if !unconfirmed.isEmpty { retry(nil) }
+            retryDelay = min(retryDelay * 2, .seconds(2))
+        }
+    }
+
+    func reply(to request: BootstrapRequest) throws -> Result<BootstrapReply, NoReply> {
+        let isSameList = request.list == listed.map(BootstrapRequest.Listed.init)
+        var unreachable: String?
+        if node.cluster == nil, !isFounder {
+            if let (cluster, membership) = request.founded?.membership {
+                let record = BootstrapRecord(cluster: cluster, membership: membership)
+                let isReadable = membership.format <= node.settings.raft.reads
+                if isSameList, isReadable, record.matches(listed), membership.recognises(node.own) {
+                    _ = try node.start(with: record)
+                }
+            } else if let founder, request.from == founder.rawValue {
+                // The founder must not proceed until every member has reached it at its listed URL.
+                switch polled[founder] {
+                case nil: return .failure(NoReply(message: "this node is starting and has not polled its peers yet"))
+                case .failure(let failure): unreachable = failure.message
+                case .success(let reply) where reply.id == request.from && reply.cluster == nil: break
+                case .success: unreachable = "a different node has this address"
+                }
+            }
+        }
+        let reply = BootstrapReply(
+            id: node.own.id.rawValue,
+            incarnation: node.own.incarnation.rawValue.hexadecimal,
+            cluster: node.cluster?.description,
+            sameList: isSameList,
+            senderUnreachable: unreachable,
+            start: node.directory.recovered.boots.latest.id.hexadecimal,
+            reads: node.settings.raft.reads.rawValue
+        )
+        return .success(reply)
+    }
+
+    /// A list with only this node says nothing about the others, so it causes no warning.
+    func warnIfListDiffers(from record: BootstrapRecord) {
+        guard record.hasMembers, listed.count > 1, !record.matches(listed) else { return }
+        let members = record.membership.members.map { "\($0.kind.name) \($0.id)=\($0.url)" }.joined(separator: " ")
+        let text = "the configured members differ from the cluster's membership, which takes precedence"
+        node.shell.log(.warning, text, ["cluster": members])
+    }
+}

@@ -1,0 +1,162 @@
+package import Raft
+import Storage
+
+/// The parameters with which a node joins a cluster.
+package struct JoinRequest: Hashable, Sendable {
+    /// The address of any node of that cluster.
+    package var url: String
+    /// A future voter begins as a learner, and becomes a voter once it has caught up.
+    package var kind: Membership.Member.Kind
+    /// Whether this node has lost its data directory, so that the member with its name is removed first.
+    package var replacesSameName: Bool
+
+    package init(url: String, kind: Membership.Member.Kind, replacesSameName: Bool = false) {
+        (self.url, self.kind, self.replacesSameName) = (url, kind, replacesSameName)
+    }
+}
+
+/// Adds this node to an existing cluster and obtains its role, once. An operator's later changes remain in effect.
+final class ClusterJoin {
+    private enum State {
+        case replacing, applying, unconfirmed, learner, promoting, finishing, member
+        /// The node was first started without `--join`, and is a cluster of its own.
+        case standalone
+        /// A witness has no payloads, so no node can change to or from that role.
+        case incompatible
+    }
+
+    /// The cluster that sends RPCs to this incarnation. Its leader has added this node, perhaps without a commit.
+    var addressedBy: ClusterID?
+    private unowned let node: NodeLifecycle
+    private let request: JoinRequest
+    /// The committed roles that the primary has reported to this process.
+    private var granted: Set<Membership.Member.Kind> = []
+    private var hasLoggedRefusal = false
+
+    init(_ node: NodeLifecycle, _ request: JoinRequest) { (self.node, self.request) = (node, request) }
+
+    private func state() throws -> State {
+        let (directory, identity) = (node.directory, node.directory.identity)
+        if identity.cluster == nil { return request.replacesSameName && addressedBy == nil ? .replacing : .applying }
+        if identity.bootstrap != nil { return try directory.everyKnownMember().count == 1 ? .standalone : .member }
+        if identity.hasSettledIn { return .member }
+        let roles = granted.union(try directory.committedKinds(of: node.own))
+        if roles.contains(request.kind) || roles.contains(.voter) { return .finishing }
+        if identity.isWitness != (request.kind == .witness) { return .incompatible }
+        if roles.isEmpty { return .unconfirmed }
+        return try directory.kinds(of: node.own).last == .voter ? .promoting : .learner
+    }
+
+    func step() throws {
+        switch try state() {
+        case .replacing: listMembers { [self] _, members in removePredecessor(among: members) }
+        case .applying: requestAdmission()
+        case .unconfirmed:
+            listMembers { [self] cluster, _ in cluster == node.cluster ? requestAdmission() : stop(at: cluster) }
+        // Without a URL, the request cannot add a member that was removed.
+        case .learner: send(MemberUpdate(node.own.id, node.own.incarnation, kind: request.kind))
+        // The entry will be committed or truncated. Another request could undo a later demotion.
+        case .promoting: retry()
+        case .finishing: if try !node.attempt(node.directory.settleIn) { retry() }
+        case .member: break
+        case .standalone: listMembers { [self] cluster, _ in exitUnlessOwn(cluster) }
+        case .incompatible: stop(because: "a change to or from witness requires an empty data directory")
+        }
+    }
+
+    private func retry(_ blocker: BootstrapBlocker? = nil) {
+        node.retry(after: node.settings.tuning.joinRetry, because: blocker)
+    }
+
+    private func retry(because reason: String) { retry(.joining(url: request.url, reason: reason)) }
+
+    private func listMembers(then handle: @escaping (ClusterID, [Membership.Member]) -> Void) {
+        node.shell.listMembers(at: request.url) { [self] result in
+            switch result {
+            case .success((let cluster?, let members)): handle(cluster, members)
+            case .success: retry(because: "That node has no cluster yet.")
+            case .failure(let failure): retry(because: failure.message)
+            }
+        }
+    }
+
+    /// B18: a node that lost its directory returns as a new member, so the one with its name must be removed.
+    private func removePredecessor(among members: [Membership.Member]) {
+        guard let old = members.first(where: { $0.id == node.own.id && $0.identity != node.own }) else {
+            return requestAdmission()
+        }
+        node.shell.send(.probe(from: old.id), to: old.url, timeout: .seconds(3)) { [self] result in
+            if case .success(let reply) = result, reply.sender == old.identity {
+                let reason =
+                    "member \(old.id) is still running at \(old.url), and --rejoin would remove it. Stop that member "
+                    + "first, or give this node a different --id"
+                return node.shell.report(.failed(reason))
+            }
+            node.shell.send(MemberUpdate(old.id, old.incarnation, isRemoval: true), to: request.url) { [self] reply in
+                switch reply {
+                case .member: requestAdmission()
+                case .unreachable(let reason): retry(.nobodyToJoin(url: request.url, reason: reason))
+                case .unavailable(let reason), .refused(let reason, _):
+                    let remedy = "If the cluster has lost quorum, promote a surviving node first."
+                    retry(because: "Can't remove the existing member with this node's name: \(reason) \(remedy)")
+                }
+            }
+        }
+    }
+
+    private func requestAdmission() {
+        // Without a role, the request is safe to repeat. "voter" would wait for a node that cannot catch up yet, and
+        // "learner" could demote it.
+        let kind = request.kind == .witness ? request.kind : nil
+        send(MemberUpdate(node.own.id, node.own.incarnation, kind: kind, url: node.settings.url))
+    }
+
+    private func send(_ update: MemberUpdate) {
+        node.shell.send(update, to: request.url) { [self] reply in
+            switch (reply, node.cluster, addressedBy) {
+            case (.member(let cluster, _), let own?, _) where cluster != own: stop(at: cluster)
+            case (.member(let cluster, let kind), let own, _):
+                let isProgress = granted.insert(kind).inserted
+                if own == nil { try enter(cluster, as: kind) } else if isProgress { try step() } else { retry() }
+            // The cluster may be unable to elect a primary until this node votes.
+            case (.unreachable, nil, let cluster?), (.unavailable, nil, let cluster?):
+                try enter(cluster, as: update.kind ?? .learner)
+            case (.unreachable(let reason), _, _): retry(.nobodyToJoin(url: request.url, reason: reason))
+            case (.unavailable(let reason), _, _), (.refused(let reason, _), nil, _): retry(because: reason)
+            case (.refused(let reason, isFinal: true), _, _): stop(because: reason)
+            case (.refused(let reason, _), _, _):
+                let text = "this node remains a learner until the cluster promotes it"
+                if !hasLoggedRefusal { node.shell.log(.notice, text, ["wished": request.kind.name, "reason": reason]) }
+                hasLoggedRefusal = true
+                retry()
+            }
+        }
+    }
+
+    private func enter(_ cluster: ClusterID, as kind: Membership.Member.Kind) throws {
+        let record = BootstrapRecord(cluster: cluster, isWitness: kind == .witness)
+        guard try node.start(with: record) else { return retry() }
+        node.shell.log(.notice, "joined a cluster", ["cluster": "\(cluster)", "as": kind.name])
+        try step()
+    }
+
+    private func stop(because reason: String) {
+        let text = "the cluster rejected the role change; this node keeps its current role"
+        node.shell.log(.warning, text, ["wished": request.kind.name, "reason": reason])
+    }
+
+    private func stop(at other: ClusterID) {
+        let details = ["url": request.url, "its": "\(other)", "own": node.cluster?.description ?? "none"]
+        node.shell.log(.error, "the --join node belongs to a different cluster", details)
+    }
+
+    /// A standalone node would accept messages that the other cluster never gets.
+    private func exitUnlessOwn(_ other: ClusterID) {
+        guard let own = node.cluster, own != other else { return }
+        let reason =
+            "--join points to cluster \(other), but this node bootstrapped its own cluster, \(own), when it first "
+            + "started without --join. To join, empty its data directory, which deletes its messages. To keep its own "
+            + "cluster, omit --join"
+        node.shell.report(.failed(reason))
+    }
+}
