@@ -15,6 +15,8 @@ secret:
 
 # 1, 3, 5 or 7. Fixed at installation.
 voters: 3
+# Whether the voters form a new cluster when all of their volumes are empty. With false, they wait for a restored backup.
+bootstrap: true
 # Nodes that store all messages but do not vote.
 readReplicas: 0
 

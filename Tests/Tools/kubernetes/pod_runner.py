@@ -37,11 +37,16 @@ class Pod:
             root += ["--dir", os.path.dirname(path), "--ro-bind-try", path, path]
         for mount in self.container["volumeMounts"]:
             root += ["--ro-bind" if mount.get("readOnly") else "--bind", self.volume(mount["name"]), mount["mountPath"]]
-        self.process = sandbox.start(
+        self.launcher = [
             *["nsenter", f"--net=/run/netns/{network}", "bwrap", *root, "--remount-ro", "/", "setpriv"],
             *[f"--reuid={user['runAsUser']}", f"--regid={user['runAsGroup']}", f"--groups={user['fsGroup']}"],
-            *["env", "--ignore-environment", *self.environment(), *self.container["command"]],
-        )
+            *["env", "--ignore-environment", *self.environment()],
+        ]
+        self.process = sandbox.start(*self.launcher, *self.container["command"])
+
+    def execute(self, *command, **streams):
+        """Replaces kubectl exec."""
+        assert self.api.sandbox.start(*self.launcher, *command, **streams).wait(TIMEOUT) == 0
 
     def environment(self):
         values = {"PATH": "/opt:/usr/bin"}

@@ -1,6 +1,7 @@
 """Installs the Helm chart, and follows the procedures of docs/kubernetes.md."""
 
 import json
+import re
 import subprocess
 
 import pytest
@@ -61,6 +62,7 @@ class Release:
         self.api = ControlPlane(sandbox)
         self.runner = PodRunner(self.api)
         self.upgrade = ["helm", self.api.option, "upgrade", "tandem", CHART, "--reset-then-reuse-values"]
+        self.values = [IMAGE, f"--set-file=secret.contents={self.secret.path}", "--set=env.TANDEM_ELECTION_TIMEOUT=1s"]
         self.sent = []
 
     def client(self, *arguments, host="tandem"):
@@ -108,9 +110,8 @@ def install(release):
         api.add_volume(f"volume-{index}")
     api.add_machine("first")
     api.add_machine("second")
-    values = [IMAGE, f"--set-file=secret.contents={release.secret.path}", "--set=env.TANDEM_ELECTION_TIMEOUT=1s"]
-    release.sandbox.run("helm", "lint", "--strict", CHART, *values)
-    release.sandbox.run("helm", api.option, "install", "tandem", CHART, *values)
+    release.sandbox.run("helm", "lint", "--strict", CHART, *release.values)
+    release.sandbox.run("helm", api.option, "install", "tandem", CHART, *release.values)
     reason = "2 node(s) didn't match pod anti-affinity rules"
     release.runner.run_until("a voter without a machine", lambda: reason in json.dumps(api.items(f"{CORE}/pods")))
     api.add_machine("third")
@@ -161,10 +162,35 @@ def restart_all_pods(release):
     release.runner.run_until("the restarted cluster", lambda: release.has_members(VOTERS))
 
 
+def restore_into_a_new_installation(release):
+    api, runner, backup = release.api, release.runner, release.sandbox.directory / "tandem.backup"
+    with backup.open("wb") as file:
+        runner.pods["tandem-0"].execute("tandem", "backup", "-", stdout=file)
+    release.sandbox.run("helm", api.option, "uninstall", "tandem")
+    api.kubectl("delete", "--wait=false", "pods,pvc", "--all")
+    runner.run_until("the removal", lambda: not runner.pods and not api.items(f"{CORE}/persistentvolumeclaims"))
+    for index in range(3):
+        api.add_volume(f"restored-{index}")
+    release.sandbox.run("helm", api.option, "install", "tandem", CHART, *release.values, "--set=bootstrap=false")
+    runner.run_until("the waiting pods", lambda: len(runner.pods) == 3)
+    [script] = re.findall(r"'(.*tandem restore.*)'", (ROOT / "docs/kubernetes.md").read_text())
+    with backup.open("rb") as file:
+        runner.pods["tandem-0"].execute("sh", "-c", script, stdin=file)
+    runner.run_until("the restored cluster", lambda: release.has_members(VOTERS))
+    restart_all_pods(release)
+
+
 @pytest.mark.timeout(900)
 def test_a_release_keeps_every_message(sandbox, report):
     release = Release(sandbox)
-    for step in [install, lose_the_primary_and_its_volume, roll_out, add_and_remove_a_read_replica, restart_all_pods]:
+    for step in [
+        install,
+        lose_the_primary_and_its_volume,
+        roll_out,
+        add_and_remove_a_read_replica,
+        restart_all_pods,
+        restore_into_a_new_installation,
+    ]:
         step(release)
         release.verify()
         report(f"{step.__name__}: every pod has all {len(release.sent)} messages")

@@ -59,7 +59,7 @@ spec:
             - | {{- .Files.Get "start-voter.sh" | trim | nindent 14 }}
             - start-voter.sh
             - {{ $url }}
-            - {{ include "tandem.voters" . }}
+            - {{ ternary (include "tandem.voters" .) "" .Values.bootstrap | quote }}
           {{- else }}
           command: [tandem, serve, --join, {{ quote $url }}, --rejoin, --learner]
           {{- end }}
