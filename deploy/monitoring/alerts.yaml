@@ -87,10 +87,11 @@ groups:
           description: Add space, or limit the log with `tandem retention set`.
           runbook_url: docs/alerts.md#tandemdiskwillfill
 
+      # SQS requests have the path "/".
       - alert: TandemRequestErrors
         expr: |
-          sum by (job) (rate(tandem_http_requests_total{path=~"/(messages|consumers).*", status=~"5.."}[5m]))
-          / sum by (job) (rate(tandem_http_requests_total{path=~"/(messages|consumers).*"}[5m])) > 0.05
+          sum by (job) (rate(tandem_http_requests_total{path=~"/|/(messages|consumers).*", status=~"5.."}[5m]))
+          / sum by (job) (rate(tandem_http_requests_total{path=~"/|/(messages|consumers).*"}[5m])) > 0.05
         for: 5m
         labels: { severity: critical }
         annotations:

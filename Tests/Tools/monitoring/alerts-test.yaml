@@ -126,12 +126,14 @@ tests:
       - { series: 'tandem_http_requests_total{job="healthy",instance="a",path="/messages",status="422"}', values: 0+99x9 }
       - { series: 'tandem_http_requests_total{job="healthy",instance="a",path="/messages",status="503"}', values: 0+1x9 }
       - { series: 'tandem_http_requests_total{job="healthy",instance="a",path="/readyz",status="503"}', values: 0+50x9 }
+      - { series: 'tandem_http_requests_total{job="sqs",instance="a",path="/",status="503"}', values: 0+10x9 }
     alert_rule_test: [{ alertname: TandemRequestErrors, eval_time: 5m, exp_alerts: [] }]
     promql_expr_test:
       - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemRequestErrors",alertstate="firing"})
         eval_time: 6m
         exp_samples:
           - { labels: '{job="tandem",severity="critical"}', value: 1 }
+          - { labels: '{job="sqs",severity="critical"}', value: 1 }
 
   - name: TandemMemoryBudgetExhausted
     interval: 1m
