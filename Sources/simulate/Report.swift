@@ -29,7 +29,8 @@ struct Report: CustomStringConvertible {
             \(statistics.membershipChanges) members changed, \(statistics.promotions) promoted, \
             \(statistics.promotionsWithLoss) with loss, \(statistics.promotedApart) times apart; \
             \(statistics.acknowledged) messages acknowledged, \
-            \(statistics.refused) refused, \(statistics.unknown) unknown; \(statistics.reads) reads
+            \(statistics.refused) refused, \(statistics.unknown) unknown; \(statistics.reads) reads; \
+            \(statistics.leased) leases
             \(violations) violations
             """
     }

@@ -196,6 +196,16 @@ final class ConsumerDecisionTests: XCTestCase {
         XCTAssertEqual(queue.consumer?.counts.total, 0)
     }
 
+    func testANewPrimaryDecidesNothingBeforeItsFirstEntryIsApplied() throws {
+        let queue = try ConsumerFixture()
+        queue.replica = try ReplicaOnPaper(["a"], format: .third, hasMessage: true)
+        queue.replica.core.campaign()
+        let told = queue.start(.put(.init(), start: .latest))
+        try queue.settle()
+        XCTAssertEqual(told.results.count, 1)
+        XCTAssertEqual(queue.consumer?.after, 2)
+    }
+
     func testARejectedBatchIsUndone() throws {
         let queue = try ConsumerFixture()
         let ids = try queue.send(100)

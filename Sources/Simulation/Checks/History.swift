@@ -110,7 +110,7 @@ package struct RecordedMessage: Hashable, Sendable {
     /// Nil if the entry is not a message of a simulated client.
     init?(_ entry: Entry) {
         guard entry.kind == .command, case .message(let draft, let hlc)? = try? Command(payload: entry.payload),
-            let name = Self.parse(draft.content)
+            draft.recipient != ConsumerHistory.deadRecipient, let name = Self.parse(draft.content)
         else { return nil }
         self.init(id: entry.index.rawValue, operation: name.operation, place: name.place, stamp: hlc)
     }

@@ -1,5 +1,7 @@
+import Consumers
 import Messaging
 import Raft
+import Replica
 
 // What nodes apply, and what they tell clients.
 extension Oracle {
@@ -39,14 +41,16 @@ extension Oracle {
         } else {
             violation(.appliedDifferently, "\(replica.machine.id) applies \(entry.id) after \(applied.count)")
         }
-        checkState(of: replica)
+        // Comparing consumers is slow, and a difference persists.
+        checkState(of: replica, withConsumers: place.isMultiple(of: 32))
     }
 
     /// All nodes that have applied the same entries are in the same state.
-    private func checkState(of replica: SimulatedReplica) {
+    private func checkState(of replica: SimulatedReplica, withConsumers: Bool = true) {
         let index = replica.broker.appliedIndex
         guard replica.machine.kind != .witness, index > 0, index <= states.count else { return }
-        if replica.broker.encodedAsBase != states[Int(index) - 1] {
+        let (broker, consumers) = states[Int(index) - 1]
+        if replica.broker.encodedAsBase != broker || withConsumers && replica.core.applier.consumers != consumers {
             violation(.brokersDiffer, "\(replica.machine.id) has another state at \(index) than others")
         }
     }
@@ -78,17 +82,15 @@ extension Oracle {
     /// Handles the first time that a node applies an entry.
     private func takeIn(_ entry: Entry) {
         applied.append(entry)
-        defer { states.append(broker.encodedAsBase) }
-        if entry.kind == .directive, let directive = try? Directive(payload: entry.payload) {
-            return broker.apply(directive, at: entry.index.rawValue)
+        let before = state.broker.latestStamp
+        do {
+            try state.apply(entry)
+        } catch {
+            violation(.appliedDifferently, "\(entry.id) can't be applied: \(error)")
         }
-        guard entry.kind == .command, let command = try? Command(payload: entry.payload) else {
-            return broker.advance(to: entry.index.rawValue)
-        }
-        let before = broker.latestStamp
-        let message = broker.apply(command, at: entry.index.rawValue)
-        if message.hlc <= before {
-            violation(.timestampGoesBack, "message \(message.id) has \(message.hlc), not after \(before)")
+        states.append((state.broker.encodedAsBase, state.consumers))
+        if entry.kind.holdsClientData, let stamp = Command.stamp(of: entry.payload), stamp <= before {
+            violation(.timestampGoesBack, "entry \(entry.index) has \(stamp), not after \(before)")
         }
     }
 

@@ -1,5 +1,7 @@
+import Consumers
 import Messaging
 import Raft
+import Replica
 import Storage
 
 /// Checks a whole cluster for violations. It knows everything that any node ever said or stored.
@@ -36,8 +38,8 @@ final class Oracle {
     /// Its entries that some node has applied.
     var applied: [Entry] = []
     /// The state machine after those, and the state from which a log continues after each.
-    var broker = Broker()
-    var states: [[UInt8]] = []
+    var state = ReplicatedState()
+    var states: [(broker: [UInt8], consumers: ConsumerState)] = []
     var history = History()
     /// The leaders of a pair with a witness, by their machines.
     var pairs: [Int: PairTracker] = [:]

@@ -19,6 +19,8 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case idGivenTwice, acknowledgedMessageMissing, acknowledgedMessageMoved, messageTwice
         case refusedMessageAppears, unknownMessageTwice, batchTorn, stampDiffers
         case realTimeOrder, readIsNoPrefix, staleRead
+        // Rules for consumers.
+        case leasedTwice, leasedAfterAck, leaseNotAllowed, messageSkipped, notStoredOnce, workerMisled, consumerStalls
         // Rules for the end of a run.
         case noProgress, noConvergence, needlessElection
     }

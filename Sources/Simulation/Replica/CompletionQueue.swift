@@ -11,6 +11,7 @@ final class CompletionQueue: Sendable {
         case write(UInt64, WriteOutcome)
         case read(UInt64, ReadOutcome)
         case applied(UInt64, Bool)
+        case consumer(UInt64, ConsumerOutcome)
         /// An answer to an operator, by the number of the request.
         case change(Int, Membership.Member.Kind, MembershipOutcome)
         case transfer(askedIn: Term, TransferOutcome)

@@ -150,6 +150,7 @@ final class SimulatedReplica {
             case .write(let number, let outcome): openCalls[number].map { answer(to: $0, outcome) }
             case .read(let number, let outcome): openCalls[number].map { answer(to: $0, outcome) }
             case .applied(let number, let isApplied): openCalls[number].map { answer(to: $0, isApplied: isApplied) }
+            case .consumer(let id, let outcome): world.workers.complete(id, outcome, by: self)
             case .change(let number, let kind, let outcome): conclude(changes[number], kind, outcome)
             case .transfer(let term, let outcome):
                 openTransfers -= 1

@@ -62,6 +62,8 @@ package struct Knobs: Hashable, Sendable {
     package var copiesPermille = 50
     /// How many of a thousand writes have a key, and are repeated if their outcome is unknown.
     package var keyPermille = 0
+    /// The number of clients that use consumers.
+    package var workers = 0
     package var hold = 300_000
     package var requestTimeout = 800_000
 
@@ -95,7 +97,7 @@ package struct Knobs: Hashable, Sendable {
         ("duplicatePermille", \.duplicatePermille), ("lateAnswers", \.lateAnswers), ("appendStall", \.appendStall),
         ("clients", \.clients), ("thinkMax", \.thinkMax), ("readPermille", \.readPermille), ("batchMax", \.batchMax),
         ("contentBytesMax", \.contentBytesMax), ("copiesPermille", \.copiesPermille), ("keyPermille", \.keyPermille),
-        ("hold", \.hold), ("joinRetry", \.joinRetry),
+        ("hold", \.hold), ("joinRetry", \.joinRetry), ("workers", \.workers),
         ("requestTimeout", \.requestTimeout), ("spares", \.spares), ("duration", \.duration),
     ]
 }

@@ -38,6 +38,7 @@ package struct Swarm {
         swarm.drawLifecycle(seed: seed, &faults)
         swarm.drawKeys(seed: seed)
         swarm.drawRetention(seed: seed)
+        swarm.drawWorkers(seed: seed)
         swarm.drawIdleness(seed: seed)
         return Scenario(seed: seed, topology: swarm.topology, knobs: swarm.knobs, faults: faults)
     }
@@ -104,6 +105,15 @@ package struct Swarm {
         var random = Seeds(seed: seed).random(.swarm, 10)
         knobs.idleHeartbeat = knobs.heartbeat * random.pick([0, 2, 4, 10])
         knobs.idleAfter = random.pick([0, 30_000, 300_000])
+    }
+
+    /// Prefers seeds without arbitrary trims, in which skipped messages can be detected.
+    private mutating func drawWorkers(seed: UInt64) {
+        var random = Seeds(seed: seed).random(.swarm, 30)
+        guard random.hits(permille: knobs.trimAfter == 0 ? 600 : 150) else { return }
+        knobs.workers = random.next(in: 2...3)
+        // Each message causes several records, so fewer messages keep the run short.
+        knobs.thinkMax = max(knobs.thinkMax, 15_000 * knobs.clients * knobs.batchMax)
     }
 
     /// Draws shortages with random numbers of its own.

@@ -25,6 +25,7 @@ package struct Statistics: Hashable, Sendable {
     package var refused = 0
     package var unknown = 0
     package var reads = 0
+    package var leased = 0
     package var steps = 0
 
     package init() {}
@@ -59,6 +60,7 @@ package struct Statistics: Hashable, Sendable {
         refused += other.refused
         unknown += other.unknown
         reads += other.reads
+        leased += other.leased
         steps += other.steps
     }
 }

@@ -51,6 +51,7 @@ extension World {
             for to in links.indices { links[from][to].isCut = false }
         }
         for number in clients.indices { clients[number].isDone = true }
+        workers.drain()
         let chosen = chooseCore()
         for machine in machines {
             resume(machine)
@@ -169,7 +170,7 @@ extension World {
 
     func inspect() {
         guard let probe else { return }
-        let isWell = probe.isAcknowledged && hasConverged(probe)
+        let isWell = probe.isAcknowledged && hasConverged(probe) && workers.isDrained
         if isWell, staysCalm() {
             isOver = true
         } else if now > probe.began + (isWell ? patience * 2 : patience) {
@@ -178,7 +179,7 @@ extension World {
                 "\(machine.id): \(machine.replica.map { "\($0.node.status)" } ?? "down")"
             }
             oracle.violation(
-                probe.isAcknowledged ? .noConvergence : .noProgress,
+                probe.isAcknowledged ? (workers.isDrained ? .noConvergence : .consumerStalls) : .noProgress,
                 "\(probe.core.map { machines[$0].id }) work again, \(prevailing.committed.last) is committed; \(states)"
             )
         } else {
@@ -301,6 +302,9 @@ extension World {
         for line in lines {
             line.concludeChanges()
             line.concludeLosses()
+            if knobs.workers > 0 {
+                ConsumerChecker.check(workers.history, in: line, trimsAnywhere: knobs.trimAfter > 0)
+            }
             let history = oracle.history.judged(
                 by: line.number,
                 shared: lines.map { $0.committed.commonEnd(with: line.committed).rawValue },

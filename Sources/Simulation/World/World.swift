@@ -20,6 +20,7 @@ package final class World {
     var eventQueue = EventQueue()
     var links: [[Link]]
     var clients: [SimulatedClient] = []
+    private(set) lazy var workers = ConsumerWorkload(self)
     private(set) lazy var adminClient = AdminClient(self, 0)
     /// The nodes whose removal was ever requested.
     var removals: Set<Incarnation> = []
@@ -104,6 +105,7 @@ package final class World {
         for (number, timed) in scenario.faults.enumerated() {
             schedule(.fault(number), in: .microseconds(timed.time))
         }
+        workers.start()
         schedule(.heal, in: .microseconds(knobs.duration))
     }
 

@@ -1,0 +1,214 @@
+import Consumers
+import Messaging
+import Raft
+import Replica
+
+/// Workers that consume the simulated clients' messages. After the faults, they drain every queue.
+final class ConsumerWorkload {
+    private struct Attempt {
+        var request: ConsumerRequest
+        var key: IdempotencyKey?
+        var count = 0
+        /// The applied index of each line when the request was sent.
+        var known: [Int] = []
+    }
+
+    private unowned let world: World
+    private var random: SplitMix64
+    private var definitions: [(name: ExactText, settings: ConsumerSettings)] = []
+    private var attempts: [UInt64: Attempt] = [:]
+    private var lastCall: UInt64 = 0
+    private var target = 0
+    /// Earlier results, which workers use again when they may be out of date.
+    private var oldLeases: [(name: ExactText, lease: Lease)] = []
+    private var schedules: [UInt64] = []
+    private var position: UInt64 = 0
+    private var isDraining = false
+    private(set) var history = ConsumerHistory()
+
+    private static let mailbox: ExactText = "mailbox"
+
+    init(_ world: World) { (self.world, random) = (world, world.seeds.random(.swarm, 31)) }
+
+    func start() {
+        guard world.knobs.workers > 0 else { return }
+        definitions = [
+            ("jobs", ConsumerSettings(recipient: "r0")), ("some", ConsumerSettings(recipient: "r1", sender: "c0")),
+            (Self.mailbox, ConsumerSettings(sender: "c0")),
+        ]
+        for index in 0..<2 { draw(&definitions[index].settings) }
+        for _ in 0..<world.knobs.workers { think() }
+    }
+
+    private func draw(_ settings: inout ConsumerSettings) {
+        settings.lease = .milliseconds(random.pick([10, 100, 400]))
+        settings.attempts = random.pick([0, 1, 3])
+        settings.backoff = random.pick([[], [.milliseconds(5), .milliseconds(100)]])
+        settings.maxLeased = random.pick([3, 1000])
+        settings.ordered = settings.sender != nil && random.hits(permille: 700)
+        settings.keep = random.hits(permille: 400)
+        settings.deadTo = random.hits(permille: 300) ? ExactText(ConsumerHistory.deadRecipient) : nil
+    }
+
+    // MARK: Choosing requests
+
+    private func think() {
+        after(microseconds: isDraining ? 2000 : random.next(in: 0...100_000)) { [self] in
+            guard isDraining else { return send(choose()) }
+            guard let name = backlog else { return after(microseconds: 20_000, think) }
+            send(Attempt(request: .consumer(name, .lease(max: 50, duration: .milliseconds(300)))))
+        }
+    }
+
+    private func choose() -> Attempt {
+        let name = definitions[random.hits(permille: 700) ? 0 : 1].name
+        let seen = world.clients.map(\.seen).max() ?? 0
+        let recent = seen - min(seen, random.next(below: 20))
+        switch random.next(below: 40) {
+        case 0..<4:
+            let draft = Draft(sender: "scheduler", recipient: "r0", content: "schedule \(random.next())")
+            return Attempt(
+                request: .schedule([(draft, .after(.milliseconds(random.next(in: 0...600))))]),
+                key: newKey()
+            )
+        case 4: return Attempt(request: .cancelScheduled(schedules.last ?? 1))
+        case 5: return Attempt(request: .deleteMessage(recent))
+        case 6: return Attempt(request: .consumer(name, .redrive(ids: nil, discard: random.hits(permille: 200))))
+        case 7: return Attempt(request: .consumer(name, random.hits(permille: 200) ? .remove : .seek(.after(recent))))
+        case 8..<13 where seen > position:
+            let (send, key) = results([ConsumerHistory.result(from: position, through: seen)])
+            return Attempt(request: .consumer(Self.mailbox, .ackThrough(seen, from: position, send: send)), key: key)
+        case 13..<17 where !oldLeases.isEmpty:
+            let old = random.pick(Array(oldLeases.suffix(8)))
+            return finish([old.lease], of: old.name)
+        default:
+            let wait = Duration.milliseconds(random.pick([0, 0, 50, 300]))
+            return Attempt(request: .consumer(name, .lease(max: random.pick([1, 3, 10]), wait: wait)))
+        }
+    }
+
+    private func finish(_ leases: [Lease], of name: ExactText) -> Attempt {
+        switch isDraining ? 0 : random.next(below: 8) {
+        case 0, 1: return Attempt(request: .consumer(name, .ack(leases)))
+        case 2: return Attempt(request: .consumer(name, .extend(leases)))
+        case 3, 4: return Attempt(request: .consumer(name, .nack(leases, dead: random.hits(permille: 200))))
+        default:
+            let (send, key) = results(leases.prefix(2).map(ConsumerHistory.result))
+            return Attempt(request: .consumer(name, .ack(leases, send: send)), key: key)
+        }
+    }
+
+    private func results(_ contents: [String]) -> ([[UInt8]], IdempotencyKey?) {
+        let drafts = contents.map { Draft(sender: "worker", recipient: ConsumerHistory.resultRecipient, content: $0) }
+        let key = newKey()
+        return (Command.unstampedPayloads(of: drafts, key: key), key)
+    }
+
+    private func newKey() -> IdempotencyKey? {
+        random.hits(permille: world.knobs.keyPermille) ? IdempotencyKey("worker \(random.next())") : nil
+    }
+
+    // MARK: Calls
+
+    private func after(microseconds: Int, _ action: @escaping () -> Void) {
+        world.schedule(.action(action), in: .microseconds(microseconds))
+    }
+
+    private func send(_ attempt: Attempt) {
+        lastCall += 1
+        let id = lastCall
+        var attempt = attempt
+        (attempt.count, attempt.known) = (attempt.count + 1, world.lines.map(\.applied.count))
+        attempts[id] = attempt
+        if case .consumer(_, .ack(let leases, _), _) = attempt.request { history.acks.formUnion(leases) }
+        if case .cancelScheduled(let number) = attempt.request { history.cancellations.insert(number) }
+        if random.hits(permille: 100) { target = random.next(in: 0...world.machines.count - 1) }
+        let machine = (isDraining ? world.leader : nil) ?? world.machines[target]
+        guard let replica = machine.replica, !machine.isOutdated else { return retry(id, at: nil) }
+        world.trace("worker call \(id) to \(machine.id): \(attempt.request)")
+        let call = ConsumerCall(
+            id: id,
+            request: attempt.request,
+            key: attempt.key,
+            copies: random.hits(permille: world.knobs.copiesPermille / 4) ? world.scenario.topology.voters : 1,
+            now: machine.clock.read(at: world.now),
+            hold: .microseconds(world.knobs.hold)
+        ) { [completions = replica.completions] in completions.enqueue(.consumer(id, $0)) }
+        replica.receive(.replica(.consumers(.call(call))))
+        after(microseconds: world.knobs.requestTimeout) { [self] in
+            guard attempts[id] != nil else { return }
+            machine.replica?.receive(.replica(.consumers(.cancelLease(id))))
+            // Without a key, the retry of a schedule would be a second schedule.
+            if case .schedule = attempt.request, attempt.key == nil { attempts[id]?.count = .max }
+            retry(id, at: nil)
+        }
+    }
+
+    private func retry(_ id: UInt64, at primary: Int?) {
+        guard let attempt = attempts.removeValue(forKey: id) else { return }
+        target = primary ?? random.next(in: 0...world.machines.count - 1)
+        guard attempt.count < 4, !isDraining else { return think() }
+        after(microseconds: primary == nil ? 20_000 : 200) { [self] in send(attempt) }
+    }
+
+    func complete(_ id: UInt64, _ outcome: ConsumerOutcome, by replica: SimulatedReplica) {
+        world.trace("worker call \(id) ends: \(outcome)")
+        world.hash.mix(id)
+        if case .notAccepted(let reason) = outcome { return retry(id, at: replica.machineNumber(of: reason)) }
+        guard let attempt = attempts.removeValue(forKey: id) else { return }
+        let line = replica.oracle.number
+        history.replies.append(
+            ConsumerHistory.Reply(
+                request: attempt.request,
+                outcome: outcome,
+                line: line,
+                applied: replica.broker.appliedIndex,
+                knownBefore: UInt64(attempt.known.dropFirst(line).first ?? 0)
+            )
+        )
+        guard let next = followUp(attempt.request, outcome) else { return think() }
+        after(microseconds: isDraining ? 100 : random.pick([100, 2000, 30_000])) { [self] in send(next) }
+    }
+
+    private func followUp(_ request: ConsumerRequest, _ outcome: ConsumerOutcome) -> Attempt? {
+        switch (request, outcome) {
+        case (.consumer(let name, _, _), .failure(.noSuchConsumer)):
+            return definitions.first { $0.name == name }.map { Attempt(request: .consumer(name, .put($0.settings))) }
+        case (.consumer(let name, _, _), .success(.leased(let messages), _)) where !messages.isEmpty:
+            world.statistics.leased += messages.count
+            oldLeases += messages.map { (name, $0.lease) }
+            if isDraining || random.hits(permille: 850) { return finish(messages.map(\.lease), of: name) }
+        case (_, .success(.scheduled(let drafts), _)): schedules += drafts.map(\.number)
+        case (_, .failure(.positionDiffers(let id))): position = id
+        case (.consumer(_, .ackThrough(let id, _, _), _), .success): if random.hits(permille: 700) { position = id }
+        default: break
+        }
+        return nil
+    }
+
+    // MARK: Liveness
+
+    func drain() { isDraining = true }
+
+    /// Whether every message is handled or dead, and every schedule is delivered.
+    var isDrained: Bool {
+        // A clock that was wrong may have set a due time far in the future.
+        let mayBeLate = world.scenario.faults.contains { $0.fault.kind == .clockJump }
+        return backlog == nil && (mayBeLate || world.prevailing.state.consumers.scheduledCount == 0)
+    }
+
+    /// A queue that has work left.
+    private var backlog: ExactText? {
+        let line = world.prevailing
+        let snapshot = ConsumerSnapshot(line.state.consumers)
+        let removed = max(line.state.broker.keptAfter, world.leader?.replica?.lastTrim ?? 0)
+        return definitions.prefix(2).compactMap { snapshot[$0.name] }.first { consumer in
+            if consumer.counts.total > (consumer.settings.deadTo == nil ? consumer.counts.dead : 0) { return true }
+            return line.applied.dropFirst(Int(max(consumer.after, removed))).contains { entry in
+                guard let message = Message(entry), message.expires == nil else { return false }
+                return consumer.settings.filter.matches(sender: message.sender, recipient: message.recipient)
+                    && !snapshot.state.deleted.contains(message.id)
+            }
+        }?.name
+    }
+}

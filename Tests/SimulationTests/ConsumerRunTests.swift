@@ -1,0 +1,21 @@
+import Raft
+import XCTest
+
+@testable import Simulation
+
+final class ConsumerRunTests: XCTestCase {
+    func testWorkersDrainTheirQueuesWhileEveryNodeCrashes() throws {
+        for (nodes, keepMessages) in [("3", 0), ("2+w", 30)] {
+            var scenario = Scenario(seed: 1, topology: try XCTUnwrap(Topology(nodes)), knobs: Knobs())
+            (scenario.knobs.workers, scenario.knobs.keepMessages) = (3, keepMessages)
+            for (number, id) in scenario.topology.ids.enumerated() {
+                let time = (number + 1) * 1_000_000
+                scenario.faults.append(TimedFault(at: time, .crash(id, power: nil, operations: 0)))
+                scenario.faults.append(TimedFault(at: time + 300_000, .start(id)))
+            }
+            let world = World(scenario)
+            XCTAssertEqual(world.run(), [], nodes)
+            XCTAssertGreaterThan(world.statistics.leased, 10, nodes)
+        }
+    }
+}
