@@ -46,12 +46,45 @@ final class ConsumerDecisionTests: XCTestCase {
         try queue.run(.extend([old[2]], duration: .seconds(600)))
         try queue.settle(after: .seconds(30))
         XCTAssertEqual(try queue.lease(), [], "backoff applies")
-        XCTAssertEqual(try queue.run(.extend([old[0]])), .failure(.leaseLost([old[0]])))
         XCTAssertEqual(try queue.run(.ack([old[0]])), .success(.done))
         try queue.settle(after: .milliseconds(1200))
         XCTAssertEqual(try queue.lease().map(\.id), [old[1].id])
         XCTAssertEqual(try queue.run(.ack(old)), .failure(.leaseLost([old[1]])))
         XCTAssertEqual(queue.consumer?.counts.leased, 2)
+    }
+
+    func testExtendResumesAnExpiredLeaseIfThereIsAFreeSlot() throws {
+        let queue = try ConsumerFixture { $0.maxLeased = 1 }
+        try queue.send(2)
+        let expired = try queue.lease()
+        try queue.settle(after: .seconds(30))
+        let other = try queue.lease()
+        XCTAssertEqual(try queue.run(.extend(expired)), .failure(.leaseLost(expired)))
+        try queue.run(.nack(other))
+        XCTAssertEqual(try queue.run(.extend(other)), .failure(.leaseLost(other)))
+        try queue.run(.extend(expired))
+        XCTAssertEqual(queue.consumer?.counts.leased, 1)
+    }
+
+    func testAKeyFromAnotherAckIsRefused() throws {
+        let queue = try ConsumerFixture()
+        try queue.send(2)
+        let key = IdempotencyKey("k")
+        let send = Command.unstampedPayloads(of: [result], key: key)
+        let results = try queue.lease().map { try queue.request(.consumer("q", .ack([$0], send: send)), key: key) }
+        guard case .failure(.invalid("Idempotency-Key", _)) = results.last else { return XCTFail("\(results)") }
+    }
+
+    func testAMailboxAckClearsTheGap() throws {
+        let queue = try ConsumerFixture(retention: RetentionPolicy(maxMessages: 1))
+        let ids = try queue.send(1)
+        for _ in 1...4 {
+            try queue.send(1, to: "other")
+            try queue.settle(after: .seconds(1))
+        }
+        XCTAssertEqual(queue.consumer?.gap, true)
+        try queue.run(.ackThrough(ids[0]))
+        XCTAssertEqual(queue.consumer?.gap, false)
     }
 
     func testDeadLettersAndRedrive() throws {

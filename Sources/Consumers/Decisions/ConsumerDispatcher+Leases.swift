@@ -46,11 +46,12 @@ extension ConsumerDispatcher {
     /// Takes the available messages with the lowest ids. Returns nil if they must be read first.
     private func select(for waiter: DeliveryQueue.Waiter, _ consumer: Consumer, _ queue: DeliveryQueue) -> [Message]? {
         let (settings, counts) = (consumer.settings, consumer.counts)
-        let wanted = min(waiter.max, (settings.ordered ? 1 : settings.maxLeased) - counts.leased)
+        let wanted = min(waiter.max, settings.leasedMax - counts.leased)
         guard !settings.paused, wanted > 0 else { return [] }
         var (messages, bytes) = ([Message](), 0)
         for id in retries(of: consumer, limit: wanted) where bytes < ConsumerLimits.leaseBytesMax {
             guard let message = queue.loaded[id] else {
+                guard messages.isEmpty || !queues.usage.isExceeded else { return messages }
                 guard !queue.isReading else { return nil }
                 let ids = retries(of: consumer, limit: queue.mayPrefetch ? max(wanted, queue.prefetch) : wanted)
                 read(.ids(ids.filter { queue.loaded[$0] == nil }), for: queue)
@@ -61,7 +62,8 @@ extension ConsumerDispatcher {
         }
         let isBlocked = settings.ordered && counts.waiting > 0 || isStateExhausted
         var new = isBlocked ? 0 : min(wanted - messages.count, ConsumerLimits.openMax - counts.total)
-        let canFill = queue.scanned < waiter.horizon && queue.byteCount < ConsumerLimits.leaseBytesMax
+        let canFill =
+            queue.scanned < waiter.horizon && queue.byteCount < ConsumerLimits.leaseBytesMax && !queues.usage.isExceeded
         if queue.unread.count < new, queue.isBehind, canFill || messages.isEmpty && queue.unread.isEmpty {
             readUnread(for: queue)
             return nil

@@ -14,6 +14,18 @@ extension ConsumerDispatcher {
         }
     }
 
+    /// False if the request acknowledges unhandled messages, so that it can't be the retry of a stored request.
+    package func mayBeRetry(_ request: ConsumerRequest) -> Bool {
+        guard case .consumer(let name, let operation, let recipients) = request, let consumer = state[name],
+            consumer.isVisible(to: recipients)
+        else { return true }
+        switch operation {
+        case .ack(let leases, _): return leases.allSatisfy { state.open[name]?.byID[$0.id]?.stamp != $0.stamp }
+        case .ackThrough(let id, _, _): return id <= consumer.after
+        default: return true
+        }
+    }
+
     /// Returns nil if the result is determined later.
     private func result(of request: ConsumerRequest, _ key: IdempotencyKey?, _ call: UInt64) throws(ConsumerError)
         -> ConsumerResult?
@@ -25,9 +37,7 @@ extension ConsumerDispatcher {
                 let (after, settings) = try (resolve(start), update(nil).get())
                 return try define(Consumer(name: name, created: stamp(), settings: settings, after: after), nil)
             }
-            guard recipients?.contains(where: { $0 == consumer.settings.recipient }) ?? true else {
-                throw .noSuchConsumer
-            }
+            guard consumer.isVisible(to: recipients) else { throw .noSuchConsumer }
             return try perform(operation, on: consumer, call)
         case .schedule(let drafts):
             let schedules = drafts.map { Schedule($0.draft, due: $0.deliver.moment(since: now)) }
@@ -81,8 +91,10 @@ extension ConsumerDispatcher {
             let messages = try holders(of: leases, consumer, allowsHandled: payloads.isEmpty)
             if !messages.isEmpty { write(.close(name, messages.map(\.id), isAck: true)) }
             return send(payloads, call)
-        case .ackThrough(let id, let from, let payloads):
-            try requireAssigned(id, "through")
+        case .ackThrough(let through, let from, let payloads):
+            try requireAssigned(through, "through")
+            // Passing the removed messages clears the gap, but a client that uses `from` tracks the exact position.
+            let id = from == nil && log.hasRetentionPolicy ? max(through, log.lastRemoved) : through
             guard from == nil || from == consumer.after else { throw .positionDiffers(after: consumer.after) }
             let closesAny = state.open[name]?.byID.first?.key ?? .max <= id
             if id > consumer.after || closesAny || consumer.gap { write(.ackThrough(name, id)) }
@@ -94,7 +106,15 @@ extension ConsumerDispatcher {
             if !messages.isEmpty { write(.open(name, messages)) }
         case .extend(let leases, let duration):
             let until = now.adding(duration ?? consumer.settings.lease)
-            let messages = try holders(of: leases, consumer, requiresLeased: true)
+            // Leases run out during an outage. A worker keeps its job unless others have taken its place.
+            var slots = consumer.settings.leasedMax - consumer.counts.leased
+            let messages = try holders(of: leases, consumer) { message in
+                guard message.state == .waiting, message.reason == Self.timeoutReason else {
+                    return message.state == .leased
+                }
+                slots -= 1
+                return slots >= 0
+            }
             write(.open(name, messages.map { $0.entering(.leased, at: now, until: until) }))
             return .extended(until: until)
         case .redrive(let ids, let discard): return .count(redrive(ids, of: name, discard: discard))
@@ -149,13 +169,13 @@ extension ConsumerDispatcher {
         of leases: [Lease],
         _ consumer: Consumer,
         allowsHandled: Bool = false,
-        requiresLeased: Bool = false
+        where isUsable: (OpenMessage) -> Bool = { _ in true }
     ) throws(ConsumerError) -> [OpenMessage] {
         let open = state.open[consumer.name]?.byID
         var (messages, lost) = ([OpenMessage](), [Lease]())
         for lease in leases {
             if let message = open?[lease.id] {
-                let isValid = message.stamp == lease.stamp && (message.state == .leased || !requiresLeased)
+                let isValid = message.stamp == lease.stamp && isUsable(message)
                 if isValid { messages.append(message) } else { lost.append(lease) }
             } else if !allowsHandled || lease.id > consumer.after {
                 lost.append(lease)
@@ -182,4 +202,10 @@ extension ConsumerDispatcher {
     }
 
     var isStateExhausted: Bool { state.encodedSize >= ConsumerLimits.stateBytesHardMax }
+}
+
+extension Consumer {
+    fileprivate func isVisible(to recipients: [ExactText]?) -> Bool {
+        recipients?.contains { $0 == settings.recipient } ?? true
+    }
 }

@@ -15,6 +15,7 @@ extension ConsumerDispatcher {
     static let stepsPerTurn = 2000
     /// A larger step backwards counts as a change of the clock.
     static let clockTolerance = Duration.seconds(1)
+    static let timeoutReason = "lease expired"
 
     /// Indexes the next part of the state, and returns whether all of it is indexed.
     func continueIndexing() -> Bool {
@@ -56,7 +57,7 @@ extension ConsumerDispatcher {
             if let expires = message.expires, expires <= now {
                 write(.close(name, [message.id], isAck: false))
             } else if message.state == .leased, let settings = state[name]?.settings {
-                write(.open(name, [failed(message, settings, reason: "lease expired")]))
+                write(.open(name, [failed(message, settings, reason: Self.timeoutReason)]))
             } else {
                 addToIndex([message], of: name)
             }

@@ -116,7 +116,7 @@ package final class ConsumerDispatcher {
     }
 
     func addToIndex(_ messages: [OpenMessage], of name: ExactText) {
-        for message in messages { index.insert(message, of: name, now: now) }
+        index.insert(messages, of: name, now: now)
         queues.wake(queues[name])
         if messages.contains(where: { $0.state == .dead }), let consumer = state[name] {
             activateIfMovingDead(consumer)
@@ -130,11 +130,8 @@ package final class ConsumerDispatcher {
 
     private func unindex(_ ids: [UInt64], of name: ExactText) {
         let (queue, open) = (queues[name], state.open[name]?.byID)
-        for id in ids {
-            guard let message = open?[id] else { continue }
-            index.remove(message, of: name)
-            queue?.unload(id)
-        }
+        index.remove(ids.compactMap { open?[$0] }, of: name)
+        for id in ids { queue?.unload(id) }
         queues.wake(queue)
     }
 

@@ -23,25 +23,39 @@ struct OpenIndex {
     private(set) var ready: [ExactText: IDSet] = [:]
     private(set) var dead: [ExactText: IDSet] = [:]
 
-    mutating func insert(_ message: OpenMessage, of name: ExactText, now: Timestamp) {
-        switch message.state {
-        case .waiting where message.until <= now: ready[name, default: IDSet()].insert(message.id)
-        case .waiting, .leased: deadlines.set(Deadline(message.until, message.id, name), ())
-        case .dead: dead[name, default: IDSet()].insert(message.id)
+    mutating func insert(_ messages: [OpenMessage], of name: ExactText, now: Timestamp) {
+        var (readyIDs, deadIDs) = takeSets(of: name)
+        for message in messages {
+            switch message.state {
+            case .waiting where message.until <= now: readyIDs.insert(message.id)
+            case .waiting, .leased: deadlines.set(Deadline(message.until, message.id, name), ())
+            case .dead: deadIDs.insert(message.id)
+            }
+            // A worker may still acknowledge a message that expires during its lease.
+            guard message.state != .leased, let time = message.expires else { continue }
+            deadlines.set(Deadline(time, message.id, name), ())
         }
-        // A worker may still acknowledge a message that expires during its lease.
-        if message.state != .leased, let time = message.expires { deadlines.set(Deadline(time, message.id, name), ()) }
+        store(readyIDs, deadIDs, of: name)
     }
 
-    mutating func remove(_ message: OpenMessage, of name: ExactText) {
-        deadlines.remove(Deadline(message.until, message.id, name))
-        guard message.state != .leased else { return }
-        if let time = message.expires { deadlines.remove(Deadline(time, message.id, name)) }
-        func remove(from sets: inout [ExactText: IDSet]) {
-            sets[name]?.remove(message.id)
-            if sets[name]?.isEmpty == true { sets[name] = nil }
+    mutating func remove(_ messages: [OpenMessage], of name: ExactText) {
+        var (readyIDs, deadIDs) = takeSets(of: name)
+        for message in messages {
+            deadlines.remove(Deadline(message.until, message.id, name))
+            guard message.state != .leased else { continue }
+            if let time = message.expires { deadlines.remove(Deadline(time, message.id, name)) }
+            if message.state == .dead { deadIDs.remove(message.id) } else { readyIDs.remove(message.id) }
         }
-        if message.state == .dead { remove(from: &dead) } else { remove(from: &ready) }
+        store(readyIDs, deadIDs, of: name)
+    }
+
+    private mutating func takeSets(of name: ExactText) -> (IDSet, IDSet) {
+        (ready.removeValue(forKey: name) ?? IDSet(), dead.removeValue(forKey: name) ?? IDSet())
+    }
+
+    private mutating func store(_ readyIDs: IDSet, _ deadIDs: IDSet, of name: ExactText) {
+        if !readyIDs.isEmpty { ready[name] = readyIDs }
+        if !deadIDs.isEmpty { dead[name] = deadIDs }
     }
 
     mutating func popDeadline(through now: Timestamp) -> Deadline? {

@@ -5,7 +5,7 @@ package enum ConsumerLimits {
     /// The most messages, leases or ids in one request.
     package static let batchMax = 1000
     package static let leaseMax = Duration.seconds(12 * 3600)
-    package static let delayMax = Duration.seconds(365 * 86_400)
+    package static let delayMax = Draft.deliveryDelayMax
     package static let reasonBytesMax = 256
     package static let attemptsMax = 1_000_000
     package static let backoffStepsMax = 32

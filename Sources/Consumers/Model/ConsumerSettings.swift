@@ -40,6 +40,8 @@ package struct ConsumerSettings: Hashable, Sendable {
     /// Whether the primary works for this consumer even if no client calls.
     var isMonitored: Bool { keep || push != nil }
 
+    var leasedMax: Int { ordered ? 1 : maxLeased }
+
     package var filter: ConsumerFilter { ConsumerFilter(recipient: recipient, sender: sender) }
 
     /// Checks the limits. The gateway checks the syntax of the push URL and secrets.

@@ -20,7 +20,8 @@ package struct ConsumerCall: Sendable {
     let key: IdempotencyKey?
     let copies: Int
     /// When to refuse the request if no primary is known by then.
-    package let holdUntil: Instant
+    package private(set) var holdUntil: Instant
+    private let hold: Duration
     package let completion: @Sendable (ConsumerOutcome) -> Void
     /// The approximate size of the request's messages in the log.
     let messageBytes: Int
@@ -44,8 +45,15 @@ package struct ConsumerCall: Sendable {
         case .consumer, .cancelScheduled, .deleteMessage: break
         }
         (self.id, self.request, self.copies, self.completion) = (id, request, copies, completion)
-        (self.key, holdUntil) = (sizes.isEmpty ? nil : key, now + hold)
+        (self.key, self.hold, holdUntil) = (sizes.isEmpty ? nil : key, hold, now + hold)
         messageBytes = sizes.reduce(0) { $0 + $1 + Entry.overhead }
+    }
+
+    /// A long poll outlasts its first hold, and must still wait for the next primary.
+    func heldAgain(at now: Instant) -> ConsumerCall {
+        var call = self
+        if let lease { call.holdUntil = max(holdUntil, min(now, lease.until) + hold) }
+        return call
     }
 
     /// Completes a lease request without messages.

@@ -85,7 +85,7 @@ package final class ConsumerCoordinator: ReplicaComponent {
         guard let ended = session else { return }
         previous = (ended.leadingSince, ended.lastProposed, ended.lastRead)
         session = nil
-        held = ended.unfinishedCalls + held
+        held = ended.unfinishedCalls.map { $0.heldAgain(at: now) } + held
     }
 
     private func reasonToRefuse(_ call: ConsumerCall) -> NotAccepted? {

@@ -118,7 +118,10 @@ final class ConsumerSession: ReplicaComponent {
         guard !wasRejected else { return false }
         switch call.key.map({ applier.keys.admit(nil, under: $0, applied: observed) }) ?? .new {
         case .inFlight, .unknown: return false
-        case .stored(let ids): replies.replay(ids, to: call)
+        case .stored(let ids) where dispatcher.mayBeRetry(call.request): replies.replay(ids, to: call)
+        case .stored:
+            let rule = "was already used for a request that did not acknowledge these messages; use a new key"
+            replies.hold([(call, .failure(.invalid(field: "Idempotency-Key", rule: rule)))], until: lastProposed)
         case .new:
             if let reason = obstacle(to: call) {
                 releaseKey(of: call)
