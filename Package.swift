@@ -272,8 +272,10 @@ let package = Package(
 )
 
 // Dynamic exclusivity checks cost an optimized server about 5% of its instructions. Debug builds, which the tests use,
-// and the modules of the client libraries keep them.
-let serverModules: Set<String> = ["Gateway", "HTTPServer", "Node", "Raft", "Replica", "Storage"]
+// keep them.
+let serverModules: Set<String> = [
+    "Gateway", "HTTPClient", "HTTPServer", "Node", "Raft", "Replica", "Storage", "Threads",
+]
 for target in package.targets where serverModules.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)))
 }

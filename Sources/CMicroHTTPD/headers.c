@@ -31,7 +31,8 @@ struct inspection {
 
 /* RFC 9110 §5.6.2 */
 static bool is_token_byte(unsigned char byte) {
-  if ((byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') || (byte >= '0' && byte <= '9')) return true;
+  if (__builtin_expect((unsigned char)((byte | 0x20) - 'a') < 26, 1)) return true;
+  if (byte == '-' || (byte >= '0' && byte <= '9')) return true;
   return byte != 0 && strchr("!#$%&'*+-.^_`|~", byte) != NULL;
 }
 
@@ -44,7 +45,8 @@ static bool is_token(const char *text, size_t bytes) {
 static bool is_field_value(const char *text, size_t bytes) {
   for (size_t i = 0; i < bytes; i++) {
     unsigned char byte = (unsigned char)text[i];
-    if ((byte < 0x20 && byte != '\t') || byte == 0x7f) return false;
+    if (__builtin_expect((unsigned char)(byte - 0x20) < 0x5f, 1)) continue;
+    if (byte < 0x80 && byte != '\t') return false;
   }
   return true;
 }

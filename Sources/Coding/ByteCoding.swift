@@ -62,12 +62,14 @@ extension [UInt8] {
         throw ByteCodingError("the text at byte \(bytes.startIndex) is not UTF-8")
     }
 
-    /// Skips a length-prefixed field.
-    @inlinable @inline(__always) package mutating func skip(lengthBytes: Int) throws(ByteCodingError) {
-        _ = try skip(Int(try number(bytes: lengthBytes)))
+    /// Skips a length-prefixed field, and returns the range of its value.
+    @discardableResult
+    @inlinable @inline(__always) package mutating func skip(lengthBytes: Int) throws(ByteCodingError) -> Range<Int> {
+        let start = try skip(Int(try number(bytes: lengthBytes)))
+        return start..<position
     }
 
-    @inlinable package mutating func take(_ count: Int) throws(ByteCodingError) -> ArraySlice<UInt8> {
+    @inlinable @inline(__always) package mutating func take(_ count: Int) throws(ByteCodingError) -> ArraySlice<UInt8> {
         let start = try skip(count)
         return bytes[start..<position]
     }

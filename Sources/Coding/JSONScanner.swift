@@ -63,6 +63,12 @@ package struct JSONScanner {
 
     private var next: UInt8? { position < bytes.count ? bytes[position] : nil }
 
+    /// Whether the next value starts with this character.
+    package mutating func isAt(_ start: Unicode.Scalar) -> Bool {
+        skipWhitespace()
+        return next == UInt8(ascii: start)
+    }
+
     /// The bytes that have not been read yet.
     package var rest: ArraySlice<UInt8> { bytes[position...] }
 
@@ -76,7 +82,7 @@ package struct JSONScanner {
         JSONSyntaxError(reason: reason, offset: offset ?? position, in: bytes)
     }
 
-    private mutating func skipWhitespace() {
+    @inline(__always) private mutating func skipWhitespace() {
         while let byte = next, byte.isJSONWhitespace { position += 1 }
     }
 
@@ -189,7 +195,7 @@ extension JSONScanner {
         position = end
         guard take(UInt8(ascii: "\"")) else { return try restOfString(from: start) }
         return bytes.withUnsafeBufferPointer {
-            String(decoding: UnsafeBufferPointer(rebasing: $0[(start + 1)..<end]), as: UTF8.self)
+            String(repairing: UnsafeBufferPointer(rebasing: $0[(start + 1)..<end]))
         }
     }
 

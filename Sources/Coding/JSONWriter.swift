@@ -20,20 +20,17 @@ extension [UInt8] {
     /// line there, and would cut a message in two.
     package mutating func append(json text: String) {
         append(UInt8(ascii: "\""))
-        append(jsonCharacters: text)
+        text.withBytes { append(escaping: $0) }
         append(UInt8(ascii: "\""))
     }
-
-    /// Like `append(json:)`, without the quotes.
-    package mutating func append(jsonCharacters text: String) { text.withBytes { append(escaping: $0) } }
 
     /// Appends text that is already compact JSON, with Unicode's line ends escaped as in `append(json:)`.
     package mutating func append(compactJSON text: String) {
         text.withBytes { append(escaping: $0, onlyLineEnds: true) }
     }
 
-    @inline(__always)
-    private mutating func append(escaping text: UnsafeBufferPointer<UInt8>, onlyLineEnds: Bool = false) {
+    /// Appends UTF-8 as the inside of a JSON string.
+    package mutating func append(escaping text: UnsafeBufferPointer<UInt8>, onlyLineEnds: Bool = false) {
         var (copied, position) = (0, text.endOfPlainJSON(from: 0))
         while position < text.count {
             let byte = text[position]

@@ -6,12 +6,20 @@ extension String {
         return text.withUTF8(body)
     }
 
+    /// Like `init(decoding:as:)`, but much faster for short strings.
+    @usableFromInline package init(repairing bytes: UnsafeBufferPointer<UInt8>) {
+        self.init(unsafeUninitializedCapacity: bytes.count) { buffer in
+            UnsafeMutableRawBufferPointer(buffer).copyMemory(from: UnsafeRawBufferPointer(bytes))
+            return bytes.count
+        }
+    }
+
     /// Nil unless the bytes are valid UTF-8.
     @usableFromInline package init?(utf8 bytes: UnsafeBufferPointer<UInt8>) {
         var allBits: UInt8 = 0
         for byte in bytes { allBits |= byte }
         guard allBits >= 0x80 else {
-            self.init(decoding: bytes, as: UTF8.self)
+            self.init(repairing: bytes)
             return
         }
         self.init(validating: bytes, as: UTF8.self)
@@ -48,36 +56,5 @@ extension [UInt8] {
 
     @usableFromInline @inline(never) package mutating func append(bytes: UnsafeBufferPointer<UInt8>) {
         append(contentsOf: bytes)
-    }
-
-    /// Appends a few bytes in one step. `fill` must set all of them.
-    @inlinable @inline(__always)
-    package mutating func append(count: Int, _ fill: (UnsafeMutableBufferPointer<UInt8>) -> Void) {
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: count) { buffer in
-            fill(buffer)
-            append(bytes: UnsafeBufferPointer(start: buffer.baseAddress, count: count))
-        }
-    }
-
-    package mutating func append(decimal number: UInt64) {
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
-            var (rest, start) = (number, digits.count)
-            repeat {
-                start -= 1
-                digits[start] = UInt8(ascii: "0") + UInt8(rest % 10)
-                rest /= 10
-            } while rest > 0
-            append(bytes: UnsafeBufferPointer(rebasing: digits[start...]))
-        }
-    }
-
-    /// Appends 16 lowercase digits.
-    package mutating func append(hexadecimal number: UInt64) {
-        append(count: 16) { digits in
-            for place in 0..<16 {
-                let digit = UInt8(truncatingIfNeeded: number &>> UInt64(60 - 4 * place)) & 0xF
-                digits[place] = digit &+ (digit < 10 ? 0x30 : 0x57)
-            }
-        }
     }
 }

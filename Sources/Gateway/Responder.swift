@@ -1,7 +1,7 @@
 package import HTTPServer
 
 /// A handler's interface to an `Exchange`. The first response is sent, and later ones are dropped.
-package protocol Responder: Sendable {
+package protocol Responder: AnyObject, Sendable {
     var request: Request { get }
     /// Answers from any thread, at any time.
     func respond(_ response: Response)
@@ -14,6 +14,8 @@ package protocol Responder: Sendable {
     func onHangUp(_ body: @escaping @Sendable () -> Void)
     /// Answers with `head` and a body that continues until it is finished.
     func respondStreaming(_ head: Response, heartbeat: [UInt8], every interval: Duration) -> any StreamWriting
+    /// Reports the response that the client is sent. Only the latest observer is kept.
+    func observe(with observer: any ResponseObserver)
     /// Names the connection, so that its end is reported.
     func tagConnection(_ tag: String)
 }

@@ -1,19 +1,25 @@
 import HTTPServer
 
 /// A responder that modifies each response before sending it.
-struct TransformingResponder: Responder {
+final class TransformingResponder: Responder {
     let exchange: any Responder
-    var replacement: Request?
+    let replacement: Request?
     let amend: @Sendable (inout Response) -> Void
+
+    init(exchange: any Responder, replacement: Request? = nil, amend: @escaping @Sendable (inout Response) -> Void) {
+        self.exchange = exchange
+        self.replacement = replacement
+        self.amend = amend
+    }
 
     var request: Request { replacement ?? exchange.request }
 
     func respond(_ response: Response) { exchange.respond(amended(response)) }
 
-    func respond(with render: @escaping @Sendable () -> Response) { exchange.respond { amended(render()) } }
+    func respond(with render: @escaping @Sendable () -> Response) { exchange.respond { [self] in amended(render()) } }
 
     func park(until limit: Duration, otherwise: @escaping @Sendable () -> Response) {
-        exchange.park(until: limit) { amended(otherwise()) }
+        exchange.park(until: limit) { [self] in amended(otherwise()) }
     }
 
     func onHangUp(_ body: @escaping @Sendable () -> Void) { exchange.onHangUp(body) }
@@ -21,6 +27,8 @@ struct TransformingResponder: Responder {
     func respondStreaming(_ head: Response, heartbeat: [UInt8], every interval: Duration) -> any StreamWriting {
         exchange.respondStreaming(amended(head), heartbeat: heartbeat, every: interval)
     }
+
+    func observe(with observer: any ResponseObserver) { exchange.observe(with: observer) }
 
     func tagConnection(_ tag: String) { exchange.tagConnection(tag) }
 

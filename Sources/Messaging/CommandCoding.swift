@@ -22,7 +22,7 @@ package import Coding
 /// A reader skips extensions with a tag of 128 and above that it does not know, and refuses others: a newer version
 /// says by the tag whether an older one may go on without understanding.
 extension Command {
-    private static let messageKind: UInt8 = 1
+    static let messageKind: UInt8 = 1
     private static let stampRange = 1..<9
     private static let expiryTag: UInt8 = 1
     private static let jsonTag: UInt8 = 2
@@ -32,8 +32,13 @@ extension Command {
 
     /// The payloads of messages that are written together under one key.
     package static func unstampedPayloads(of drafts: [Draft], key: IdempotencyKey? = nil) -> [[UInt8]] {
-        var payloads = drafts.indices.map { unstampedPayload(of: drafts[$0]) }
-        if let key, !payloads.isEmpty { append(StoredKey(key: key, count: UInt32(drafts.count)), to: &payloads[0]) }
+        adding(key, to: drafts.map(unstampedPayload))
+    }
+
+    /// Stores the key of a write in its first payload.
+    package static func adding(_ key: IdempotencyKey?, to payloads: [[UInt8]]) -> [[UInt8]] {
+        var payloads = payloads
+        if let key, !payloads.isEmpty { append(StoredKey(key: key, count: UInt32(payloads.count)), to: &payloads[0]) }
         return payloads
     }
 
@@ -51,7 +56,7 @@ extension Command {
     ///
     /// - Throws: like `init(payload:)`, for the part that is read.
     package static func key(of payload: [UInt8]) throws(ByteCodingError) -> StoredKey? {
-        guard var reader = try extensions(of: payload) else { return nil }
+        var reader = try extensions(of: payload)
         while !reader.isAtEnd {
             guard try reader.number(bytes: 1) == UInt64(keyTag) else {
                 try reader.skip(lengthBytes: 4)
@@ -82,7 +87,7 @@ extension Command {
     }
 
     private static func hasExtension(in tags: ClosedRange<UInt8>, _ payload: [UInt8]) throws(ByteCodingError) -> Bool {
-        guard var reader = try extensions(of: payload) else { return false }
+        var reader = try extensions(of: payload)
         while !reader.isAtEnd {
             if tags.contains(UInt8(try reader.number(bytes: 1))) { return true }
             try reader.skip(lengthBytes: 4)
@@ -90,31 +95,27 @@ extension Command {
         return false
     }
 
-    /// What follows the content of a message or the body of a record; nil for other payloads.
-    private static func extensions(of payload: [UInt8]) throws(ByteCodingError) -> ByteReader? {
+    /// What follows the content of a message or the body of a record; empty for other payloads.
+    @inline(__always) private static func extensions(of payload: [UInt8]) throws(ByteCodingError) -> ByteReader {
         var reader = ByteReader(payload[...])
         if payload.first == RecordPayload.kind {
             _ = try RecordPayload.body(from: &reader)
-            return reader
+        } else {
+            reader.position = try MessageLayout(payload)?.content.upperBound ?? payload.count
         }
-        guard try reader.number(bytes: 1) == UInt64(messageKind) else { return nil }
-        _ = try reader.number(bytes: 8)
-        try reader.skip(lengthBytes: 2)
-        try reader.skip(lengthBytes: 2)
-        try reader.skip(lengthBytes: 4)
         return reader
     }
 
     /// The payload of a message before it is stamped: its clock reading is zero.
     package static func unstampedPayload(of draft: Draft) -> [UInt8] {
-        let (sender, recipient, content) = (draft.sender.utf8, draft.recipient.utf8, draft.content.utf8)
-        var payload: [UInt8] = []
-        payload.reserveCapacity(17 + sender.count + recipient.count + content.count)
-        payload.append(messageKind)
-        payload.append(littleEndian: 0, bytes: 8)
-        payload.append(draft.sender, lengthBytes: 2)
-        payload.append(draft.recipient, lengthBytes: 2)
-        payload.append(draft.content, lengthBytes: 4)
+        let size = 17 + draft.sender.utf8.count + draft.recipient.utf8.count + draft.content.utf8.count
+        var payload = [UInt8](capacity: size) { bytes in
+            bytes.write(littleEndian: messageKind)
+            bytes.write(littleEndian: HybridTimestamp.zero.rawValue)
+            bytes.write(draft.sender, length: UInt16.self)
+            bytes.write(draft.recipient, length: UInt16.self)
+            bytes.write(draft.content, length: UInt32.self)
+        }
         if let expiry = draft.expires {
             payload.append(expiryTag)
             payload.append(littleEndian: UInt64(Expiry.byteCount), bytes: 4)
@@ -137,6 +138,14 @@ extension Command {
             }
         }
         if let id = extras.fields.scheduled { markScheduled(&payload, as: id) }
+    }
+
+    /// Decodes a payload that `unstampedPayload` has made in this process.
+    package static func draft(ofOwn payload: [UInt8]) -> Draft {
+        guard case .message(let draft, _)? = try? Command(payload: payload) else {
+            preconditionFailure("a payload that this process encoded is invalid")
+        }
+        return draft
     }
 
     /// Adds the `scheduled` field to a payload that lacks it.
@@ -168,7 +177,7 @@ extension Command {
         return HybridTimestamp(rawValue: try reader.number(bytes: 8))
     }
 
-    private static func requireMessage(_ reader: inout ByteReader) throws(ByteCodingError) {
+    @inline(__always) private static func requireMessage(_ reader: inout ByteReader) throws(ByteCodingError) {
         let kind = try reader.number(bytes: 1)
         guard kind == UInt64(messageKind) else {
             throw ByteCodingError("command kind \(kind) requires a newer release")

@@ -35,7 +35,7 @@ package struct Draft: Hashable, Sendable {
 
     /// When the draft should become a message; nil for now. The payload does not include it.
     package var deliver: Expiry? {
-        get { extras.fields.deliver }
+        get { extras.isEmpty ? nil : extras.fields.deliver }
         set { extras.fields.deliver = newValue }
     }
 

@@ -30,9 +30,11 @@ public struct HybridTimestamp: Hashable, Comparable, Sendable {
 extension HybridTimestamp: LosslessStringConvertible {
     /// 16 hexadecimal digits: text order is clock order.
     public var description: String {
-        var text: [UInt8] = []
-        text.append(hexadecimal: rawValue)
-        return String(decoding: text, as: UTF8.self)
+        String(capacity: 16) { write(to: &$0) }
+    }
+
+    func write(to text: inout ByteWriter) {
+        text.write(rawValue, digits: 16, radix: 16)
     }
 
     /// Reads what `description` writes; nil for anything else.

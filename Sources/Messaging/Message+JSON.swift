@@ -3,24 +3,56 @@ import Coding
 extension [UInt8] {
     /// - Parameter embeddingJSON: writes JSON content as a value. Released clients only accept a string.
     package mutating func append(json message: Message, embeddingJSON: Bool = false) {
-        append("{\"id\":")
-        append(decimal: message.id)
-        append(",\"sender\":\"")
-        append(jsonCharacters: message.sender)
-        append("\",\"recipient\":\"")
-        append(jsonCharacters: message.recipient)
-        append("\",\"content\":")
+        message.sender.withBytes { sender in
+            message.recipient.withBytes { appendStart(id: message.id, sender: sender, recipient: $0) }
+        }
         if embeddingJSON, message.isJSON { append(compactJSON: message.content) } else { append(json: message.content) }
         if !message.extras.isEmpty { append(members: message.extras) }
-        append(",\"timestamp\":\"")
-        message.timestamp.write(to: &self)
-        append("\",\"hlc\":\"")
-        append(hexadecimal: message.hlc.rawValue)
-        if let moment = message.expires {
-            append("\",\"expires\":\"")
-            moment.write(to: &self)
+        appendEnd(timestamp: message.timestamp, hlc: message.hlc, expires: message.expires)
+    }
+
+    /// Appends the message that was stored for a payload from `Command.unstampedPayload`.
+    package mutating func append(jsonOfOwn payload: [UInt8], id: UInt64, hlc: HybridTimestamp) {
+        guard let layout = try? MessageLayout(payload), layout.content.upperBound == payload.count else {
+            return append(json: Message(Command.draft(ofOwn: payload), id: id, hlc: hlc))
         }
-        append("\"}")
+        payload.withUnsafeBufferPointer { bytes in
+            appendStart(id: id, sender: bytes.extracting(layout.sender), recipient: bytes.extracting(layout.recipient))
+            append(UInt8(ascii: "\""))
+            append(escaping: bytes.extracting(layout.content))
+            append(UInt8(ascii: "\""))
+        }
+        appendEnd(timestamp: hlc.timestamp, hlc: hlc, expires: nil)
+    }
+
+    private mutating func appendStart(
+        id: UInt64,
+        sender: UnsafeBufferPointer<UInt8>,
+        recipient: UnsafeBufferPointer<UInt8>
+    ) {
+        append(atMost: 64) { json in
+            json.write("{\"id\":")
+            json.write(decimal: id)
+            json.write(",\"sender\":\"")
+        }
+        append(escaping: sender)
+        append("\",\"recipient\":\"")
+        append(escaping: recipient)
+        append("\",\"content\":")
+    }
+
+    private mutating func appendEnd(timestamp: Timestamp, hlc: HybridTimestamp, expires: Timestamp?) {
+        append(atMost: 128) { json in
+            json.write(",\"timestamp\":\"")
+            timestamp.write(to: &json)
+            json.write("\",\"hlc\":\"")
+            hlc.write(to: &json)
+            if let expires {
+                json.write("\",\"expires\":\"")
+                expires.write(to: &json)
+            }
+            json.write("\"}")
+        }
     }
 
     package mutating func append(json draft: Draft, embeddingJSON: Bool = false) {

@@ -7,6 +7,9 @@ package struct MessageFields: Equatable {
     package var content: String?
     package var expires: Expiry?
     private var extras = MessageExtras()
+    private var contentType: String?
+    /// A bit for each field that has been set.
+    private var seen: UInt8 = 0
     /// The names of all other fields, in their order.
     package private(set) var others: [String] = []
 
@@ -33,37 +36,58 @@ package struct MessageFields: Equatable {
     ///   counts as absent; if not, unknown fields are errors.
     package init(_ document: JSONDocument, isPartial: Bool = false) throws(Invalid) {
         guard case .object(let members) = document else { throw .notAnObject(kind: document.kind) }
-        var seen: UInt8 = 0
-        var contentType: String?
-        func value(_ member: JSONDocument.Member, bit: UInt8) throws(Invalid) -> JSONDocument.Value {
-            guard seen & bit == 0 else { throw .field(member.name, rule: "is given twice") }
-            seen |= bit
-            return member.value
+        for member in members { try set(member.name, to: member.value, isPartial: isPartial) }
+        try parseContent()
+    }
+
+    private init() {}
+
+    /// Reads the next value as a message, without building a document. It reads all of the value even if it is invalid.
+    package static func draft(from json: inout JSONScanner) throws(JSONSyntaxError) -> Result<Draft, Invalid> {
+        guard json.isAt("{") else { return .failure(.notAnObject(kind: try json.value().kind)) }
+        var fields = MessageFields()
+        var invalid: Invalid?
+        try json.object { json, name throws(JSONSyntaxError) in
+            let value = try json.value()
+            guard case .none = invalid else { return }
+            do throws(Invalid) { try fields.set(name, to: value, isPartial: false) } catch { invalid = error }
         }
-        func text(_ member: JSONDocument.Member, bit: UInt8, isNullable: Bool) throws(Invalid) -> String? {
-            if case .string(let text) = try value(member, bit: bit) { return text }
-            guard isNullable, member.value == .null else { throw Self.notAString(member) }
+        if let invalid { return .failure(invalid) }
+        do throws(Invalid) {
+            try fields.parseContent()
+            return .success(try fields.draft())
+        } catch {
+            return .failure(error)
+        }
+    }
+
+    private mutating func set(_ name: String, to value: JSONDocument.Value, isPartial: Bool) throws(Invalid) {
+        func once(bit: UInt8) throws(Invalid) -> JSONDocument.Value {
+            guard seen & bit == 0 else { throw .field(name, rule: "is given twice") }
+            seen |= bit
+            return value
+        }
+        func text(bit: UInt8, isNullable: Bool) throws(Invalid) -> String? {
+            if case .string(let text) = try once(bit: bit) { return text }
+            guard isNullable, value == .null else { throw .field(name, rule: "must be a string, not \(value.kind)") }
             return nil
         }
-        for member in members {
-            switch member.name {
-            case "sender": sender = try text(member, bit: 1, isNullable: isPartial)
-            case "recipient": recipient = try text(member, bit: 2, isNullable: isPartial)
-            case "content": try setContent(value(member, bit: 4))
-            case "expires":
-                if let time = try text(member, bit: 8, isNullable: true) { expires = try Self.expiry(time) }
-            case "contentType": contentType = try text(member, bit: 16, isNullable: true)
-            case "attributes": extras.fields.attributes = try Self.attributes(value(member, bit: 32))
-            case "deliver": extras.fields.deliver = try text(member, bit: 64, isNullable: true).map(Self.delivery)
-            case let name where isPartial: others.append(name)
-            case let name where Self.serverNames.contains(name):
-                throw .field(name, rule: "is set by the server; omit it")
-            case let name:
-                let known = Self.names.joined(separator: ", ")
-                throw .field(name, rule: "is not a field of a message; the fields are \(known)")
-            }
+        switch name {
+        case "sender": sender = try text(bit: 1, isNullable: isPartial)
+        case "recipient": recipient = try text(bit: 2, isNullable: isPartial)
+        case "content": try setContent(once(bit: 4))
+        case "expires":
+            if let time = try text(bit: 8, isNullable: true) { expires = try Self.expiry(time) }
+        case "contentType": contentType = try text(bit: 16, isNullable: true)
+        case "attributes": extras.fields.attributes = try Self.attributes(once(bit: 32))
+        case "deliver": extras.fields.deliver = try text(bit: 64, isNullable: true).map(Self.delivery)
+        case _ where isPartial: others.append(name)
+        case _ where Self.serverNames.contains(name):
+            throw .field(name, rule: "is set by the server; omit it")
+        default:
+            let known = Self.names.joined(separator: ", ")
+            throw .field(name, rule: "is not a field of a message; the fields are \(known)")
         }
-        if let contentType { try parseContent(as: contentType) }
     }
 
     private mutating func setContent(_ value: JSONDocument.Value) throws(Invalid) {
@@ -80,7 +104,8 @@ package struct MessageFields: Equatable {
     }
 
     /// Accepts JSON content in a string, which is how responses and exports have it.
-    private mutating func parseContent(as type: String) throws(Invalid) {
+    private mutating func parseContent() throws(Invalid) {
+        guard let type = contentType else { return }
         guard type == Self.jsonType else {
             throw .field("contentType", rule: "must be \"\(Self.jsonType)\"; omit it for text")
         }
@@ -97,7 +122,7 @@ package struct MessageFields: Equatable {
     }
 
     /// - Throws: if a required field is missing.
-    package func draft() throws(Invalid) -> Draft {
+    @inline(__always) package func draft() throws(Invalid) -> Draft {
         guard let sender, let recipient, let content else {
             let name = sender == nil ? "sender" : recipient == nil ? "recipient" : "content"
             throw .field(name, rule: "is missing; it must be a string")
@@ -120,9 +145,5 @@ package struct MessageFields: Equatable {
             throw .field("expires", rule: "is in the past, before 1970; omit it if the message never expires")
         }
         return expiry
-    }
-
-    private static func notAString(_ member: JSONDocument.Member) -> Invalid {
-        .field(member.name, rule: "must be a string, not \(member.value.kind)")
     }
 }

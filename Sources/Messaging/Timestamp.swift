@@ -24,32 +24,24 @@ public struct Timestamp: Hashable, Comparable, Sendable {
 extension Timestamp: CustomStringConvertible {
     /// RFC 3339, UTC, milliseconds: always 24 characters, so that text order is time order.
     public var description: String {
-        var text: [UInt8] = []
-        write(to: &text)
-        return String(decoding: text, as: UTF8.self)
+        String(capacity: 24) { write(to: &$0) }
     }
 
-    func write(to bytes: inout [UInt8]) {
+    func write(to text: inout ByteWriter) {
         let (days, millisecondOfDay) = millisecondsSinceEpoch.quotientAndRemainder(dividingBy: 86_400_000)
         let date = CivilDate(daysSinceEpoch: Int(days))
         let second = Int(millisecondOfDay / 1000)
-        bytes.append(count: 24) { text in
-            @inline(__always) func put(_ value: Int, at places: Range<Int>, then separator: Unicode.Scalar) {
-                var rest = UInt32(truncatingIfNeeded: value)
-                for place in places.reversed() {
-                    text[place] = UInt8(ascii: "0") + UInt8(rest % 10)
-                    rest /= 10
-                }
-                text[places.upperBound] = UInt8(ascii: separator)
-            }
-            put(date.year, at: 0..<4, then: "-")
-            put(date.month, at: 5..<7, then: "-")
-            put(date.day, at: 8..<10, then: "T")
-            put(second / 3600, at: 11..<13, then: ":")
-            put(second / 60 % 60, at: 14..<16, then: ":")
-            put(second % 60, at: 17..<19, then: ".")
-            put(Int(millisecondOfDay % 1000), at: 20..<23, then: "Z")
+        @inline(__always) func put(_ value: Int, digits: Int, then separator: StaticString) {
+            text.write(UInt64(value), digits: digits)
+            text.write(separator)
         }
+        put(date.year, digits: 4, then: "-")
+        put(date.month, digits: 2, then: "-")
+        put(date.day, digits: 2, then: "T")
+        put(second / 3600, digits: 2, then: ":")
+        put(second / 60 % 60, digits: 2, then: ":")
+        put(second % 60, digits: 2, then: ".")
+        put(Int(millisecondOfDay % 1000), digits: 3, then: "Z")
     }
 }
 

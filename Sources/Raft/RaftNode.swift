@@ -1,9 +1,9 @@
-/// One member of a Raft cluster, as a value: no clock, no threads, no disk, no network. The shell feeds it what happens
+/// One member of a Raft cluster: no clock, no threads, no disk, no network. The shell feeds it what happens
 /// with `step`, then takes what it has to do with `takeReady` and obeys it field by field.
 ///
-/// Deterministic: equal restored states, seeds, events and times give equal outputs. It can't be copied, because
-/// reading one property would otherwise copy all of them.
-package struct RaftNode: ~Copyable {
+/// Deterministic: equal restored states, seeds, events and times give equal outputs. It is a class because the
+/// compiler copies all of such a large struct for many calls.
+package final class RaftNode {
     package let identity: MemberIdentity
     package let settings: RaftSettings
     package let cluster: ClusterID
@@ -18,7 +18,14 @@ package struct RaftNode: ~Copyable {
     var hardState: HardState
     var hardStateDurability = HardStateDurability.durable
     var log: RaftLog
-    var memberships: MembershipHistory { didSet { ownKind = membership.kind(of: identity) } }
+    var memberships: MembershipHistory {
+        didSet {
+            membership = memberships.latest.membership
+            ownKind = membership.kind(of: identity)
+        }
+    }
+    /// The latest membership in the log. It counts even before it is committed.
+    package private(set) var membership: Membership
     /// This node's kind in the latest membership; nil if it is not a member.
     private(set) var ownKind: Membership.Member.Kind?
     var election: RaftElection
@@ -79,10 +86,11 @@ package struct RaftNode: ~Copyable {
         self.now = now
         lastLed = now
         cluster = restored.cluster
-        memberships = MembershipHistory(
+        let memberships = MembershipHistory(
             base: MembershipVersion(index: restored.base.index, membership: restored.membership),
             later: restored.laterMemberships
         )
+        (self.memberships, membership) = (memberships, memberships.latest.membership)
         hardState = restored.hardState
         log = RaftLog(restored)
         commit = max(restored.applied, restored.committed)
@@ -104,7 +112,7 @@ package struct RaftNode: ~Copyable {
     }
 
     /// Feeds one thing that happened. Call any number of times, then `takeReady`.
-    package mutating func step(_ event: RaftEvent, now: Instant) {
+    package func step(_ event: RaftEvent, now: Instant) {
         guard fault == nil else { return }
         self.now = max(self.now, now)
         switch event {
@@ -131,7 +139,7 @@ package struct RaftNode: ~Copyable {
     }
 
     /// Everything the shell must now do, or nil. Clears it: the caller owes all of it, in field order.
-    package mutating func takeReady() -> Ready? {
+    package func takeReady() -> Ready? {
         guard fault == nil else { return nil }
         // Nothing of another epoch's log is applied before all of it is here.
         log.release(through: isJoining ? log.durableIndex : handedOut, keeping: settings.retainedBytesMax)
@@ -161,7 +169,7 @@ package struct RaftNode: ~Copyable {
 
     // MARK: Dispatch
 
-    private mutating func receive(
+    private func receive(
         _ request: RPCRequest,
         from sender: MemberIdentity,
         _ epoch: Epoch,
@@ -183,7 +191,7 @@ package struct RaftNode: ~Copyable {
         }
     }
 
-    private mutating func receive(_ reply: RPCReply, from sender: MemberIdentity, _ epoch: Epoch) {
+    private func receive(_ reply: RPCReply, from sender: MemberIdentity, _ epoch: Epoch) {
         guard isPeer(sender), reply.term <= Self.termMax, epoch == self.epoch, !hasStopped else { return }
         switch reply {
         case .requestVote(let reply): receive(reply, from: sender.id)
@@ -210,13 +218,13 @@ package struct RaftNode: ~Copyable {
         sender.id != identity.id && membership.recognises(sender)
     }
 
-    private mutating func takePeers() -> [Membership.Member]? {
+    private func takePeers() -> [Membership.Member]? {
         guard peersChanged else { return nil }
         peersChanged = false
         return peers
     }
 
-    private mutating func deadlineReached() {
+    private func deadlineReached() {
         // The deadline is used up, even if it came early: the next `Ready` names another.
         toldDeadline = nil
         switch election.role {

@@ -18,11 +18,11 @@ package final class ReplicaContext {
     /// The monotonic clock at the beginning of this turn, and the wall clock in microseconds since 1970.
     package private(set) var now = Instant.zero
     private(set) var wall: Int64 = 0
-    package private(set) var node: RaftNode
+    package let node: RaftNode
     /// The first fatal error. The process exits after the turn that sets it.
     package private(set) var failure: String?
 
-    init(node: consuming RaftNode, settings: ReplicaSettings, directory: DataDirectory, shell: any ReplicaShell) {
+    init(node: RaftNode, settings: ReplicaSettings, directory: DataDirectory, shell: any ReplicaShell) {
         (self.settings, self.directory, self.shell) = (settings, directory, shell)
         (cluster, identity, boots) = (node.cluster, node.identity, directory.recovered.boots)
         self.node = node
@@ -75,8 +75,8 @@ protocol ReplicaComponent: AnyObject {
 }
 
 extension ReplicaComponent {
-    // `_read` avoids copying these large values.
-    var node: RaftNode { @inline(__always) _read { yield context.node } }
+    var node: RaftNode { context.node }
+    // `_read` avoids copying this large value.
     var settings: ReplicaSettings { @inline(__always) _read { yield context.settings } }
     var log: SegmentedLog { context.directory.log }
     var now: Instant { context.now }

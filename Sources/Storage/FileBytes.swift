@@ -5,7 +5,9 @@ extension [UInt8] {
     func word(at offset: Int) -> UInt64 { littleEndian(at: offset) }
 
     mutating func appendZeros(_ count: Int) {
-        append(contentsOf: repeatElement(0, count: count))
+        // A record's padding needs no temporary array.
+        guard count > 8 else { return append(littleEndian: 0, bytes: count) }
+        append(contentsOf: [UInt8](repeating: 0, count: count))
     }
 
     /// The offset of the last byte other than zero at or after `start`; nil if there is none.

@@ -6,7 +6,7 @@ final class CorruptionTests: XCTestCase {
     private let second = Instant(nanoseconds: 1_000_000_000)
 
     func testB14ANodeThatLostEntriesWhichMayNotBeCommittedDoesNotCampaign() {
-        var node = Fixture.node(terms: [1, 1, 1])
+        let node = Fixture.node(terms: [1, 1, 1])
         node.step(.damaged(through: 2), now: .zero)
         node.step(.deadline, now: second)
         XCTAssertEqual(node.role, .follower)
@@ -25,7 +25,7 @@ final class CorruptionTests: XCTestCase {
     }
 
     func testANodeThatLostOnlyWhatIsCommittedMayLead() {
-        var node = Fixture.node(terms: [1, 1, 1])
+        let node = Fixture.node(terms: [1, 1, 1])
         let heartbeat = Heartbeat(term: 1, commit: 2, round: 1)
         node.step(.request(.heartbeat(heartbeat), from: Fixture.identity("b"), token: ReplyToken(1)), now: .zero)
         node.step(.damaged(through: 2), now: .zero)
@@ -34,7 +34,7 @@ final class CorruptionTests: XCTestCase {
     }
 
     func testB14ADamagedNodeStillVotes() throws {
-        var node = Fixture.node(terms: [1, 1, 1])
+        let node = Fixture.node(terms: [1, 1, 1])
         node.step(.damaged(through: 3), now: .zero)
         let vote = RequestVote(term: 2, isPreVote: false, lastEntry: EntryID(term: 1, index: 3))
         node.step(.request(.requestVote(vote), from: Fixture.identity("b"), token: ReplyToken(1)), now: second)
@@ -47,7 +47,7 @@ final class CorruptionTests: XCTestCase {
 
     /// Only a witness can do without payloads: a data node takes them for damage.
     func testADataNodeTakesNoEntryWithoutItsPayload() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         let entry = Fixture.entries(terms: [1, 1])[1].withoutPayload
         let append = AppendEntries(
             term: 1,

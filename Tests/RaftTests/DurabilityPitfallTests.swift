@@ -15,18 +15,18 @@ final class DurabilityPitfallTests: XCTestCase {
     /// the
     /// old vote.
     func testB1TermAndVoteChangeTogether() {
-        var node = Fixture.node(term: 2, vote: "b")
+        let node = Fixture.node(term: 2, vote: "b")
         node.receive(voteRequest(3), from: "c")
         XCTAssertEqual(node.takeReady()?.persist?.hardState, HardState(term: 3, vote: "c"))
         // Lost in a crash: in term 3 nobody has our vote; b had it in term 2 only.
-        var restarted = Fixture.node(term: 2, vote: "b")
+        let restarted = Fixture.node(term: 2, vote: "b")
         XCTAssertEqual(granted(restarted.answer(voteRequest(3, last: .zero), from: "b")), false)
         XCTAssertEqual(granted(restarted.answer(voteRequest(3), from: "c")), true)
     }
 
     /// B1: a log never holds entries of a term that the vote file has not seen.
     func testB1ATermIsStoredWithTheEntriesThatCameWithIt() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         let entries = Fixture.entries(terms: [1, 3])
         let append = AppendEntries(term: 3, previous: entries[0].id, entries: [entries[1]], commit: .zero)
         node.receive(.appendEntries(append), from: "b")
@@ -51,7 +51,7 @@ final class DurabilityPitfallTests: XCTestCase {
     }
 
     func testB2TheOwnVoteCountsOnlyOnDisk() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         node.step(.campaign, now: .zero)
         node.persistAll(now: .zero)
         node.receive(.requestVote(.init(term: 2, isPreVote: true, granted: true)), from: "b")
@@ -64,8 +64,8 @@ final class DurabilityPitfallTests: XCTestCase {
 
     /// B3: stepping down keeps the vote.
     func testB3SteppingDownKeepsTheVote() {
-        var node = Fixture.node()
-        Fixture.elect(&node)
+        let node = Fixture.node()
+        Fixture.elect(node)
         node.step(.deadline, now: .milliseconds(150))
         XCTAssertEqual(node.role, .follower)
         XCTAssertNil(node.takeReady()?.persist)
@@ -76,7 +76,7 @@ final class DurabilityPitfallTests: XCTestCase {
     }
 
     func testB3NewsOfTheTermsLeaderKeepsTheVote() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         XCTAssertEqual(granted(node.answer(voteRequest(2), from: "b")), true)
         node.receive(.heartbeat(.init(term: 2, commit: .zero, round: 1)), from: "b")
         XCTAssertNil(node.takeReady()?.persist)
@@ -85,7 +85,7 @@ final class DurabilityPitfallTests: XCTestCase {
 
     /// B4: a higher term that was seen is not a vote that was given.
     func testB4AHigherTermSeenIsNotAVoteGiven() {
-        var node = Fixture.node(terms: [1, 1])
+        let node = Fixture.node(terms: [1, 1])
         XCTAssertEqual(granted(node.answer(voteRequest(5, last: EntryID(term: 1, index: 1)), from: "b")), false)
         XCTAssertEqual(node.status.term, 5)
         XCTAssertEqual(granted(node.answer(voteRequest(5, last: EntryID(term: 1, index: 1)), from: "b")), false)
@@ -128,7 +128,7 @@ final class DurabilityPitfallTests: XCTestCase {
     /// the
     /// third.
     func testB7AnOverwrittenWriteReleasesNothing() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         let first = EntryID(term: 1, index: 1)
         let longer = Array(Fixture.entries(terms: [1, 1, 1])[1...])
         let other = Array(Fixture.entries(terms: [1, 2])[1...])
@@ -147,7 +147,7 @@ final class DurabilityPitfallTests: XCTestCase {
     }
 
     func testB7TheSameEntriesAgainNeedTheirOwnWrite() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         let first = EntryID(term: 1, index: 1)
         let entriesA = Array(Fixture.entries(terms: [1, 1, 1])[1...])
         let entriesB = Array(Fixture.entries(terms: [1, 2])[1...])
@@ -170,14 +170,14 @@ final class DurabilityPitfallTests: XCTestCase {
 
     /// B8: a node whose disk lost what it acknowledged does not go on as if nothing had happened.
     func testB8ANodeThatLostWhatItAcknowledgedStops() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         node.receive(.heartbeat(.init(term: 1, commit: 5, round: 1)), from: "b")
         XCTAssertEqual(node.fault?.code, .acknowledgedEntriesMissing)
         XCTAssertNil(node.takeReady())
     }
 
     func testB8AVoteFileOlderThanTheLogStopsTheNode() {
-        var node = Fixture.node(terms: [1, 2, 3], term: 2)
+        let node = Fixture.node(terms: [1, 2, 3], term: 2)
         XCTAssertEqual(node.fault?.code, .hardStateOlderThanLog)
         node.receive(voteRequest(9), from: "b")
         XCTAssertNil(node.takeReady())
@@ -192,13 +192,13 @@ final class DurabilityPitfallTests: XCTestCase {
             .appendEntries(append), .heartbeat(.init(term: 3, commit: .zero, round: 1)),
         ]
         for request in requests {
-            var node = Fixture.node()
+            let node = Fixture.node()
             node.receive(request, from: "b")
             let ready = node.takeReady()
             XCTAssertEqual(ready?.promises.count, 1, "\(request)")
             XCTAssertEqual(ready?.announcements, [])
         }
-        var node = Fixture.node(term: 3)
+        let node = Fixture.node(term: 3)
         node.receive(.heartbeat(.init(term: 3, commit: .zero, round: 1)), from: "b")
         let ready = node.takeReady()
         XCTAssertEqual(ready?.announcements.count, 1)

@@ -17,7 +17,7 @@ final class ElectionPitfallTests: XCTestCase {
 
     /// C1: a pre-vote for a term below ours is answered with ours.
     func testC1APreVoteOfALowerTermIsAnsweredWithOurs() {
-        var node = Fixture.node(term: 5)
+        let node = Fixture.node(term: 5)
         XCTAssertEqual(node.answer(preVote(2), from: "b"), reply(5, isPreVote: true, false))
     }
 
@@ -61,7 +61,7 @@ final class ElectionPitfallTests: XCTestCase {
     /// C3: a granted pre-vote echoes the term that was asked for, a pre-candidate has no leader, and a new pre-campaign
     /// has no old votes.
     func testC3PreCandidatesStartAfresh() {
-        var node = Fixture.node(of: ["a", "b", "c", "d", "e"], term: 4)
+        let node = Fixture.node(of: ["a", "b", "c", "d", "e"], term: 4)
         XCTAssertEqual(node.answer(preVote(9), from: "b"), reply(9, isPreVote: true, true))
         XCTAssertEqual(node.status.term, 4, "a pre-vote changes no term")
         node.receive(.heartbeat(.init(term: 4, commit: .zero, round: 1)), from: "b")
@@ -106,7 +106,7 @@ final class ElectionPitfallTests: XCTestCase {
 
     /// C5: while its leader is fresh a voter refuses, and refusing does not put off its own campaign.
     func testC5AVoterWithAFreshLeaderRefusesAndKeepsItsTime() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         node.receive(.heartbeat(.init(term: 1, commit: .zero, round: 1)), from: "b")
         guard let deadline = node.persistAll(now: .zero).last?.deadline else { return XCTFail("no deadline") }
         let last = EntryID(term: 9, index: 9)
@@ -131,8 +131,8 @@ final class ElectionPitfallTests: XCTestCase {
     }
 
     func testC5ALeaderRefusesEveryone() {
-        var node = Fixture.node()
-        Fixture.elect(&node)
+        let node = Fixture.node()
+        Fixture.elect(node)
         XCTAssertEqual(
             node.answer(preVote(9, last: EntryID(term: 9, index: 9)), from: "b"),
             reply(2, isPreVote: true, false)
@@ -206,7 +206,7 @@ final class ElectionPitfallTests: XCTestCase {
 
     /// C9: each campaign draws its time anew.
     func testC9EachCampaignDrawsItsTimeAnew() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         var waits: Set<Duration> = []
         var now = Instant.zero
         for _ in 0..<50 {
@@ -254,7 +254,7 @@ final class ElectionPitfallTests: XCTestCase {
     /// C10: a vote that takes longer than an election timeout to reach the disk still counts, and the others' votes are
     /// given as much time.
     func testC10ACandidateWaitsForSlowDisks() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         node.step(.campaign, now: .zero)
         node.persistAll(now: .zero)
         node.receive(reply(2, isPreVote: true, true), from: "b")
@@ -271,7 +271,7 @@ final class ElectionPitfallTests: XCTestCase {
 
     /// C11: the own vote reaches the disk when the term is another already.
     func testC11AnOwnVoteOfALostElectionIsIgnored() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         node.step(.campaign, now: .zero)
         node.persistAll(now: .zero)
         node.receive(reply(2, isPreVote: true, true), from: "b")
@@ -283,7 +283,7 @@ final class ElectionPitfallTests: XCTestCase {
     }
 
     func testC11AnOwnVoteOfAnEarlierTermIsIgnored() {
-        var node = Fixture.node(of: ["a", "b"])
+        let node = Fixture.node(of: ["a", "b"])
         node.step(.campaign, now: .zero)
         node.persistAll(now: .zero)
         node.receive(reply(2, isPreVote: true, true), from: "b")
@@ -301,8 +301,8 @@ final class ElectionPitfallTests: XCTestCase {
     }
 
     func testAVoteOfAnEarlierTermDoesNotCount() {
-        var node = Fixture.node()
-        Fixture.makeCandidate(&node)
+        let node = Fixture.node()
+        Fixture.makeCandidate(node)
         node.step(.campaign, now: .zero)
         node.receive(reply(3, isPreVote: true, true), from: "b")
         node.persistAll(now: .zero)
@@ -315,7 +315,7 @@ final class ElectionPitfallTests: XCTestCase {
 
     /// C14: a learner votes when it is asked, for it may not yet know that it is a voter; it asks nobody for a vote.
     func testC14ALearnerVotesButDoesNotCampaign() {
-        var node = Fixture.node("l", learners: ["l"])
+        let node = Fixture.node("l", learners: ["l"])
         XCTAssertEqual(node.answer(vote(3), from: "b"), reply(3, isPreVote: false, true))
         node.step(.campaign, now: .milliseconds(10))
         XCTAssertEqual(node.role, .follower)
@@ -346,7 +346,7 @@ final class ElectionPitfallTests: XCTestCase {
     /// Another incarnation under a known name is nobody: it has no vote, and is told nothing. Only a leader is heard,
     /// because it may have been given the name (dissertation §4.1).
     func testB18AnotherIncarnationIsNotHeard() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         let stranger = MemberIdentity(id: "b", incarnation: 99)
         for sender in [stranger, Fixture.identity("a")] {
             let heartbeat = RPCRequest.heartbeat(.init(term: 7, commit: .zero, round: 1))
@@ -357,7 +357,7 @@ final class ElectionPitfallTests: XCTestCase {
                 XCTAssertEqual(ready?.promises, [])
             }
         }
-        Fixture.makeCandidate(&node)
+        Fixture.makeCandidate(node)
         node.step(.reply(reply(2, isPreVote: false, true), from: stranger), now: .zero)
         XCTAssertEqual(node.role, .candidate)
         XCTAssertEqual(node.status.term, 2)
@@ -365,7 +365,7 @@ final class ElectionPitfallTests: XCTestCase {
 
     /// A term that no cluster lives to see is damage: it must not become ours, nor overflow it.
     func testATermBeyondReasonIsDropped() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         node.receive(vote(Term(.max)), from: "b", token: 3)
         XCTAssertEqual(node.takeReady()?.dropped, [ReplyToken(3)])
         node.receive(.heartbeat(.init(term: Term(.max), round: 1)), from: "b")

@@ -16,7 +16,7 @@ final class EpochTests: XCTestCase {
         return .installSnapshot(InstallSnapshot(term: term, snapshot: snapshot))
     }
 
-    private func step(_ node: inout RaftNode, _ request: RPCRequest, from sender: NodeID, _ epoch: Epoch) -> [Ready] {
+    private func step(_ node: RaftNode, _ request: RPCRequest, from sender: NodeID, _ epoch: Epoch) -> [Ready] {
         node.step(.request(request, from: Fixture.identity(sender), epoch: epoch, token: ReplyToken(9)), now: .zero)
         return node.persistAll(now: .zero)
     }
@@ -24,8 +24,8 @@ final class EpochTests: XCTestCase {
     private func isDropped(_ readies: [Ready]) -> Bool { readies.contains { $0.dropped == [ReplyToken(9)] } }
 
     func testALeaderOfTheChildEpochIsFollowedAndTheTailCutOff() {
-        var node = Fixture.node(of: ["a", "c"], terms: [1, 1, 1, 1])
-        let readies = step(&node, heartbeat(), from: "c", child)
+        let node = Fixture.node(of: ["a", "c"], terms: [1, 1, 1, 1])
+        let readies = step(node, heartbeat(), from: "c", child)
         XCTAssertEqual(node.leader, "c")
         XCTAssertEqual(node.epoch, child)
         XCTAssertEqual(node.status.last.index, 2)
@@ -33,37 +33,37 @@ final class EpochTests: XCTestCase {
     }
 
     func testALeaderOfTheSameTermGivesWayToThatOfTheChildEpoch() {
-        var node = Fixture.node(of: ["a", "c"], learners: ["b"], terms: [1, 1])
-        Fixture.elect(&node)
+        let node = Fixture.node(of: ["a", "c"], learners: ["b"], terms: [1, 1])
+        Fixture.elect(node)
         XCTAssertEqual(node.term, 2)
         node.step(.propose(Proposal(ticket: 3, payloads: [[1]])), now: .zero)
         node.persistAll(now: .zero)
 
-        let readies = step(&node, heartbeat(term: 2), from: "c", child)
+        let readies = step(node, heartbeat(term: 2), from: "c", child)
 
         XCTAssertNil(node.fault)
         XCTAssertEqual(node.leader, "c")
         XCTAssertTrue(readies.settled.contains(.overwritten(3)))
         // Its former peers lead in the same term too, and are not heard any more.
-        XCTAssertTrue(isDropped(step(&node, heartbeat(term: 2), from: "b", .initial)))
+        XCTAssertTrue(isDropped(step(node, heartbeat(term: 2), from: "b", .initial)))
         XCTAssertEqual(node.leader, "c")
     }
 
     func testWhatALeaderSaidInItsEpochIsNotSentInTheNext() {
-        var node = Fixture.node(of: ["a", "c"], terms: [1, 1])
-        Fixture.elect(&node)
+        let node = Fixture.node(of: ["a", "c"], terms: [1, 1])
+        Fixture.elect(node)
         node.step(.propose(Proposal(ticket: 3, payloads: [[1]])), now: .zero)
         node.step(.deadline, now: .milliseconds(60))
-        let readies = step(&node, heartbeat(), from: "c", child)
+        let readies = step(node, heartbeat(), from: "c", child)
         XCTAssertEqual(readies.requests.count, 0)
     }
 
     func testWhatIsKnownToBeCommittedIsNeverCutOff() {
-        var node = Fixture.node(of: ["a", "c"], terms: [1, 1, 1, 1])
+        let node = Fixture.node(of: ["a", "c"], terms: [1, 1, 1, 1])
         node.receive(heartbeat(term: 1, commit: 3), from: "c")
         node.persistAll(now: .zero)
 
-        let readies = step(&node, heartbeat(), from: "c", child)
+        let readies = step(node, heartbeat(), from: "c", child)
 
         XCTAssertTrue(isDropped(readies))
         XCTAssertEqual(node.status.last.index, 4)
@@ -74,7 +74,7 @@ final class EpochTests: XCTestCase {
     func testNorIsWhatWasKnownToBeCommittedBeforeARestart() {
         let membership = Fixture.membership(voters: ["a", "c"])
         let log = Fixture.entries(terms: [1, 1, 1, 1])
-        var node = RaftNode(
+        let node = RaftNode(
             identity: Fixture.identity("a"),
             settings: RaftSettings(),
             seed: 1,
@@ -82,26 +82,26 @@ final class EpochTests: XCTestCase {
             now: .zero
         )
         XCTAssertEqual(node.persistAll(now: .zero).compactMap(\.committed), [1...3])
-        XCTAssertTrue(isDropped(step(&node, heartbeat(), from: "c", child)))
+        XCTAssertTrue(isDropped(step(node, heartbeat(), from: "c", child)))
         XCTAssertEqual(node.status.divergence?.holding, 4)
     }
 
     func testWhatOthersMayHaveAcknowledgedIsNotCutOff() {
-        var node = Fixture.node(terms: [1, 1, 1, 1])
-        XCTAssertTrue(isDropped(step(&node, heartbeat(), from: "c", child)))
+        let node = Fixture.node(terms: [1, 1, 1, 1])
+        XCTAssertTrue(isDropped(step(node, heartbeat(), from: "c", child)))
         XCTAssertEqual(node.status.last.index, 4)
         XCTAssertEqual(node.status.divergence, Divergence(peer: "c", epoch: child, holding: 4))
     }
 
     func testNorIsItReplaced() {
-        var node = Fixture.node(terms: [1, 2])
+        let node = Fixture.node(terms: [1, 2])
         let append = AppendEntries(
             term: 5,
             previous: EntryID(term: 1, index: 1),
             entries: Fixture.entries(terms: [1, 1]).suffix(1),
             commit: 0
         )
-        XCTAssertTrue(isDropped(step(&node, .appendEntries(append), from: "c", child)))
+        XCTAssertTrue(isDropped(step(node, .appendEntries(append), from: "c", child)))
         XCTAssertEqual(node.status.last, EntryID(term: 2, index: 2))
         XCTAssertEqual(node.status.divergence?.holding, 2)
     }
@@ -114,10 +114,10 @@ final class EpochTests: XCTestCase {
             snapshot(there[1], term: 5),
         ]
         for request in requests {
-            var node = Fixture.node(terms: [1, 2])
+            let node = Fixture.node(terms: [1, 2])
             node.receive(heartbeat(term: 2, commit: 2), from: "b")
             XCTAssertEqual(node.persistAll(now: .zero).compactMap(\.committed), [1...2])
-            XCTAssertTrue(isDropped(step(&node, request, from: "c", child)), "\(request)")
+            XCTAssertTrue(isDropped(step(node, request, from: "c", child)), "\(request)")
             XCTAssertNil(node.fault, "\(request)")
             XCTAssertEqual(node.status.last, EntryID(term: 2, index: 2))
             XCTAssertEqual(node.status.divergence, Divergence(peer: "c", epoch: child, holding: 2), "\(request)")
@@ -127,36 +127,36 @@ final class EpochTests: XCTestCase {
 
     func testNorIsALogReplacedByAStateThatMayLackItsEntries() {
         let last = Fixture.entries(terms: [1, 1, 5, 5])[3]
-        var node = Fixture.node(terms: [1, 2])
-        XCTAssertTrue(isDropped(step(&node, snapshot(last, term: 5), from: "c", child)))
+        let node = Fixture.node(terms: [1, 2])
+        XCTAssertTrue(isDropped(step(node, snapshot(last, term: 5), from: "c", child)))
         XCTAssertEqual(node.status.last, EntryID(term: 2, index: 2))
         XCTAssertEqual(node.status.divergence, Divergence(peer: "c", epoch: child, holding: 2))
 
         // Of a pair, each has whatever was acknowledged.
-        var half = Fixture.node(of: ["a", "c"], terms: [1, 2])
-        _ = step(&half, snapshot(last, term: 5), from: "c", child)
+        let half = Fixture.node(of: ["a", "c"], terms: [1, 2])
+        _ = step(half, snapshot(last, term: 5), from: "c", child)
         XCTAssertNil(half.status.divergence)
         XCTAssertEqual(half.status.last, last.id)
     }
 
     func testWhatIsFoldedAwayIsNotTakenForTheSame() {
-        var node = Fixture.node(terms: [1])
+        let node = Fixture.node(terms: [1])
         node.receive(snapshot(Fixture.entries(terms: [1, 2])[1], term: 2), from: "b")
         node.persistAll(now: .zero)
         XCTAssertEqual(node.status.last, EntryID(term: 2, index: 2))
         let there = Fixture.entries(terms: [1, 1, 5])
         let append = AppendEntries(term: 5, previous: there[0].id, entries: there.suffix(2), commit: 0)
-        XCTAssertTrue(isDropped(step(&node, .appendEntries(append), from: "c", child)))
+        XCTAssertTrue(isDropped(step(node, .appendEntries(append), from: "c", child)))
         XCTAssertNil(node.fault)
         XCTAssertEqual(node.status.last, EntryID(term: 2, index: 2))
         XCTAssertEqual(node.status.divergence, Divergence(peer: "c", epoch: child, holding: 2))
     }
 
     func testNothingIsAppliedBeforeACrashWouldLeaveTheNodeInTheEpoch() {
-        var node = Fixture.node(terms: [1, 1])
+        let node = Fixture.node(terms: [1, 1])
         let log = Fixture.entries(terms: [1, 1])
         var append = AppendEntries(term: 5, previous: log[1].id, previousChain: log[1].chain, entries: [], commit: 2)
-        XCTAssertEqual(step(&node, .appendEntries(append), from: "c", child).compactMap(\.committed), [])
+        XCTAssertEqual(step(node, .appendEntries(append), from: "c", child).compactMap(\.committed), [])
 
         let promoted = Membership([Fixture.member("a", .learner), Fixture.member("c")], epoch: child)
         let payload = MembershipCoding.encode(promoted, cluster: Fixture.cluster)
@@ -164,14 +164,14 @@ final class EpochTests: XCTestCase {
         append.entries = [Entry(id: id, kind: .membership, payload: payload, after: log[1].chain)]
         append.commit = 3
         // As it is sent, it is not on the disk yet.
-        XCTAssertEqual(step(&node, .appendEntries(append), from: "c", child).compactMap(\.committed), [])
-        XCTAssertEqual(step(&node, heartbeat(commit: 3), from: "c", child).compactMap(\.committed), [1...3])
+        XCTAssertEqual(step(node, .appendEntries(append), from: "c", child).compactMap(\.committed), [])
+        XCTAssertEqual(step(node, heartbeat(commit: 3), from: "c", child).compactMap(\.committed), [1...3])
     }
 
     func testWhoLacksEntriesOrHasTheSameJoins() {
         for terms in [[1], [1, 1]] as [[UInt64]] {
-            var node = Fixture.node(terms: terms)
-            _ = step(&node, heartbeat(), from: "c", child)
+            let node = Fixture.node(terms: terms)
+            _ = step(node, heartbeat(), from: "c", child)
             XCTAssertEqual(node.leader, "c", "\(terms)")
             XCTAssertNil(node.status.divergence)
         }
@@ -179,18 +179,18 @@ final class EpochTests: XCTestCase {
 
     func testVotesAreNotGivenAcrossEpochs() {
         let vote = RPCRequest.requestVote(RequestVote(term: 9, isPreVote: false, lastEntry: EntryID(term: 9, index: 9)))
-        var parent = Fixture.node(terms: [1, 1])
-        XCTAssertTrue(isDropped(step(&parent, vote, from: "c", child)))
+        let parent = Fixture.node(terms: [1, 1])
+        XCTAssertTrue(isDropped(step(parent, vote, from: "c", child)))
         XCTAssertEqual(parent.term, 1)
-        var joined = Fixture.node(terms: [1, 1])
-        _ = step(&joined, heartbeat(), from: "c", child)
-        XCTAssertTrue(isDropped(step(&joined, vote, from: "b", .initial)))
+        let joined = Fixture.node(terms: [1, 1])
+        _ = step(joined, heartbeat(), from: "c", child)
+        XCTAssertTrue(isDropped(step(joined, vote, from: "b", .initial)))
         XCTAssertEqual(joined.term, 5)
     }
 
     func testVotesOfAnotherEpochAreNotCounted() {
-        var node = Fixture.node(terms: [1, 1])
-        Fixture.makeCandidate(&node)
+        let node = Fixture.node(terms: [1, 1])
+        Fixture.makeCandidate(node)
         let vote = RequestVote.Reply(term: node.term, isPreVote: false, granted: true)
         node.step(.reply(.requestVote(vote), from: Fixture.identity("b"), epoch: child), now: .zero)
         XCTAssertEqual(node.role, .candidate)
@@ -200,8 +200,8 @@ final class EpochTests: XCTestCase {
 
     /// It asks whether it is still a member, which lets the primary find it at a new address.
     func testWhoWaitsForTheNewEpochsEntriesDoesNotCampaign() {
-        var node = Fixture.node(terms: [1, 1])
-        _ = step(&node, heartbeat(), from: "c", child)
+        let node = Fixture.node(terms: [1, 1])
+        _ = step(node, heartbeat(), from: "c", child)
         node.step(.deadline, now: .milliseconds(10_000))
         let readies = node.persistAll(now: .milliseconds(10_000))
         XCTAssertEqual(node.role, .follower)
@@ -212,22 +212,22 @@ final class EpochTests: XCTestCase {
 
     func testAnEpochBegunWithoutOursStopsTheNode() {
         let other = Epoch(number: 1, id: 78, parent: 0, fork: 2)
-        var node = Fixture.node(terms: [1, 1])
-        _ = step(&node, heartbeat(), from: "c", child)
-        XCTAssertTrue(isDropped(step(&node, heartbeat(), from: "b", other)))
+        let node = Fixture.node(terms: [1, 1])
+        _ = step(node, heartbeat(), from: "c", child)
+        XCTAssertTrue(isDropped(step(node, heartbeat(), from: "b", other)))
         XCTAssertEqual(node.status.divergence?.epoch, other)
     }
 
     func testWhoMissedTwoPromotionsStops() {
-        var node = Fixture.node(terms: [1, 1])
+        let node = Fixture.node(terms: [1, 1])
         let grandchild = Epoch(number: 2, id: 79, parent: 77, fork: 2)
-        XCTAssertTrue(isDropped(step(&node, heartbeat(), from: "c", grandchild)))
+        XCTAssertTrue(isDropped(step(node, heartbeat(), from: "c", grandchild)))
         XCTAssertEqual(node.status.divergence?.peer, "c")
         XCTAssertEqual(node.status.last.index, 2)
     }
 
     func testAStrangerStopsNobody() {
-        var node = Fixture.node(terms: [1, 1])
+        let node = Fixture.node(terms: [1, 1])
         let other = Epoch(number: 5, id: 1, parent: 2, fork: 2)
         let stranger = MemberIdentity(id: "c", incarnation: Incarnation(12_345))
         node.step(.request(heartbeat(), from: stranger, epoch: other, token: ReplyToken(9)), now: .zero)
@@ -237,7 +237,7 @@ final class EpochTests: XCTestCase {
 
     /// A promoted node may be replaced under its name before this one is back.
     func testALeaderOfTheNextEpochWithAMembersNameIsFollowed() {
-        var node = Fixture.node(terms: [1, 1])
+        let node = Fixture.node(terms: [1, 1])
         let replacement = MemberIdentity(id: "c", incarnation: Incarnation(12_345))
         node.step(.request(heartbeat(), from: replacement, epoch: child, token: ReplyToken(9)), now: .zero)
         XCTAssertEqual(node.epoch, child)
@@ -246,15 +246,15 @@ final class EpochTests: XCTestCase {
 
     /// That may also be a former member, promoted on its own after it was replaced under its name.
     func testWhoHasALeaderIgnoresAnotherOfAMembersNameInTheNextEpoch() {
-        var node = Fixture.node(terms: [1, 1])
-        _ = step(&node, heartbeat(), from: "b", .initial)
+        let node = Fixture.node(terms: [1, 1])
+        _ = step(node, heartbeat(), from: "b", .initial)
         let former = MemberIdentity(id: "c", incarnation: Incarnation(12_345))
         node.step(.request(heartbeat(), from: former, epoch: child, token: ReplyToken(9)), now: .zero)
         XCTAssertEqual(node.epoch, .initial)
     }
 
     func testThatAMemberWasPromotedIsNoReasonToStopForItsParent() {
-        var node = Fixture.node(terms: [1, 1])
+        let node = Fixture.node(terms: [1, 1])
         node.step(.otherEpoch(child, from: Fixture.identity("c")), now: .zero)
         XCTAssertNil(node.status.divergence)
     }

@@ -3,7 +3,7 @@ import XCTest
 
 final class FastFailoverTests: XCTestCase {
     private func following(_ leader: NodeID = "b", of voters: [NodeID] = ["a", "b", "c"]) -> RaftNode {
-        var node = Fixture.node(of: voters)
+        let node = Fixture.node(of: voters)
         node.receive(.heartbeat(.init(term: 1, commit: .zero, round: 1)), from: leader)
         node.persistAll(now: .zero)
         return node
@@ -12,7 +12,7 @@ final class FastFailoverTests: XCTestCase {
     func testARefusedLeaderIsForgottenAndReplacedSoon() {
         var delays: Set<Duration> = []
         for seed in 1...200 as ClosedRange<UInt64> {
-            var node = Fixture.node(seed: seed)
+            let node = Fixture.node(seed: seed)
             node.receive(.heartbeat(.init(term: 1, commit: .zero, round: 1)), from: "b")
             node.step(.refused("b"), now: .milliseconds(10))
             XCTAssertNil(node.leader)
@@ -28,7 +28,7 @@ final class FastFailoverTests: XCTestCase {
     /// Whoever has a reason not to lead leaves it to the others, and leads where there is nobody else.
     func testAVoterThatHesitatesCampaignsLate() {
         for seed in 1...100 as ClosedRange<UInt64> {
-            var node = Fixture.node(seed: seed)
+            let node = Fixture.node(seed: seed)
             node.receive(.heartbeat(.init(term: 1, commit: .zero, round: 1)), from: "b")
             node.step(.hesitate(true), now: .zero)
             node.step(.refused("b"), now: .milliseconds(10))
@@ -40,14 +40,14 @@ final class FastFailoverTests: XCTestCase {
     }
 
     func testOnlyTheLeadersRefusalMatters() {
-        var node = following("b")
+        let node = following("b")
         node.step(.refused("c"), now: .milliseconds(1))
         XCTAssertEqual(node.leader, "b")
         XCTAssertNil(node.takeReady())
     }
 
     func testAVoterThatForgotItsLeaderGrantsPreVotes() {
-        var node = following("b")
+        let node = following("b")
         let request = RPCRequest.requestVote(
             RequestVote(term: 2, isPreVote: true, lastEntry: EntryID(term: 1, index: 1))
         )
@@ -60,7 +60,7 @@ final class FastFailoverTests: XCTestCase {
 
     /// The others may not have missed the leader yet: ask again in 5 to 10 ms, until the ordinary pace would take over.
     func testARefusedPreVoteIsTriedAgainSoon() {
-        var node = following("b")
+        let node = following("b")
         node.step(.refused("b"), now: .zero)
         var now = node.takeReady()?.deadline ?? .zero
         var tries = 0
@@ -84,7 +84,7 @@ final class FastFailoverTests: XCTestCase {
     }
 
     func testHearingALeaderEndsTheHurry() {
-        var node = following("b")
+        let node = following("b")
         node.step(.refused("b"), now: .zero)
         node.receive(.heartbeat(.init(term: 2, commit: .zero, round: 1)), from: "c", now: .milliseconds(1))
         guard let deadline = node.takeReady()?.deadline else { return XCTFail("no deadline") }
@@ -92,8 +92,8 @@ final class FastFailoverTests: XCTestCase {
     }
 
     func testALeaderCountsARefusedPeerAsGoneUntilItIsHeard() {
-        var node = Fixture.node()
-        Fixture.elect(&node)
+        let node = Fixture.node()
+        Fixture.elect(node)
         node.step(.refused("c"), now: .zero)
         XCTAssertEqual(node.status.peers.map(\.isAvailable), [true, false])
         XCTAssertEqual(node.status.peers.map(\.isRefused), [false, true])

@@ -8,21 +8,21 @@ final class FlowControlTests: XCTestCase {
     }
 
     private func leader(_ settings: RaftSettings) -> RaftNode {
-        var node = Fixture.node(settings: settings)
-        Fixture.elect(&node)
+        let node = Fixture.node(settings: settings)
+        Fixture.elect(node)
         node.receive(accepted(2), from: "b")
         node.persistAll(now: .zero)
         return node
     }
 
-    private func propose(_ sizes: [Int], to node: inout RaftNode) {
+    private func propose(_ sizes: [Int], to node: RaftNode) {
         let payloads = sizes.map { [UInt8](repeating: 1, count: $0) }
         node.step(.propose(Proposal(ticket: 1, payloads: payloads)), now: .zero)
     }
 
     func testABatchIsNeverSplitOverAppends() {
-        var node = leader(RaftSettings(appendBytesMax: 100, appendEntriesMax: 4))
-        for _ in 0..<3 { propose([10, 10, 10], to: &node) }
+        let node = leader(RaftSettings(appendBytesMax: 100, appendEntriesMax: 4))
+        for _ in 0..<3 { propose([10, 10, 10], to: node) }
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b").map { $0.entries.count }, [3])
         node.receive(accepted(5), from: "b")
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b").map { $0.entries.count }, [3])
@@ -30,10 +30,10 @@ final class FlowControlTests: XCTestCase {
 
     func testABatchAboveEveryLimitGoesAlone() {
         for sizes in [[50, 60, 1], [1, 1, 1, 1, 1, 1]] {
-            var node = leader(RaftSettings(appendBytesMax: 100, appendEntriesMax: 4))
-            propose([1], to: &node)
-            propose(sizes, to: &node)
-            propose([1], to: &node)
+            let node = leader(RaftSettings(appendBytesMax: 100, appendEntriesMax: 4))
+            propose([1], to: node)
+            propose(sizes, to: node)
+            propose([1], to: node)
             var sent: [Int] = []
             var match: LogIndex = 2
             while match < node.status.last.index {
@@ -47,14 +47,14 @@ final class FlowControlTests: XCTestCase {
     }
 
     func testBytesBoundAnAppend() {
-        var node = leader(RaftSettings(appendBytesMax: 100))
-        for _ in 0..<5 { propose([40], to: &node) }
+        let node = leader(RaftSettings(appendBytesMax: 100))
+        for _ in 0..<5 { propose([40], to: node) }
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b").map { $0.entries.count }, [2])
     }
 
     func testTheWindowBoundsWhatIsInFlight() {
-        var node = leader(RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3))
-        for _ in 0..<5 { propose([1], to: &node) }
+        let node = leader(RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3))
+        for _ in 0..<5 { propose([1], to: node) }
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b").map(\.previous.index), [2, 3, 4])
         node.receive(accepted(3), from: "b")
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b").map(\.previous.index), [5])
@@ -64,23 +64,23 @@ final class FlowControlTests: XCTestCase {
     }
 
     func testAProbeIsAloneInItsWindow() {
-        var node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3))
-        Fixture.elect(&node)
-        for _ in 0..<5 { propose([1], to: &node) }
+        let node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3))
+        Fixture.elect(node)
+        for _ in 0..<5 { propose([1], to: node) }
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b"), [], "the no-op is still unanswered")
         node.receive(accepted(2), from: "b")
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b").map(\.previous.index), [2, 3, 4])
     }
 
     func testWhatCameTogetherGoesTogether() {
-        var node = leader(RaftSettings())
-        for _ in 0..<100 { propose([1], to: &node) }
+        let node = leader(RaftSettings())
+        for _ in 0..<100 { propose([1], to: node) }
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b").map { $0.entries.count }, [100])
     }
 
     func testALostAppendSendsAgainFromTheMatch() {
-        var node = leader(RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3))
-        for _ in 0..<3 { propose([1], to: &node) }
+        let node = leader(RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3))
+        for _ in 0..<3 { propose([1], to: node) }
         node.persistAll(now: .zero)
         node.receive(accepted(3), from: "b")
         node.step(.undelivered(to: "b", lane: .append), now: .zero)
@@ -90,11 +90,11 @@ final class FlowControlTests: XCTestCase {
     }
 
     func testALostHeartbeatLosesNoAppend() {
-        var node = leader(RaftSettings())
-        propose([1], to: &node)
+        let node = leader(RaftSettings())
+        propose([1], to: node)
         node.persistAll(now: .zero)
         node.step(.undelivered(to: "b", lane: .control), now: .zero)
-        propose([1], to: &node)
+        propose([1], to: node)
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b"), [], "one is in flight")
         node.receive(accepted(3), from: "b")
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b").map(\.previous.index), [3])
@@ -104,8 +104,8 @@ final class FlowControlTests: XCTestCase {
 
     /// After a start nothing is in memory: the shell reads, one append at a time, as much as it likes.
     func testWhatIsNotInMemoryIsReadFromTheLog() {
-        var node = Fixture.node(terms: [1, 1, 1, 1], settings: RaftSettings(appendsInFlightMax: 4))
-        Fixture.elect(&node)
+        let node = Fixture.node(terms: [1, 1, 1, 1], settings: RaftSettings(appendsInFlightMax: 4))
+        Fixture.elect(node)
         node.receive(
             .appendEntries(.init(term: 2, outcome: .conflict(rejected: 4, hint: EntryID(term: 1, index: 1)))),
             from: "b"
@@ -122,7 +122,7 @@ final class FlowControlTests: XCTestCase {
             commit: .zero
         )
         XCTAssertEqual(read(node.takeReady()), [.requestFromLog(append: append, from: 2, through: 4, to: "b")])
-        propose([1], to: &node)
+        propose([1], to: node)
         XCTAssertEqual(read(node.takeReady()), [], "stop and wait")
         node.receive(accepted(3), from: "b")
         let second = AppendEntries(
@@ -138,23 +138,23 @@ final class FlowControlTests: XCTestCase {
     }
 
     func testCommittedEntriesLeaveMemoryWholeBatchesFirst() {
-        var node = leader(RaftSettings(retainedBytesMax: 3 * (10 + 64)))
-        for _ in 0..<3 { propose([10, 10], to: &node) }
+        let node = leader(RaftSettings(retainedBytesMax: 3 * (10 + 64)))
+        for _ in 0..<3 { propose([10, 10], to: node) }
         node.persistAll(now: .zero)
         XCTAssertNotNil(node.entries(in: 3...8))
         node.receive(accepted(8), from: "b")
         // What was just handed out is still there for whoever applies it.
         XCTAssertEqual(node.takeReady()?.committed, 3...8)
         XCTAssertNotNil(node.entries(in: 3...8))
-        propose([10], to: &node)
+        propose([10], to: node)
         node.persistAll(now: .zero)
         XCTAssertNil(node.entries(in: 6...7))
         XCTAssertNotNil(node.entries(in: 7...9))
     }
 
     func testWhatIsNotCommittedStaysInMemory() {
-        var node = leader(RaftSettings(retainedBytesMax: 0))
-        for _ in 0..<5 { propose([100], to: &node) }
+        let node = leader(RaftSettings(retainedBytesMax: 0))
+        for _ in 0..<5 { propose([100], to: node) }
         node.persistAll(now: .zero)
         XCTAssertNotNil(node.entries(in: 3...7))
     }
@@ -193,7 +193,7 @@ final class FlowControlTests: XCTestCase {
         damaged[5].term = 1
         damaged[6].entries[2].chain = ChainValue(7)
         for (place, append) in damaged.enumerated() {
-            var node = Fixture.node()
+            let node = Fixture.node()
             let before = node.status
             node.receive(.appendEntries(append), from: "b", token: 4)
             let ready = node.takeReady()
@@ -202,7 +202,7 @@ final class FlowControlTests: XCTestCase {
             XCTAssertEqual(node.status, before)
             XCTAssertEqual(node.corruptAppends, 1)
         }
-        var node = Fixture.node()
+        let node = Fixture.node()
         node.receive(.appendEntries(intact), from: "b")
         XCTAssertEqual(node.corruptAppends, 0)
         XCTAssertEqual(node.status.last, EntryID(term: 2, index: 4))
@@ -210,7 +210,7 @@ final class FlowControlTests: XCTestCase {
 
     /// Equal id, other history: one of the two logs has changed.
     func testAKnownEntryWithAnotherHistoryIsDropped() {
-        var node = Fixture.node(terms: [1, 1])
+        let node = Fixture.node(terms: [1, 1])
         var other = Fixture.entries(terms: [1, 1])[1]
         other = Entry(id: other.id, kind: .command, payload: [8, 8, 8], after: Fixture.entries(terms: [1])[0].chain)
         node.receive(
@@ -228,7 +228,7 @@ final class FlowControlTests: XCTestCase {
     /// A follower learns of a commit at once, also when nothing else is to be sent, but not more often than five times
     /// in a heartbeat interval.
     func testCommitNewsIsFreshButBounded() {
-        var node = leader(RaftSettings())
+        let node = leader(RaftSettings())
         var news: [LogIndex] = []
         var now = Instant.zero
         for index in 3...12 as ClosedRange<LogIndex> {

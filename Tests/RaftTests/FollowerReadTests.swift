@@ -5,13 +5,13 @@ import XCTest
 final class FollowerReadTests: XCTestCase {
     /// `a`, which follows `b`.
     private func follower(learners: [NodeID] = [], seed: UInt64 = 1) -> RaftNode {
-        var node = Fixture.node(learners: learners, seed: seed)
-        hear("b", &node)
+        let node = Fixture.node(learners: learners, seed: seed)
+        hear("b", node)
         node.persistAll(now: .zero)
         return node
     }
 
-    private func hear(_ leader: NodeID, term: Term = 1, _ node: inout RaftNode, now: Instant = .zero) {
+    private func hear(_ leader: NodeID, term: Term = 1, _ node: RaftNode, now: Instant = .zero) {
         node.receive(.heartbeat(.init(term: term, commit: .zero, round: 1)), from: leader, now: now)
     }
 
@@ -29,7 +29,7 @@ final class FollowerReadTests: XCTestCase {
 
     /// D4: a follower asks its leader, and settles with the leader's index, however far it is itself.
     func testD4AFollowerAsksItsLeader() {
-        var node = follower()
+        let node = follower()
         node.step(.read(1), now: .zero)
         let asked = questions(node.persistAll(now: .zero))
         XCTAssertEqual(asked.map(\.term), [1])
@@ -39,24 +39,24 @@ final class FollowerReadTests: XCTestCase {
     }
 
     func testWithoutALeaderReadsAreRefused() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         node.step(.read(1), now: .zero)
         XCTAssertEqual(node.takeReady()?.settled, [.rejected(1, .notLeader(leader: nil))])
-        Fixture.makeCandidate(&node)
+        Fixture.makeCandidate(node)
         node.step(.read(2), now: .zero)
         XCTAssertEqual(node.takeReady()?.settled, [.rejected(2, .notLeader(leader: nil))])
     }
 
     func testAWitnessReadsNothing() {
-        var node = Fixture.node("w", of: ["a", "b"], witnesses: ["w"])
-        hear("b", &node)
+        let node = Fixture.node("w", of: ["a", "b"], witnesses: ["w"])
+        hear("b", node)
         node.step(.read(1), now: .zero)
         XCTAssertEqual(node.takeReady()?.settled, [.rejected(1, .notLeader(leader: "b"))])
     }
 
     /// One question at a time; what comes meanwhile shares the next.
     func testReadsShareQuestions() {
-        var node = follower()
+        let node = follower()
         for ticket in 1...3 as ClosedRange<UInt64> { node.step(.read(Ticket(ticket)), now: .zero) }
         let first = questions(node.persistAll(now: .zero))
         XCTAssertEqual(first.count, 1)
@@ -74,13 +74,13 @@ final class FollowerReadTests: XCTestCase {
     /// A question, or its answer, that got lost is asked again at heartbeat pace, under the same number: so an answer
     /// that takes longer than that still counts.
     func testALostQuestionIsAskedAgain() {
-        var node = follower()
+        let node = follower()
         node.step(.read(1), now: .zero)
         let first = questions(node.persistAll(now: .zero))
         node.step(.undelivered(to: "b", lane: .control), now: .milliseconds(1))
         XCTAssertEqual(questions(node.persistAll(now: .milliseconds(1))), [])
         node.receive(reply(first[0].round, nil), from: "b", now: .milliseconds(2))
-        hear("b", &node, now: .milliseconds(49))
+        hear("b", node, now: .milliseconds(49))
         XCTAssertEqual(questions(node.persistAll(now: .milliseconds(49))), [])
         node.step(.deadline, now: .milliseconds(50))
         XCTAssertEqual(questions(node.persistAll(now: .milliseconds(50))), first)
@@ -89,13 +89,13 @@ final class FollowerReadTests: XCTestCase {
     }
 
     func testTheShellIsToldWhenToAskAgain() {
-        var node = follower()
+        let node = follower()
         node.step(.read(1), now: .zero)
         XCTAssertEqual(node.takeReady()?.deadline, .milliseconds(50))
     }
 
     func testReadsThatWaitAreBounded() {
-        var node = follower()
+        let node = follower()
         var refused = 0
         for ticket in 1...70_000 as ClosedRange<UInt64> { node.step(.read(Ticket(ticket)), now: .zero) }
         for requestResult in node.persistAll(now: .zero).settled {
@@ -109,7 +109,7 @@ final class FollowerReadTests: XCTestCase {
 
     /// D2: an answer to an earlier question, or of somebody else, settles nothing; one that comes twice settles once.
     func testD2OnlyTheAnswerToTheQuestionCounts() {
-        var node = follower()
+        let node = follower()
         node.step(.read(1), now: .zero)
         let round = questions(node.persistAll(now: .zero))[0].round
         node.receive(reply(round - 1, 7), from: "b")
@@ -127,10 +127,10 @@ final class FollowerReadTests: XCTestCase {
 
     /// D2: not even over a restart in the same term, with the same leader.
     func testD2AnAnswerFromBeforeARestartSettlesNothing() {
-        var before = follower(seed: 1)
+        let before = follower(seed: 1)
         before.step(.read(1), now: .zero)
         let old = questions(before.persistAll(now: .zero))[0]
-        var after = follower(seed: 2)
+        let after = follower(seed: 2)
         after.step(.read(1), now: .zero)
         let new = questions(after.persistAll(now: .zero))[0]
         XCTAssertNotEqual(old.round, new.round)
@@ -140,19 +140,19 @@ final class FollowerReadTests: XCTestCase {
 
     /// D5: with the leader go the reads that it was asked for, whoever comes next.
     func testD5WaitingReadsFailWithTheirLeader() {
-        let ends: [(NodeID?, (inout RaftNode) -> Void)] = [
+        let ends: [(NodeID?, (RaftNode) -> Void)] = [
             (nil, { $0.receive(.readIndex(.init(term: 2, round: 1, index: nil)), from: "b") }),
             (nil, { $0.step(.refused("b"), now: .milliseconds(1)) }),
             (nil, { $0.step(.deadline, now: .milliseconds(400)) }),
-            ("c", { self.hear("c", term: 2, &$0) }),
-            ("b", { self.hear("b", term: 2, &$0) }),
+            ("c", { self.hear("c", term: 2, $0) }),
+            ("b", { self.hear("b", term: 2, $0) }),
         ]
         for (leader, end) in ends {
-            var node = follower()
+            let node = follower()
             node.step(.read(1), now: .zero)
             let round = questions(node.persistAll(now: .zero))[0].round
             node.step(.read(2), now: .zero)
-            end(&node)
+            end(node)
             let refused = [1, 2].map { RequestResult.rejected(Ticket($0), .notLeader(leader: leader)) }
             XCTAssertEqual(node.persistAll(now: .milliseconds(400)).settled, refused)
             node.receive(reply(round, 7), from: "b", now: .milliseconds(400))
@@ -164,8 +164,8 @@ final class FollowerReadTests: XCTestCase {
 
     private func leader(learners: [NodeID] = [], witnesses: [NodeID] = []) -> RaftNode {
         let voters: [NodeID] = witnesses.isEmpty ? ["a", "b", "c"] : ["a", "b"]
-        var node = Fixture.node(of: voters, learners: learners, witnesses: witnesses)
-        Fixture.elect(&node)
+        let node = Fixture.node(of: voters, learners: learners, witnesses: witnesses)
+        Fixture.elect(node)
         for peer in voters.dropFirst() {
             node.receive(.appendEntries(.init(term: 2, outcome: .accepted(match: 2))), from: peer)
         }
@@ -182,7 +182,7 @@ final class FollowerReadTests: XCTestCase {
     /// D3: the answer waits for a round of heartbeats begun after the question came.
     func testALeaderAnswersAfterARoundOfItsOwn() {
         for asker in ["c", "l"] as [NodeID] {
-            var node = leader(learners: ["l"])
+            let node = leader(learners: ["l"])
             let confirmed = RPCReply.heartbeat(.init(term: 2, round: 1))
             node.receive(.readIndex(.init(term: 2, round: 40)), from: asker)
             let readies = node.persistAll(now: .zero)
@@ -198,8 +198,8 @@ final class FollowerReadTests: XCTestCase {
 
     /// D1: also for others, a leader that has committed nothing of its own waits.
     func testD1ANewLeaderAnswersOnlyAfterACommitOfItsOwn() {
-        var node = Fixture.node()
-        Fixture.elect(&node)
+        let node = Fixture.node()
+        Fixture.elect(node)
         node.receive(.readIndex(.init(term: 2, round: 40)), from: "c")
         node.receive(.heartbeat(.init(term: 2, round: 1)), from: "b")
         XCTAssertEqual(replies(node.persistAll(now: .zero)), [])
@@ -210,16 +210,16 @@ final class FollowerReadTests: XCTestCase {
     }
 
     func testAWitnessIsToldNothing() {
-        var node = leader(witnesses: ["w"])
+        let node = leader(witnesses: ["w"])
         let refusal = RPCReply.readIndex(.init(term: 2, round: 40, index: nil))
         XCTAssertEqual(node.answer(.readIndex(.init(term: 2, round: 40)), from: "w"), refusal)
     }
 
     func testWhoDoesNotLeadSaysSo() {
-        var node = follower()
+        let node = follower()
         let refusal = RPCReply.readIndex(.init(term: 1, round: 40, index: nil))
         XCTAssertEqual(node.answer(.readIndex(.init(term: 1, round: 40)), from: "c"), refusal)
-        var leading = leader()
+        let leading = leader()
         let stale = RPCReply.readIndex(.init(term: 2, round: 40, index: nil))
         XCTAssertEqual(leading.answer(.readIndex(.init(term: 1, round: 40)), from: "c"), stale)
         let deposed = RPCReply.readIndex(.init(term: 3, round: 40, index: nil))
@@ -229,7 +229,7 @@ final class FollowerReadTests: XCTestCase {
 
     /// D5: a leader that steps down answers the followers that wait, and tells them nothing.
     func testALeaderThatStepsDownRefuses() {
-        var node = leader()
+        let node = leader()
         node.receive(.readIndex(.init(term: 2, round: 40)), from: "c")
         node.persistAll(now: .zero)
         node.receive(.heartbeat(.init(term: 3, commit: .zero, round: 1)), from: "b")

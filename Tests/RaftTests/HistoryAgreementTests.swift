@@ -100,7 +100,7 @@ final class HistoryAgreementTests: XCTestCase {
         let log = Fixture.entries(terms: [1, 1, 1])
         let other = HistoryMark(entry: log[2].id, chain: ChainValue(log[2].chain.rawValue ^ 1))
         for verdict in [HistoryVerdict.open, .majority] {
-            var node = Fixture.node(terms: [1, 1, 1])
+            let node = Fixture.node(terms: [1, 1, 1])
             let append = AppendEntries(term: 1, previous: log[2].id, entries: [], commit: .zero)
             node.receive(.appendEntries(append), from: "b", token: 3)
             let heartbeat = Heartbeat(term: 1, commit: .zero, round: 1, mark: other, verdict: verdict)
@@ -123,7 +123,7 @@ final class HistoryAgreementTests: XCTestCase {
         let heartbeat = Heartbeat(term: 2, commit: .zero, round: 1, mark: other, verdict: .majority)
         let child = Epoch(number: 1, id: 77, parent: 0, fork: 2)
         for (epoch, compares) in [(Epoch.initial, true), (child, false)] {
-            var node = Fixture.node("s", of: ["a", "b"], terms: [1, 1, 1])
+            let node = Fixture.node("s", of: ["a", "b"], terms: [1, 1, 1])
             node.step(
                 .request(.heartbeat(heartbeat), from: Fixture.identity("b"), epoch: epoch, token: ReplyToken(3)),
                 now: .zero
@@ -135,7 +135,7 @@ final class HistoryAgreementTests: XCTestCase {
 
     /// Of another leader nothing is known yet.
     func testWhatOneLeaderShowedIsNotHeldAgainstTheNext() {
-        var node = Fixture.node(terms: [1, 1, 1])
+        let node = Fixture.node(terms: [1, 1, 1])
         let last = Fixture.entries(terms: [1, 1, 1])[2]
         let other = HistoryMark(entry: last.id, chain: ChainValue(last.chain.rawValue ^ 1))
         _ = node.answer(.heartbeat(Heartbeat(term: 2, commit: .zero, round: 1, mark: other)), from: "b")

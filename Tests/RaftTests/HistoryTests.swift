@@ -95,7 +95,7 @@ final class HistoryTests: XCTestCase {
             there: ChainValue(7),
             verdict: .majority
         )
-        var node = RaftNode(
+        let node = RaftNode(
             identity: Fixture.identity("a"),
             settings: RaftSettings(),
             seed: 1,
@@ -335,7 +335,7 @@ final class HistoryTests: XCTestCase {
     }
 
     func testASnapshotOfAnotherHistoryIsNotTaken() {
-        var node = Fixture.node(terms: [1, 1, 1])
+        let node = Fixture.node(terms: [1, 1, 1])
         let last = Fixture.entries(terms: [1, 1])[1]
         let snapshot = Snapshot(
             last: last.id,
@@ -350,7 +350,7 @@ final class HistoryTests: XCTestCase {
 
     /// What only an append showed, the leader hears with the next heartbeat.
     func testWhatAnAppendShowedIsSaidInTheNextHeartbeat() {
-        var node = Fixture.node(terms: [1, 1, 1])
+        let node = Fixture.node(terms: [1, 1, 1])
         let log = Fixture.entries(terms: [1, 1, 1])
         let there = ChainValue(log[2].chain.rawValue ^ 1)
         let entries = Fixture.entries(terms: [2], after: log[2].id, chain: there)
@@ -376,7 +376,7 @@ final class HistoryTests: XCTestCase {
 
     /// In a member's eyes a candidate's other history may be the right one; what it has is not committed by its word.
     func testNothingIsCommittedOnTheWordOfAnotherHistory() {
-        var node = Fixture.node(terms: [1, 1, 1])
+        let node = Fixture.node(terms: [1, 1, 1])
         let last = Fixture.entries(terms: [1, 1, 1])[2]
         let other = HistoryMark(entry: last.id, chain: ChainValue(last.chain.rawValue ^ 1))
         _ = node.answer(.heartbeat(Heartbeat(term: 2, commit: 3, round: 1, mark: other)), from: "b")
@@ -385,7 +385,7 @@ final class HistoryTests: XCTestCase {
 
     /// An entry of another term at that index is an ordinary conflict, and is replaced.
     func testAnotherEntryAtTheSameIndexIsNoOtherHistory() {
-        var node = Fixture.node(terms: [1, 2])
+        let node = Fixture.node(terms: [1, 2])
         let leaders = Fixture.entries(terms: [1, 3])
         let mark = HistoryMark(entry: leaders[1].id, chain: leaders[1].chain)
         let answer = node.answer(

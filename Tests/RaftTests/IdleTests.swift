@@ -81,7 +81,7 @@ final class IdleTests: XCTestCase {
     func testAFollowerWaitsAsMuchLongerAsTheLeaderSaid() {
         let ask = RPCRequest.requestVote(RequestVote(term: 2, isPreVote: true, lastEntry: EntryID(term: 1, index: 1)))
         for pause in [0, 150] {
-            var node = Fixture.node(of: ["a", "b", "c"])
+            let node = Fixture.node(of: ["a", "b", "c"])
             let heartbeat = Heartbeat(term: 1, commit: .zero, round: 1, pause: .milliseconds(pause))
             node.receive(.heartbeat(heartbeat), from: "b")
             guard let deadline = node.persistAll(now: .zero).last?.deadline else { return XCTFail("no deadline") }

@@ -7,22 +7,22 @@ final class LateReplyTests: XCTestCase {
         .appendEntries(.init(term: term, outcome: .accepted(match: match)))
     }
 
-    private func b(_ node: borrowing RaftNode) -> RaftStatus.Peer? { node.status.peers.first { $0.id == "b" } }
+    private func b(_ node: RaftNode) -> RaftStatus.Peer? { node.status.peers.first { $0.id == "b" } }
 
     /// Leads in term 2, is deposed in term 3, leads again in term 4.
     private func leaderAgain() -> RaftNode {
-        var node = Fixture.node(terms: [1, 1])
-        Fixture.elect(&node)
+        let node = Fixture.node(terms: [1, 1])
+        Fixture.elect(node)
         node.receive(.heartbeat(.init(term: 3, commit: .zero, round: 1)), from: "c")
         node.persistAll(now: .zero)
-        Fixture.elect(&node, now: .milliseconds(400))
+        Fixture.elect(node, now: .milliseconds(400))
         XCTAssertEqual(node.status.term, 4)
         return node
     }
 
     /// A8: what a follower acknowledged to an earlier leadership may have been cut off since.
     func testA8AnAcknowledgementOfAnEarlierTermProvesNothing() {
-        var node = leaderAgain()
+        let node = leaderAgain()
         let before = b(node)?.match
         node.receive(accepted(3), from: "b", now: .milliseconds(400))
         XCTAssertEqual(b(node)?.match, before)
@@ -32,8 +32,8 @@ final class LateReplyTests: XCTestCase {
 
     /// A9: an append that was thought lost is answered while the peer is asked again where the logs agree.
     func testA9ALateAnswerMovesWhatIsSentNextAboveTheMatch() {
-        var node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 4))
-        Fixture.elect(&node)
+        let node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 4))
+        Fixture.elect(node)
         node.receive(accepted(2), from: "b")
         for ticket in 1...3 as ClosedRange<UInt64> {
             node.step(.propose(Proposal(ticket: Ticket(ticket), payloads: [[1], [2]])), now: .zero)
@@ -50,7 +50,7 @@ final class LateReplyTests: XCTestCase {
 
     /// D2: rounds are counted anew in each term, so a number alone proves nothing.
     func testD2AConfirmationOfAnEarlierTermServesNoRead() {
-        var node = leaderAgain()
+        let node = leaderAgain()
         node.receive(accepted(4, term: 4), from: "b", now: .milliseconds(400))
         node.persistAll(now: .milliseconds(400))
         node.step(.read(1), now: .milliseconds(400))
@@ -63,8 +63,8 @@ final class LateReplyTests: XCTestCase {
 
     /// C3: a granted pre-vote names the term that was asked for, which is the candidate's by then; it is no vote.
     func testC3APreVoteThatComesLateIsNoVote() {
-        var node = Fixture.node()
-        Fixture.makeCandidate(&node)
+        let node = Fixture.node()
+        Fixture.makeCandidate(node)
         for isPreVote in [true, false] {
             let grant = RequestVote.Reply(term: 2, isPreVote: isPreVote, granted: true)
             node.receive(.requestVote(grant), from: "c")
@@ -74,7 +74,7 @@ final class LateReplyTests: XCTestCase {
 
     /// C5: who is refused for its log takes no time from the voter.
     func testC5ARefusalForTheLogDoesNotPutOffTheOwnCampaign() {
-        var node = Fixture.node(terms: [1, 1])
+        let node = Fixture.node(terms: [1, 1])
         guard let deadline = node.takeReady()?.deadline else { return XCTFail("no deadline") }
         let request = RequestVote(term: 7, isPreVote: false, lastEntry: EntryID(term: 1, index: 1))
         node.receive(.requestVote(request), from: "c", now: .milliseconds(100))

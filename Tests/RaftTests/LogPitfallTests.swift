@@ -13,8 +13,8 @@ final class LogPitfallTests: XCTestCase {
     /// entry
     /// of term 4 is.
     func testA1AnOldTermsEntryOnAMajorityIsNotCommitted() {
-        var node = Fixture.node(of: ["a", "b", "c", "d", "e"], terms: [1, 2], term: 3)
-        Fixture.elect(&node)
+        let node = Fixture.node(of: ["a", "b", "c", "d", "e"], terms: [1, 2], term: 3)
+        Fixture.elect(node)
         XCTAssertEqual(node.status.term, 4)
         for peer in ["b", "c", "d", "e"] as [NodeID] { node.receive(accepted(2, term: 4), from: peer) }
         XCTAssertEqual(node.status.commit, .zero)
@@ -24,7 +24,7 @@ final class LogPitfallTests: XCTestCase {
 
     /// A2: an empty append proves nothing about what lies beyond it.
     func testA2AnEmptyAppendDoesNotCommitADivergentTail() {
-        var node = Fixture.node(terms: [1, 1, 1])
+        let node = Fixture.node(terms: [1, 1, 1])
         let append = AppendEntries(term: 2, previous: EntryID(term: 1, index: 1), entries: [], commit: 3)
         XCTAssertEqual(
             node.answer(.appendEntries(append), from: "b"),
@@ -35,8 +35,8 @@ final class LogPitfallTests: XCTestCase {
 
     /// A3: a heartbeat never commits more than the follower is known to hold.
     func testA3AHeartbeatCommitsNoMoreThanTheFollowerHolds() {
-        var node = Fixture.node(terms: [1, 1, 1])
-        Fixture.elect(&node)
+        let node = Fixture.node(terms: [1, 1, 1])
+        Fixture.elect(node)
         node.receive(accepted(4), from: "b")
         node.receive(accepted(2), from: "c")
         node.persistAll(now: .zero)
@@ -48,7 +48,7 @@ final class LogPitfallTests: XCTestCase {
 
     /// A4: an old, repeated or shorter append whose entries are all there changes nothing.
     func testA4ARepeatedAppendLeavesTheLogUntouched() {
-        var node = Fixture.node(terms: [1, 1, 1, 1])
+        let node = Fixture.node(terms: [1, 1, 1, 1])
         let log = Fixture.entries(terms: [1, 1, 1, 1])
         node.receive(.heartbeat(.init(term: 1, commit: .zero, round: 1)), from: "b")
         node.persistAll(now: .zero)
@@ -80,7 +80,7 @@ final class LogPitfallTests: XCTestCase {
 
     /// A5: a real conflict removes the whole tail, also what lies beyond the new entries.
     func testA5AConflictRemovesTheWholeTail() {
-        var node = Fixture.node(terms: [1, 1, 1, 1])
+        let node = Fixture.node(terms: [1, 1, 1, 1])
         let entry = Fixture.entries(terms: [1, 3])[1]
         node.receive(
             .appendEntries(
@@ -110,7 +110,7 @@ final class LogPitfallTests: XCTestCase {
             chains: [log[3].chain, log[4].chain]
         )
         for (start, end) in [(0, 0), (0, 2), (1, 4), (2, 5), (0, 6), (4, 6), (3, 3), (4, 4)] {
-            var node = RaftNode(
+            let node = RaftNode(
                 identity: Fixture.identity("a"),
                 settings: RaftSettings(),
                 seed: 1,
@@ -142,7 +142,7 @@ final class LogPitfallTests: XCTestCase {
             AppendEntries(term: 3, previous: conflicting[1].id, entries: [conflicting[2]], commit: .zero),
         ]
         for append in appends {
-            var node = Fixture.node(terms: [1, 1, 1], applied: 2)
+            let node = Fixture.node(terms: [1, 1, 1], applied: 2)
             node.receive(.appendEntries(append), from: "b")
             XCTAssertEqual(node.fault?.code, .committedEntryConflicts)
             XCTAssertNil(node.takeReady())
@@ -154,9 +154,9 @@ final class LogPitfallTests: XCTestCase {
 
     /// A8: only an accepted append proves what a follower holds.
     func testA8OnlyAcceptedAppendsRaiseAMatch() {
-        var node = Fixture.node(terms: [1, 1])
-        Fixture.elect(&node)
-        let match = { (node: borrowing RaftNode) in node.status.peers.first { $0.id == "b" }?.match }
+        let node = Fixture.node(terms: [1, 1])
+        Fixture.elect(node)
+        let match = { (node: RaftNode) in node.status.peers.first { $0.id == "b" }?.match }
         node.receive(.heartbeat(.init(term: 2, round: 1)), from: "b")
         XCTAssertEqual(match(node), 0)
         node.receive(
@@ -177,8 +177,8 @@ final class LogPitfallTests: XCTestCase {
     /// A9: the next entry to send is always above the match.
     func testA9NextIsAboveMatchWhateverIsAnswered() {
         var random = SplitMix64(seed: 9)
-        var node = Fixture.node(terms: [1, 1, 1, 1, 1])
-        Fixture.elect(&node)
+        let node = Fixture.node(terms: [1, 1, 1, 1, 1])
+        Fixture.elect(node)
         for _ in 0..<5000 {
             let index = LogIndex(random.next(below: 8))
             let hint = EntryID(term: Term(random.next(below: 3)), index: LogIndex(random.next(below: 8)))
@@ -220,8 +220,8 @@ final class LogPitfallTests: XCTestCase {
 
     /// A11: a leader's own copy counts when it is on its own disk, not before.
     func testA11ALeaderCountsItselfOnlyForWhatIsOnItsDisk() {
-        var node = Fixture.node()
-        Fixture.elect(&node)
+        let node = Fixture.node()
+        Fixture.elect(node)
         node.step(.propose(Proposal(ticket: 1, payloads: [[1]])), now: .zero)
         guard let token = node.takeReady()?.persist?.token else { return XCTFail("nothing to write") }
         node.receive(accepted(3), from: "b")
@@ -239,8 +239,8 @@ final class LogPitfallTests: XCTestCase {
     /// A12: every append in the window is lost and nobody says so: an empty one, after a heartbeat was answered, starts
     /// the flow again.
     func testA12ALostWindowIsRecoveredByAnEmptyAppend() {
-        var node = Fixture.node(settings: RaftSettings(appendsInFlightMax: 2))
-        Fixture.elect(&node)
+        let node = Fixture.node(settings: RaftSettings(appendsInFlightMax: 2))
+        Fixture.elect(node)
         node.receive(accepted(2), from: "b")
         for ticket in 1...4 as ClosedRange<UInt64> {
             node.step(.propose(Proposal(ticket: Ticket(ticket), payloads: [[1]])), now: .zero)
@@ -261,8 +261,8 @@ final class LogPitfallTests: XCTestCase {
 
     /// A12, with a network that tells: nothing is sent until the peer is heard again.
     func testA12AnUndeliveredAppendWaitsForTheNextHeartbeat() {
-        var node = Fixture.node()
-        Fixture.elect(&node)
+        let node = Fixture.node()
+        Fixture.elect(node)
         node.step(.undelivered(to: "b", lane: .append), now: .zero)
         node.step(.propose(Proposal(ticket: 1, payloads: [[1]])), now: .zero)
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b"), [])

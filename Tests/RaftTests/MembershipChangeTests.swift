@@ -32,7 +32,7 @@ final class MembershipChangeTests: XCTestCase {
         )
         let append = AppendEntries(term: 1, previous: .zero, previousChain: .empty, entries: [entry], commit: .zero)
         for reads in [Format.first, .second] {
-            var node = RaftNode(
+            let node = RaftNode(
                 identity: members[0].identity,
                 settings: RaftSettings(reads: reads),
                 seed: 1,

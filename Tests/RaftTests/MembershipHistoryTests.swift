@@ -57,7 +57,7 @@ final class MembershipHistoryTests: XCTestCase {
         }
     }
     func testAnotherNodeOfAMembersNameGetsNoVote() {
-        var node = Fixture.node("a")
+        let node = Fixture.node("a")
         let vote = RequestVote(term: 2, isPreVote: false, lastEntry: EntryID(term: 1, index: 1))
         let sender = MemberIdentity(id: "b", incarnation: 99)
         node.step(.request(.requestVote(vote), from: sender, token: ReplyToken(5)), now: .zero)

@@ -23,8 +23,8 @@ final class MembershipPitfallTests: XCTestCase {
     /// E1: two leaders, each with a change from the same membership, could have quorums without a common member. Before
     /// its own first commit, which settles what others began, no leader changes anything.
     func testE1NoChangeBeforeTheLeadersFirstCommit() {
-        var node = Fixture.node()
-        Fixture.elect(&node)
+        let node = Fixture.node()
+        Fixture.elect(node)
         node.step(.changeMembership(1, .remove("c")), now: .zero)
         XCTAssertEqual(node.persistAll(now: .zero).settled, [.rejected(1, .change(.unsettled))])
         node.receive(.appendEntries(.init(term: 2, outcome: .accepted(match: 2))), from: "b")
@@ -77,8 +77,8 @@ final class MembershipPitfallTests: XCTestCase {
 
     /// E3: with the entry in the log, the quorum and those who make it are the new ones, both at once.
     func testE3QuorumAndPeersChangeTogether() {
-        var node = Fixture.node(of: ["a"], learners: ["l"])
-        Fixture.elect(&node)
+        let node = Fixture.node(of: ["a"], learners: ["l"])
+        Fixture.elect(node)
         node.receive(.appendEntries(.init(term: 2, outcome: .accepted(match: 2))), from: "l")
         node.persistAll(now: .zero)
         node.step(.changeMembership(1, .makeVoter("l")), now: .zero)
@@ -141,7 +141,7 @@ final class MembershipPitfallTests: XCTestCase {
     }
 
     func testE4ARollBackToTheFirstMembership() {
-        var node = Fixture.node("b", terms: [1])
+        let node = Fixture.node("b", terms: [1])
         let log = Fixture.entries(terms: [1])
         let change = Entry(
             id: EntryID(term: 2, index: 2),
@@ -161,7 +161,7 @@ final class MembershipPitfallTests: XCTestCase {
     }
 
     func testAMembershipEntryOfAnotherClusterIsDamage() {
-        var node = Fixture.node("b", terms: [1])
+        let node = Fixture.node("b", terms: [1])
         let log = Fixture.entries(terms: [1])
         let payloads = [
             MembershipCoding.encode(Fixture.membership(voters: ["a"]), cluster: ClusterID(high: 9, low: 9)), [1, 2, 3],
@@ -209,8 +209,8 @@ final class MembershipPitfallTests: XCTestCase {
 
     /// Close is not enough: a learner that never catches up under load would slow every commit.
     func testE7ALearnerThatWasNeverCurrentIsLagging() {
-        var node = Fixture.node(of: ["a"], learners: ["l"], terms: [1, 1, 1])
-        Fixture.elect(&node)
+        let node = Fixture.node(of: ["a"], learners: ["l"], terms: [1, 1, 1])
+        Fixture.elect(node)
         func acknowledge(_ index: LogIndex, at time: Int) {
             node.receive(
                 .appendEntries(.init(term: 2, outcome: .accepted(match: index))),
@@ -255,14 +255,14 @@ final class MembershipPitfallTests: XCTestCase {
             applied: 3,
             chains: [log[2].chain]
         )
-        var node = RaftNode(
+        let node = RaftNode(
             identity: Fixture.identity("a"),
             settings: RaftSettings(),
             seed: 1,
             restored: restored,
             now: .zero
         )
-        Fixture.elect(&node)
+        Fixture.elect(node)
         for peer in ["b", "l"] as [NodeID] {
             node.receive(.appendEntries(.init(term: 2, outcome: .accepted(match: 4))), from: peer)
         }

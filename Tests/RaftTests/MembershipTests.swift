@@ -84,9 +84,9 @@ final class MembershipTests: XCTestCase {
     }
 
     func testAChangeTellsWhomToSendTo() {
-        var node = Fixture.node(of: ["a", "b"])
+        let node = Fixture.node(of: ["a", "b"])
         XCTAssertEqual(node.peers.map(\.id), ["b"])
-        Fixture.elect(&node)
+        Fixture.elect(node)
         node.receive(.appendEntries(.init(term: 2, outcome: .accepted(match: 2))), from: "b")
         node.persistAll(now: .zero)
         node.step(.changeMembership(1, .add(Fixture.member("l", .learner))), now: .zero)
@@ -303,7 +303,7 @@ final class MembershipTests: XCTestCase {
         let witness = Fixture.membership(voters: ["a", "b"], witnesses: ["w"])
         let learner = Fixture.membership(voters: ["a", "b"], learners: ["w"])
         let log = [Fixture.firstEntry(witness)]
-        var node = RaftNode(
+        let node = RaftNode(
             identity: Fixture.identity("w"),
             settings: RaftSettings(),
             seed: 1,

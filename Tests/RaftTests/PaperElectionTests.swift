@@ -18,9 +18,9 @@ final class PaperElectionTests: XCTestCase {
     /// "If a candidate or leader discovers that its term is out of date, it immediately reverts to follower state."
     func testEveryRoleUpdatesItsTermFromAMessage() {
         for role in [RaftElection.Role.follower, .candidate, .leader] {
-            var node = Fixture.node()
-            if role == .candidate { Fixture.makeCandidate(&node) }
-            if role == .leader { Fixture.elect(&node) }
+            let node = Fixture.node()
+            if role == .candidate { Fixture.makeCandidate(node) }
+            if role == .leader { Fixture.elect(node) }
             XCTAssertEqual(node.role, role)
             node.receive(heartbeat(7), from: "b")
             XCTAssertEqual(node.status.term, 7, "\(role)")
@@ -36,8 +36,8 @@ final class PaperElectionTests: XCTestCase {
             .appendEntries(.init(term: 7, outcome: .accepted(match: 1))),
         ]
         for reply in replies {
-            var node = Fixture.node()
-            Fixture.elect(&node)
+            let node = Fixture.node()
+            Fixture.elect(node)
             node.receive(reply, from: "b")
             XCTAssertEqual(node.status.term, 7)
             XCTAssertEqual(node.role, .follower)
@@ -49,7 +49,7 @@ final class PaperElectionTests: XCTestCase {
     func testRequestsOfAStaleTermAreRejected() {
         let log = RequestVote(term: 2, isPreVote: false, lastEntry: EntryID(term: 9, index: 9))
         let append = AppendEntries(term: 2, previous: EntryID(term: 1, index: 1), entries: [], commit: 1)
-        var node = Fixture.node(term: 3)
+        let node = Fixture.node(term: 3)
         let before = node.status
         XCTAssertEqual(node.answer(.requestVote(log), from: "b"), vote(3, false))
         XCTAssertEqual(node.answer(heartbeat(2), from: "b"), .heartbeat(.init(term: 3, round: 1)))
@@ -72,8 +72,8 @@ final class PaperElectionTests: XCTestCase {
 
     /// "Leaders send periodic heartbeats … to all followers in order to maintain their authority."
     func testLeadersSendPeriodicHeartbeats() {
-        var node = Fixture.node()
-        Fixture.elect(&node)
+        let node = Fixture.node()
+        Fixture.elect(node)
         let last = Fixture.entries(terms: [1])[0]
         let mark = HistoryMark(entry: last.id, chain: last.chain)
         for round in 2...4 as ClosedRange<UInt64> {
@@ -93,7 +93,7 @@ final class PaperElectionTests: XCTestCase {
     /// "If a follower receives no communication over a period of time called the election timeout, then it … begins an
     /// election": "increments its current term", "votes for itself and issues RequestVote RPCs in parallel".
     func testAFollowerStartsAnElection() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         guard let deadline = node.takeReady()?.deadline else { return XCTFail("no deadline") }
         node.step(.deadline, now: deadline)
         XCTAssertEqual(node.role, .preCandidate)
@@ -116,8 +116,8 @@ final class PaperElectionTests: XCTestCase {
 
     /// "each candidate will time out and start a new election by incrementing its term".
     func testACandidateStartsANewElection() {
-        var node = Fixture.node()
-        guard let deadline = Fixture.makeCandidate(&node).last?.deadline else { return XCTFail("no deadline") }
+        let node = Fixture.node()
+        guard let deadline = Fixture.makeCandidate(node).last?.deadline else { return XCTFail("no deadline") }
         node.step(.deadline, now: deadline)
         XCTAssertEqual(node.role, .preCandidate)
         XCTAssertEqual(node.persistAll(now: deadline).voteRequests(to: "c").map(\.term), [3])
@@ -144,8 +144,8 @@ final class PaperElectionTests: XCTestCase {
         ]
         for (size, granted, refused, role) in cases {
             let names = (["a", "b", "c", "d", "e"] as [NodeID]).prefix(size)
-            var node = Fixture.node(of: Array(names))
-            if size == 1 { Fixture.elect(&node) } else { Fixture.makeCandidate(&node) }
+            let node = Fixture.node(of: Array(names))
+            if size == 1 { Fixture.elect(node) } else { Fixture.makeCandidate(node) }
             for voter in names.dropFirst().prefix(granted) { node.receive(vote(2), from: voter) }
             for voter in names.dropFirst(1 + granted).prefix(refused) { node.receive(vote(2, false), from: voter) }
             XCTAssertEqual(node.role, role, "\(granted) for and \(refused) against of \(size)")
@@ -158,14 +158,14 @@ final class PaperElectionTests: XCTestCase {
             (nil, "b", true), (nil, "c", true), ("b", "b", true), ("c", "c", true), ("b", "c", false),
             ("c", "b", false),
         ] as [(NodeID?, NodeID, Bool)] {
-            var node = Fixture.node(term: 2, vote: voted)
+            let node = Fixture.node(term: 2, vote: voted)
             let request = RequestVote(term: 2, isPreVote: false, lastEntry: EntryID(term: 1, index: 1))
             XCTAssertEqual(node.answer(.requestVote(request), from: candidate), vote(2, granted))
         }
     }
 
     func testASecondCandidateOfTheTermGetsNoVote() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         let request = RequestVote(term: 4, isPreVote: false, lastEntry: EntryID(term: 1, index: 1))
         node.receive(.requestVote(request), from: "b", token: 1)
         node.receive(.requestVote(request), from: "c", token: 2)
@@ -183,8 +183,8 @@ final class PaperElectionTests: XCTestCase {
     /// leader as legitimate and returns to follower state."
     func testACandidateFallsBackToALeader() {
         for term in [2, 3] as [Term] {
-            var node = Fixture.node()
-            Fixture.makeCandidate(&node)
+            let node = Fixture.node()
+            Fixture.makeCandidate(node)
             node.receive(
                 .appendEntries(
                     AppendEntries(term: term, previous: EntryID(term: 1, index: 1), entries: [], commit: 1)
@@ -202,10 +202,10 @@ final class PaperElectionTests: XCTestCase {
         var followers: Set<Instant> = []
         var candidates: Set<Instant> = []
         for seed in 1...500 as ClosedRange<UInt64> {
-            var node = Fixture.node(seed: seed)
+            let node = Fixture.node(seed: seed)
             guard let follower = node.takeReady()?.deadline else { return XCTFail("no deadline") }
             followers.insert(follower)
-            guard let candidate = Fixture.makeCandidate(&node).last?.deadline else { return XCTFail("no deadline") }
+            guard let candidate = Fixture.makeCandidate(node).last?.deadline else { return XCTFail("no deadline") }
             candidates.insert(candidate)
         }
         for deadlines in [followers, candidates] {
@@ -232,8 +232,8 @@ final class PaperElectionTests: XCTestCase {
     /// "the RPC includes information about the candidate’s log".
     func testAVoteRequestNamesTheLastEntry() {
         for terms in [[1], [1, 2], [1, 2, 2, 5]] as [[UInt64]] {
-            var node = Fixture.node(terms: terms)
-            let readies = Fixture.makeCandidate(&node)
+            let node = Fixture.node(terms: terms)
+            let readies = Fixture.makeCandidate(node)
             let last = EntryID(term: Term(terms[terms.count - 1]), index: LogIndex(UInt64(terms.count)))
             XCTAssertEqual(readies.voteRequests(to: "b").map(\.lastEntry), [last])
             XCTAssertEqual(readies.voteRequests(to: "c").map(\.lastEntry), [last])
@@ -251,7 +251,7 @@ final class PaperElectionTests: XCTestCase {
         ]
         for (own, term, index, granted) in cases {
             for isPreVote in [true, false] {
-                var node = Fixture.node(terms: own)
+                let node = Fixture.node(terms: own)
                 let request = RequestVote(
                     term: 9,
                     isPreVote: isPreVote,

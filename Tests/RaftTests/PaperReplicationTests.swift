@@ -9,8 +9,8 @@ final class PaperReplicationTests: XCTestCase {
 
     private func leader(of size: Int = 3, terms: [UInt64] = [1], term: Term? = nil) -> RaftNode {
         let names = (["a", "b", "c", "d", "e"] as [NodeID]).prefix(size)
-        var node = Fixture.node(of: Array(names), terms: terms, term: term)
-        Fixture.elect(&node)
+        let node = Fixture.node(of: Array(names), terms: terms, term: term)
+        Fixture.elect(node)
         return node
     }
 
@@ -19,7 +19,7 @@ final class PaperReplicationTests: XCTestCase {
     /// "The leader appends the command to its log as a new entry, then issues AppendEntries RPCs in parallel to each of
     /// the other servers to replicate the entry."
     func testALeaderStartsReplicationAtOnce() {
-        var node = leader()
+        let node = leader()
         for peer in ["b", "c"] as [NodeID] { node.receive(accepted(2), from: peer) }
         node.persistAll(now: .zero)
         node.step(.propose(Proposal(ticket: 1, payloads: [[42]])), now: .zero)
@@ -38,7 +38,7 @@ final class PaperReplicationTests: XCTestCase {
     /// "When the entry has been safely replicated, the leader applies the entry to its state machine and returns the
     /// result of that execution to the client."
     func testALeaderCommitsWhatIsSafelyReplicated() {
-        var node = leader()
+        let node = leader()
         node.receive(accepted(2), from: "b")
         node.persistAll(now: .zero)
         node.step(.propose(Proposal(ticket: 1, payloads: [[42]])), now: .zero)
@@ -62,7 +62,7 @@ final class PaperReplicationTests: XCTestCase {
             (5, ["b", "c", "d"], true),
         ]
         for (size, acknowledged, committed) in cases {
-            var node = leader(of: size)
+            let node = leader(of: size)
             for peer in acknowledged { node.receive(accepted(2), from: peer) }
             XCTAssertEqual(node.status.commit == 2, committed, "\(acknowledged) of \(size)")
         }
@@ -71,7 +71,7 @@ final class PaperReplicationTests: XCTestCase {
     /// "This also commits all preceding entries in the leader’s log, including entries created by previous leaders."
     func testACommitCommitsAllPrecedingEntries() {
         for terms in [[1], [1, 2], [1, 1, 2, 2]] as [[UInt64]] {
-            var node = leader(terms: terms)
+            let node = leader(terms: terms)
             let last = LogIndex(UInt64(terms.count) + 1)
             node.receive(accepted(last, term: node.status.term), from: "b")
             XCTAssertEqual(node.takeReady()?.committed, 1...last)
@@ -82,7 +82,7 @@ final class PaperReplicationTests: XCTestCase {
     /// current term are committed by counting replicas" (A1).
     func testALeaderOnlyCommitsEntriesOfItsOwnTermByCounting() {
         for (match, commit) in [(1, 0), (2, 0), (3, 3)] as [(LogIndex, LogIndex)] {
-            var node = leader(terms: [1, 2], term: 2)
+            let node = leader(terms: [1, 2], term: 2)
             node.receive(accepted(match, term: 3), from: "b")
             XCTAssertEqual(node.status.commit, commit)
         }
@@ -94,7 +94,7 @@ final class PaperReplicationTests: XCTestCase {
     /// order)."
     func testAFollowerAppliesWhatIsCommitted() {
         for commit in 0...3 as ClosedRange<UInt64> {
-            var node = Fixture.node()
+            let node = Fixture.node()
             let entries = Array(Fixture.entries(terms: [1, 1, 1])[1...])
             node.receive(
                 .appendEntries(
@@ -121,7 +121,7 @@ final class PaperReplicationTests: XCTestCase {
             (3, 3, .conflict(rejected: 3, hint: EntryID(term: 2, index: 2))),
         ]
         for (term, index, expected) in cases {
-            var node = Fixture.node(terms: [1, 2])
+            let node = Fixture.node(terms: [1, 2])
             let append = AppendEntries(
                 term: 3,
                 previous: EntryID(term: term, index: index),
@@ -147,7 +147,7 @@ final class PaperReplicationTests: XCTestCase {
             ([1, 2], 0, [3], [3], [3]),
         ]
         for (own, previous, sent, log, written) in cases {
-            var node = Fixture.node(terms: own)
+            let node = Fixture.node(terms: own)
             let leaders = Fixture.entries(terms: sent)
             let before = previous == 0 ? EntryID.zero : leaders[previous - 1].id
             node.receive(

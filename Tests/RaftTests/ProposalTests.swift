@@ -8,20 +8,20 @@ final class ProposalTests: XCTestCase {
     }
 
     private func leader(of voters: [NodeID] = ["a", "b", "c"], settings: RaftSettings = RaftSettings()) -> RaftNode {
-        var node = Fixture.node(of: voters, settings: settings)
-        Fixture.elect(&node)
+        let node = Fixture.node(of: voters, settings: settings)
+        Fixture.elect(node)
         for peer in voters.dropFirst() { node.receive(accepted(2), from: peer) }
         node.persistAll(now: .zero)
         return node
     }
 
-    private func propose(_ ticket: Ticket, copies: Int = 1, to node: inout RaftNode) -> [RequestResult] {
+    private func propose(_ ticket: Ticket, copies: Int = 1, to node: RaftNode) -> [RequestResult] {
         node.step(.propose(Proposal(ticket: ticket, payloads: [[1]], copies: copies)), now: .zero)
         return node.persistAll(now: .zero).settled
     }
 
     func testABatchIsOneAppendThatNamesItsEnd() {
-        var node = leader()
+        let node = leader()
         node.step(.propose(Proposal(ticket: 1, payloads: [[1], [2], [3]])), now: .zero)
         let entries = node.persistAll(now: .zero).compactMap(\.persist).flatMap(\.entries)
         XCTAssertEqual(entries.map(\.payload), [[1], [2], [3]])
@@ -36,8 +36,8 @@ final class ProposalTests: XCTestCase {
 
     /// Asked again for what is stored, the primary says who has it now.
     func testWhatIsCommittedIsConfirmedOnceEnoughHaveIt() {
-        var node = leader()
-        XCTAssertEqual(propose(1, to: &node), [])
+        let node = leader()
+        XCTAssertEqual(propose(1, to: node), [])
         node.receive(accepted(3), from: "b")
         XCTAssertEqual(node.persistAll(now: .zero).settled, [.committed(1, indexes: 3...3, copies: 2)])
         node.step(.confirm(2, 3...3, copies: 1), now: .zero)
@@ -52,7 +52,7 @@ final class ProposalTests: XCTestCase {
 
     /// G4: its only voter committed it before it stopped leading: nobody else has it.
     func testG4WhatAVoterAloneCommittedBeforeItStoppedLeadingHasOneCopy() {
-        var node = leader(of: ["a"])
+        let node = leader(of: ["a"])
         node.step(.propose(Proposal(ticket: 1, payloads: [[1]])), now: .zero)
         while let ready = node.takeReady() {
             if let persist = ready.persist { node.step(.persisted(persist.token), now: .zero) }
@@ -66,12 +66,12 @@ final class ProposalTests: XCTestCase {
 
     /// G4: the backup was promoted without it.
     func testG4WhatWasCommittedWithTheWitnessAloneHasOneCopy() {
-        var node = Fixture.node(of: ["a", "b"], witnesses: ["w"])
-        Fixture.elect(&node)
+        let node = Fixture.node(of: ["a", "b"], witnesses: ["w"])
+        Fixture.elect(node)
         for peer in ["b", "w"] as [NodeID] { node.receive(accepted(2), from: peer) }
         node.persistAll(now: .zero)
         node.step(.refused("b"), now: .zero)
-        XCTAssertEqual(propose(1, to: &node), [])
+        XCTAssertEqual(propose(1, to: node), [])
         node.receive(accepted(3), from: "w")
         XCTAssertEqual(node.commit, 3)
         let heartbeat = RPCRequest.heartbeat(.init(term: 9, commit: .zero, round: 1))
@@ -83,7 +83,7 @@ final class ProposalTests: XCTestCase {
 
     /// G4: it took no quorum, but an operator's word.
     func testG4WhatAPromotedNodeCommittedHasTwoCopies() {
-        var node = leader(of: ["a", "b", "c", "d", "e"])
+        let node = leader(of: ["a", "b", "c", "d", "e"])
         node.step(.propose(Proposal(ticket: 1, payloads: [[1]])), now: .zero)
         let mine = node.persistAll(now: .zero).compactMap(\.persist).flatMap(\.entries)[0]
         let epoch = Epoch(number: 1, id: 77, parent: 0, fork: mine.index)
@@ -109,9 +109,9 @@ final class ProposalTests: XCTestCase {
     /// G4: the copy of the next leader, who has no vote at that entry, is none that a commit took.
     func testG4TheCopyOfALeaderWithoutAVoteIsNotCounted() {
         for (change, copies) in [(MembershipChange.makeLearner("b"), 1), (.remove("c"), 2)] {
-            var node = leader()
+            let node = leader()
             node.step(.changeMembership(1, change), now: .zero)
-            XCTAssertEqual(propose(2, to: &node), [])
+            XCTAssertEqual(propose(2, to: node), [])
             node.receive(.heartbeat(.init(term: 9, commit: 4, round: 1)), from: "b")
             XCTAssertTrue(
                 node.persistAll(now: .zero).settled.contains(.committed(2, indexes: 4...4, copies: copies)),
@@ -121,25 +121,25 @@ final class ProposalTests: XCTestCase {
     }
 
     func testWhoDoesNotLeadRefuses() {
-        var node = Fixture.node()
-        XCTAssertEqual(propose(1, to: &node), [.rejected(1, .notLeader(leader: nil))])
+        let node = Fixture.node()
+        XCTAssertEqual(propose(1, to: node), [.rejected(1, .notLeader(leader: nil))])
         node.receive(.heartbeat(.init(term: 1, commit: .zero, round: 1)), from: "c")
-        XCTAssertEqual(propose(2, to: &node), [.rejected(2, .notLeader(leader: "c"))])
+        XCTAssertEqual(propose(2, to: node), [.rejected(2, .notLeader(leader: "c"))])
     }
 
     func testWithoutAQuorumAtHandProposalsAreRefusedAtOnce() {
-        var node = leader()
+        let node = leader()
         node.step(.refused("b"), now: .zero)
-        XCTAssertEqual(propose(1, to: &node), [])
+        XCTAssertEqual(propose(1, to: node), [])
         node.step(.refused("c"), now: .zero)
-        XCTAssertEqual(propose(2, to: &node), [.rejected(2, .noQuorum)])
+        XCTAssertEqual(propose(2, to: node), [.rejected(2, .noQuorum)])
         XCTAssertEqual(node.status.last.index, 3, "nothing was appended for it")
         node.receive(.heartbeat(.init(term: 2, round: 1)), from: "c")
-        XCTAssertEqual(propose(3, to: &node), [])
+        XCTAssertEqual(propose(3, to: node), [])
     }
 
     func testWhoWasNotHeardWithinATimeoutIsNotAtHand() {
-        var node = leader()
+        let node = leader()
         node.receive(.heartbeat(.init(term: 2, round: 1)), from: "b", now: .milliseconds(100))
         let later = Instant.milliseconds(151)
         node.step(.propose(Proposal(ticket: 1, payloads: [[1]], copies: 3)), now: later)
@@ -147,20 +147,20 @@ final class ProposalTests: XCTestCase {
     }
 
     func testAWitnessIsNoCopy() {
-        var node = Fixture.node(of: ["a", "b"], witnesses: ["w"])
-        Fixture.elect(&node)
+        let node = Fixture.node(of: ["a", "b"], witnesses: ["w"])
+        Fixture.elect(node)
         node.receive(accepted(2), from: "w")
         node.persistAll(now: .zero)
-        XCTAssertEqual(propose(1, copies: 3, to: &node), [.rejected(1, .tooFewCopies(available: 2))])
-        XCTAssertEqual(propose(2, to: &node), [])
+        XCTAssertEqual(propose(1, copies: 3, to: node), [.rejected(1, .tooFewCopies(available: 2))])
+        XCTAssertEqual(propose(2, to: node), [])
         node.receive(accepted(3), from: "w")
         XCTAssertEqual(node.persistAll(now: .zero).settled, [.committed(2, indexes: 3...3, copies: 1)])
     }
 
     func testWhoWaitsForMoreCopiesHoldsBackNobody() {
-        var node = leader()
-        XCTAssertEqual(propose(1, copies: 3, to: &node), [])
-        XCTAssertEqual(propose(2, to: &node), [])
+        let node = leader()
+        XCTAssertEqual(propose(1, copies: 3, to: node), [])
+        XCTAssertEqual(propose(2, to: node), [])
         node.receive(accepted(4), from: "b")
         XCTAssertEqual(node.persistAll(now: .zero).settled, [.committed(2, indexes: 4...4, copies: 2)])
         node.receive(accepted(3), from: "c")
@@ -170,9 +170,9 @@ final class ProposalTests: XCTestCase {
 
     /// Settled in the same `Ready` as, hence after, the range to apply; never before its own disk has it.
     func testEachWaitsForItsOwnNumberOfCopies() {
-        var node = leader(of: ["a", "b", "c", "d", "e"])
+        let node = leader(of: ["a", "b", "c", "d", "e"])
         for (ticket, copies): (Ticket, Int) in [(1, 4), (2, 5), (3, 4), (4, 1)] {
-            XCTAssertEqual(propose(ticket, copies: copies, to: &node), [])
+            XCTAssertEqual(propose(ticket, copies: copies, to: node), [])
         }
         node.receive(accepted(6), from: "b")
         node.receive(accepted(6), from: "c")
@@ -188,14 +188,14 @@ final class ProposalTests: XCTestCase {
     }
 
     func testWhoWaitsForMoreCopiesIsBoundedByBytesAndKeepsNobodyElse() {
-        var node = leader(settings: RaftSettings(uncommittedBytesMax: 200))
+        let node = leader(settings: RaftSettings(uncommittedBytesMax: 200))
         for ticket: Ticket in [1, 2, 3] {
-            XCTAssertEqual(propose(ticket, copies: 3, to: &node), [])
+            XCTAssertEqual(propose(ticket, copies: 3, to: node), [])
             node.receive(accepted(LogIndex(2 + ticket.rawValue)), from: "b")
             XCTAssertEqual(node.persistAll(now: .zero).settled, [])
         }
-        XCTAssertEqual(propose(4, copies: 3, to: &node), [.rejected(4, .overloaded)])
-        XCTAssertEqual(propose(5, copies: 2, to: &node), [])
+        XCTAssertEqual(propose(4, copies: 3, to: node), [.rejected(4, .overloaded)])
+        XCTAssertEqual(propose(5, copies: 2, to: node), [])
         node.receive(accepted(6), from: "b")
         XCTAssertEqual(node.persistAll(now: .zero).settled, [.committed(5, indexes: 6...6, copies: 2)])
         node.receive(accepted(4), from: "c")
@@ -203,11 +203,11 @@ final class ProposalTests: XCTestCase {
             node.persistAll(now: .zero).settled,
             [.committed(1, indexes: 3...3, copies: 3), .committed(2, indexes: 4...4, copies: 3)]
         )
-        XCTAssertEqual(propose(6, copies: 3, to: &node), [])
+        XCTAssertEqual(propose(6, copies: 3, to: node), [])
     }
 
     func testAProposalIsSettledWithItsCommit() {
-        var node = leader()
+        let node = leader()
         node.step(.propose(Proposal(ticket: 1, payloads: [[1]])), now: .zero)
         let token = node.takeReady()?.persist?.token ?? PersistToken(0)
         node.receive(accepted(3), from: "b")
@@ -222,8 +222,8 @@ final class ProposalTests: XCTestCase {
     /// G3: losing the leadership says nothing about what was proposed. The next leader decides.
     func testG3AProposalOutlivesTheLeadershipUntilItIsDecided() {
         for wins in [true, false] {
-            var node = leader()
-            XCTAssertEqual(propose(1, to: &node), [])
+            let node = leader()
+            XCTAssertEqual(propose(1, to: node), [])
             let mine = node.entries(in: 3...3) ?? []
             node.receive(.heartbeat(.init(term: 5, round: 0)), from: "b")
             XCTAssertEqual(node.role, .follower)
@@ -247,8 +247,8 @@ final class ProposalTests: XCTestCase {
 
     /// G3: an entry that left this node's log may still come back with another leader: only a commit decides.
     func testG3ATruncatedProposalMayStillBeCommitted() {
-        var node = leader(of: ["a", "b", "c", "d", "e"])
-        XCTAssertEqual(propose(1, to: &node), [])
+        let node = leader(of: ["a", "b", "c", "d", "e"])
+        XCTAssertEqual(propose(1, to: node), [])
         guard let before = node.entries(in: 2...2)?[0], let mine = node.entries(in: 3...3)?[0] else {
             return XCTFail("no entries")
         }
@@ -283,13 +283,13 @@ final class ProposalTests: XCTestCase {
     }
 
     func testTooMuchAtOnceIsRefusedUntilSomeIsCommitted() {
-        var node = leader(settings: RaftSettings(uncommittedBytesMax: 200))
-        XCTAssertEqual(propose(1, to: &node), [])
-        XCTAssertEqual(propose(2, to: &node), [])
-        XCTAssertEqual(propose(3, to: &node), [])
-        XCTAssertEqual(propose(4, to: &node), [.rejected(4, .overloaded)])
+        let node = leader(settings: RaftSettings(uncommittedBytesMax: 200))
+        XCTAssertEqual(propose(1, to: node), [])
+        XCTAssertEqual(propose(2, to: node), [])
+        XCTAssertEqual(propose(3, to: node), [])
+        XCTAssertEqual(propose(4, to: node), [.rejected(4, .overloaded)])
         node.receive(accepted(3), from: "b")
         node.persistAll(now: .zero)
-        XCTAssertEqual(propose(5, to: &node), [])
+        XCTAssertEqual(propose(5, to: node), [])
     }
 }

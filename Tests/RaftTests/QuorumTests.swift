@@ -9,8 +9,8 @@ final class QuorumTests: XCTestCase {
         var random = SplitMix64(seed: 7)
         for round in 0..<300 {
             let voters = Array(names.prefix(1 + round % names.count))
-            var node = Fixture.node(of: voters, learners: ["l"])
-            if voters.count > 1 { Fixture.elect(&node) } else { node.step(.campaign, now: .zero) }
+            let node = Fixture.node(of: voters, learners: ["l"])
+            if voters.count > 1 { Fixture.elect(node) } else { node.step(.campaign, now: .zero) }
             node.persistAll(now: .zero)
             for ticket in UInt64(1)...9 {
                 node.step(.propose(Proposal(ticket: Ticket(ticket), payloads: [[1]])), now: .zero)

@@ -156,7 +156,7 @@ final class RemovedMemberTests: XCTestCase {
 
     func testWhoWasToldTakesPartInNothing() {
         for isTold in [false, true] {
-            var node = Fixture.node(terms: [1, 1])
+            let node = Fixture.node(terms: [1, 1])
             if isTold { node.step(.removed(by: Fixture.identity("b")), now: .zero) }
             let answer = node.answer(.heartbeat(Heartbeat(term: 2, commit: .zero, round: 1)), from: "b")
             XCTAssertEqual(answer == nil, isTold)
@@ -168,7 +168,7 @@ final class RemovedMemberTests: XCTestCase {
     }
 
     func testAStrangerTellsNothing() {
-        var node = Fixture.node(terms: [1, 1])
+        let node = Fixture.node(terms: [1, 1])
         node.step(.removed(by: MemberIdentity(id: "b", incarnation: Incarnation(12_345))), now: .zero)
         XCTAssertNil(node.status.removedBy)
         node.step(.removed(by: Fixture.identity("b")), now: .zero)

@@ -171,9 +171,9 @@ final class ScenarioTests: XCTestCase {
     /// A vote request that is answered from any role: by its term and its log alone, where no leader is fresh.
     func testAnyRoleVotesForANewerTerm() {
         for role in [RaftElection.Role.follower, .preCandidate, .candidate] {
-            var node = Fixture.node()
+            let node = Fixture.node()
             if role == .preCandidate { node.step(.campaign, now: .zero) }
-            if role == .candidate { Fixture.makeCandidate(&node) }
+            if role == .candidate { Fixture.makeCandidate(node) }
             XCTAssertEqual(node.role, role)
             let request = RequestVote(term: 9, isPreVote: false, lastEntry: EntryID(term: 1, index: 1))
             XCTAssertEqual(

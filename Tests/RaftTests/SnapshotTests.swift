@@ -67,7 +67,7 @@ final class SnapshotTests: XCTestCase {
 
     /// The answer is a promise: what the snapshot replaces may be counted once it is on disk.
     func testASnapshotIsAcknowledgedOnceItIsDurable() {
-        var node = Fixture.node(terms: [1])
+        let node = Fixture.node(terms: [1])
         let wanted = snapshot(id(3, 40))
         node.receive(install(wanted, term: 3), from: "b", token: 77)
         guard let ready = node.takeReady() else { return XCTFail("nothing to do") }
@@ -80,7 +80,7 @@ final class SnapshotTests: XCTestCase {
 
     /// What comes after goes behind it: in the same write, or in a later one.
     func testEntriesFollowTheSnapshot() {
-        var node = Fixture.node(terms: [1])
+        let node = Fixture.node(terms: [1])
         node.receive(install(snapshot(id(3, 40)), term: 3), from: "b")
         let entries = Fixture.entries(terms: [3, 3], after: id(3, 40), chain: ChainValue(99))
         let append = AppendEntries(term: 3, previous: id(3, 40), entries: entries, commit: 42)
@@ -92,7 +92,7 @@ final class SnapshotTests: XCTestCase {
 
     /// E5: the membership is the snapshot's, whatever this log held.
     func testE5TheMembershipIsTheSnapshots() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         var wanted = snapshot(id(3, 40))
         wanted.membership = Fixture.membership(voters: ["a", "b", "d"])
         node.receive(install(wanted, term: 3), from: "b")
@@ -102,7 +102,7 @@ final class SnapshotTests: XCTestCase {
     /// §7: "If existing log entry has same index and term as snapshot's last included entry, retain log entries
     /// following it and reply."
     func testASnapshotOfWhatTheLogHoldsInstallsNothing() {
-        var node = Fixture.node(terms: [1, 1, 1, 1])
+        let node = Fixture.node(terms: [1, 1, 1, 1])
         var same = snapshot(id(1, 3))
         same.chain = Fixture.entries(terms: [1, 1, 1])[2].chain
         let reply = node.answer(install(same, term: 1), from: "b")
@@ -113,7 +113,7 @@ final class SnapshotTests: XCTestCase {
 
     /// An old or repeated snapshot takes nothing back, and proves no more than itself.
     func testAnOldSnapshotChangesNothing() {
-        var node = Fixture.node(terms: [1])
+        let node = Fixture.node(terms: [1])
         node.receive(install(snapshot(id(3, 40)), term: 3), from: "b")
         node.persistAll(now: .zero)
         XCTAssertEqual(node.answer(install(snapshot(id(2, 20)), term: 3), from: "b"), accepted(20, term: 3))
@@ -124,7 +124,7 @@ final class SnapshotTests: XCTestCase {
 
     /// Also where this log begins before it.
     func testASnapshotOfWhatIsCommittedHereChangesNothing() {
-        var node = Fixture.node(terms: [1, 1, 1, 1], applied: 4)
+        let node = Fixture.node(terms: [1, 1, 1, 1], applied: 4)
         XCTAssertEqual(node.answer(install(snapshot(id(1, 2)), term: 1), from: "b"), accepted(2, term: 1))
         XCTAssertEqual(node.status.last, id(1, 4))
         XCTAssertEqual(node.status.commit, 4)
@@ -133,7 +133,7 @@ final class SnapshotTests: XCTestCase {
 
     /// B7, B17: a write handed out before the snapshot is durable, and with it nothing of what stands behind that.
     func testB17AWriteFromBeforeASnapshotReleasesNothingBehindIt() {
-        var node = Fixture.node(terms: [1])
+        let node = Fixture.node(terms: [1])
         let first = Fixture.entries(terms: [1])[0]
         let old = Fixture.entries(terms: Array(repeating: 2, count: 19), after: first.id, chain: first.chain)
         node.receive(
@@ -152,7 +152,7 @@ final class SnapshotTests: XCTestCase {
     }
 
     func testASnapshotOfAnOldTermIsRefused() {
-        var node = Fixture.node(terms: [1], term: 5)
+        let node = Fixture.node(terms: [1], term: 5)
         XCTAssertEqual(node.answer(install(snapshot(id(3, 40)), term: 3), from: "b"), accepted(.zero, term: 5))
         XCTAssertEqual(node.status.last, id(1, 1))
     }
@@ -160,7 +160,7 @@ final class SnapshotTests: XCTestCase {
     /// Damage on the way must not take the place of a log.
     func testASnapshotThatNoLeaderCanHaveSentIsDropped() {
         for last in [id(4, 40), id(3, LogIndex(.max))] {
-            var node = Fixture.node(terms: [1])
+            let node = Fixture.node(terms: [1])
             node.receive(install(snapshot(last), term: 3), from: "b", token: 5)
             XCTAssertEqual(node.takeReady()?.dropped, [ReplyToken(5)])
             XCTAssertEqual(node.status.last, id(1, 1))
@@ -169,8 +169,8 @@ final class SnapshotTests: XCTestCase {
 
     /// The answer to a snapshot of an earlier term proves nothing, and moves nothing.
     func testARefusedSnapshotDoesNotMoveTheLeader() {
-        var node = Fixture.node(terms: [1, 1, 1])
-        Fixture.elect(&node)
+        let node = Fixture.node(terms: [1, 1, 1])
+        Fixture.elect(node)
         let next = node.status.peers.first { $0.id == "b" }?.next
         node.receive(accepted(.zero, term: 2), from: "b")
         XCTAssertEqual(node.status.peers.first { $0.id == "b" }?.next, next)
@@ -178,7 +178,7 @@ final class SnapshotTests: XCTestCase {
 
     /// A7: a snapshot that contradicts what is committed here is a broken promise.
     func testASnapshotThatContradictsACommittedEntryStopsTheNode() {
-        var node = Fixture.node(terms: [1, 1, 1])
+        let node = Fixture.node(terms: [1, 1, 1])
         node.receive(.heartbeat(.init(term: 2, commit: 3, round: 1)), from: "b")
         node.persistAll(now: .zero)
         node.receive(install(snapshot(id(2, 3)), term: 2), from: "b")
@@ -187,7 +187,7 @@ final class SnapshotTests: XCTestCase {
 
     /// A6: an append from below the base contradicts nothing: what was removed is committed.
     func testAnAppendFromBelowTheBaseIsNoConflict() {
-        var node = Fixture.node(terms: [1, 1, 1, 1, 1])
+        let node = Fixture.node(terms: [1, 1, 1, 1, 1])
         let entries = Fixture.entries(terms: [1, 1, 1, 1, 1])
         node.receive(.heartbeat(.init(term: 1, commit: 5, round: 1)), from: "b")
         node.persistAll(now: .zero)
@@ -201,8 +201,8 @@ final class SnapshotTests: XCTestCase {
 
     /// What became of a proposal that a snapshot has swallowed, nobody can tell: never say that it was not stored.
     func testAProposalFoldedIntoASnapshotIsNeverCalledOverwritten() {
-        var node = Fixture.node(terms: [1])
-        Fixture.elect(&node)
+        let node = Fixture.node(terms: [1])
+        Fixture.elect(node)
         node.step(.propose(Proposal(ticket: 7, payloads: [[1]])), now: .zero)
         node.persistAll(now: .zero)
         node.receive(.heartbeat(.init(term: 9, commit: .zero, round: 1)), from: "b")
@@ -213,9 +213,9 @@ final class SnapshotTests: XCTestCase {
 
     /// A lost snapshot is sent again: at once where the loss is known, after two election timeouts where it is not.
     func testALostSnapshotIsSentAgain() {
-        var node = Fixture.node(terms: [1, 1, 1, 1])
+        let node = Fixture.node(terms: [1, 1, 1, 1])
         let entries = Fixture.entries(terms: [1, 1, 1, 1])
-        Fixture.elect(&node)
+        Fixture.elect(node)
         let accept = RPCReply.appendEntries(.init(term: 2, outcome: .accepted(match: 5)))
         node.receive(accept, from: "b")
         node.persistAll(now: .zero)
@@ -236,8 +236,8 @@ final class SnapshotTests: XCTestCase {
 
     /// The window of a peer is full, and what comes behind it is folded away before the peer answers.
     func testAPeerWithAFullWindowWhoseNextEntryIsGoneIsSentASnapshot() {
-        var node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3))
-        Fixture.elect(&node)
+        let node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3))
+        Fixture.elect(node)
         for peer in ["b", "c"] as [NodeID] { node.receive(appended(2), from: peer) }
         for ticket in UInt64(1)...8 {
             node.step(.propose(Proposal(ticket: Ticket(ticket), payloads: [[1]])), now: .zero)
@@ -266,9 +266,9 @@ final class SnapshotTests: XCTestCase {
 
     /// While a snapshot was on its way the log was cut again, behind it: the peer has got on, and needs the newer one.
     func testASnapshotThatIsOlderThanTheBaseByNowIsFollowedByTheNewer() {
-        var node = Fixture.node(terms: [1, 1, 1, 1])
+        let node = Fixture.node(terms: [1, 1, 1, 1])
         let entries = Fixture.entries(terms: [1, 1, 1, 1])
-        Fixture.elect(&node)
+        Fixture.elect(node)
         node.receive(appended(5), from: "b")
         node.persistAll(now: .zero)
         node.step(.trimmed(through: entries[1].id, chain: entries[1].chain), now: .zero)

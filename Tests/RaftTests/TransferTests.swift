@@ -236,8 +236,8 @@ final class TransferTests: XCTestCase {
 
     /// It stepped down, and nobody came: the ticket does not wait for ever.
     func testAnOrphanedTransferIsSettledWithTheNextCampaign() {
-        var node = Fixture.node()
-        Fixture.elect(&node)
+        let node = Fixture.node()
+        Fixture.elect(node)
         for peer in ["b", "c"] as [NodeID] {
             node.receive(.appendEntries(.init(term: 2, outcome: .accepted(match: 2))), from: peer)
         }
@@ -256,7 +256,7 @@ final class TransferTests: XCTestCase {
     private let handOver = RPCRequest.timeoutNow(TimeoutNow(term: 1))
 
     func testTheTargetCampaignsWithoutAskingAndSaysWhy() {
-        var node = Fixture.node()
+        let node = Fixture.node()
         node.receive(handOver, from: "b")
         XCTAssertEqual(node.role, .candidate)
         XCTAssertEqual(node.status.term, 2)
@@ -275,7 +275,7 @@ final class TransferTests: XCTestCase {
     /// C13: only who may campaign by itself does so when told.
     func testC13NoOtherMemberCampaignsWhenTold() {
         for id in ["l", "w"] as [NodeID] {
-            var node = Fixture.node(id, of: ["a", "b"], learners: ["l"], witnesses: ["w"])
+            let node = Fixture.node(id, of: ["a", "b"], learners: ["l"], witnesses: ["w"])
             XCTAssertEqual(node.answer(handOver, from: "b"), .timeoutNow(.init(term: 1)))
             XCTAssertEqual(node.role, .follower)
         }
@@ -284,7 +284,7 @@ final class TransferTests: XCTestCase {
             Fixture.membership(voters: ["a", "b", "c"]),
             log: Fixture.entries(terms: [1])
         )
-        var other = RaftNode(
+        let other = RaftNode(
             identity: stranger,
             settings: RaftSettings(),
             seed: 1,
@@ -296,7 +296,7 @@ final class TransferTests: XCTestCase {
     }
 
     func testAStaleRequestToTakeOverChangesNothing() {
-        var node = Fixture.node(term: 4)
+        let node = Fixture.node(term: 4)
         XCTAssertEqual(node.answer(handOver, from: "b"), .timeoutNow(.init(term: 4)))
         XCTAssertEqual(node.role, .follower)
         XCTAssertEqual(node.status.term, 4)
@@ -305,7 +305,7 @@ final class TransferTests: XCTestCase {
     /// C5: a fresh leader protects nobody from the election it asked for; from any other it does.
     func testC5OnlyAFlaggedRequestPassesAFreshLeader() {
         for isTransfer in [false, true] {
-            var node = Fixture.node()
+            let node = Fixture.node()
             node.receive(.heartbeat(.init(term: 1, commit: .zero, round: 1)), from: "b")
             let request = RequestVote(
                 term: 2,

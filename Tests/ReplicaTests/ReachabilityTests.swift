@@ -5,14 +5,14 @@ import XCTest
 
 final class ReachabilityTests: XCTestCase {
     func testARefusalIsBelievedForASecond() {
-        var reachability = Reachability()
+        let reachability = Reachability()
         reachability.recordRefused("b", now: at(0))
         XCTAssertTrue(reachability.isGone("b", now: at(999)))
         XCTAssertFalse(reachability.isGone("b", now: at(1000)))
     }
 
     func testAPeerIsGoneOnceNothingWasAnsweredForASecond() {
-        var reachability = Reachability()
+        let reachability = Reachability()
         reachability.recordUnanswered("b", now: at(0))
         reachability.recordUnanswered("b", now: at(900))
         XCTAssertFalse(reachability.isGone("b", now: at(999)))
@@ -21,7 +21,7 @@ final class ReachabilityTests: XCTestCase {
     }
 
     func testWhoIsAskedNothingAnyMoreIsNotGone() {
-        var reachability = Reachability()
+        let reachability = Reachability()
         reachability.recordUnanswered("b", now: at(0))
         reachability.recordUnanswered("b", now: at(900))
         XCTAssertTrue(reachability.isGone("b", now: at(1899)))
@@ -31,7 +31,7 @@ final class ReachabilityTests: XCTestCase {
     }
 
     func testWhoIsHeardIsNotGone() {
-        var reachability = Reachability()
+        let reachability = Reachability()
         reachability.recordRefused("b", now: at(0))
         reachability.recordUnanswered("b", now: at(0))
         reachability.recordContact("b", now: at(10))
@@ -41,7 +41,7 @@ final class ReachabilityTests: XCTestCase {
 
     /// A witness refuses votes until it has given up the former leader: it is there all the same.
     func testWhoIsNotReadyIsNotGone() {
-        var reachability = Reachability()
+        let reachability = Reachability()
         reachability.recordUnanswered("b", now: at(0))
         reachability.recordUnanswered("b", now: at(900))
         reachability.recordNotReady("b")
@@ -51,7 +51,7 @@ final class ReachabilityTests: XCTestCase {
     }
 
     func testWithoutALeaderOnlyItsRefusalIsBelieved() {
-        var reachability = Reachability()
+        let reachability = Reachability()
         reachability.recordRefused("a", now: at(0))
         reachability.recordRefused("b", now: at(10))
         reachability.recordLeaderLost("b")
@@ -62,7 +62,7 @@ final class ReachabilityTests: XCTestCase {
     }
 
     func testOnlyAPeerHeardLatelyHasRoom() {
-        var reachability = Reachability()
+        let reachability = Reachability()
         XCTAssertFalse(reachability.hasSpace("b", for: 10, heardWithin: .seconds(1), now: at(0)))
         reachability.recordContact("b", now: at(0))
         XCTAssertTrue(reachability.hasSpace("b", for: 10, heardWithin: .seconds(1), now: at(10)))

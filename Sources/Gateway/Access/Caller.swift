@@ -53,7 +53,9 @@ package enum Caller: Sendable {
 
     func requireSend(_ body: MessageBody) throws(Problem) {
         if case .unrestricted = self { return }
-        for (offset, draft) in body.drafts.enumerated() {
+        for (offset, payload) in body.payloads.enumerated() {
+            guard let names = try? Command.parties(of: payload) else { preconditionFailure("invalid own payload") }
+            let draft = Draft(sender: names.sender, recipient: names.recipient, content: "")
             guard var problem = denial(of: draft) else { continue }
             problem.members.position = body.isBatch ? offset + 1 : nil
             throw problem

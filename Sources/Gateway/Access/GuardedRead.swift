@@ -87,6 +87,8 @@ final class GuardedRead: Responder, StreamWriting {
         return self
     }
 
+    func observe(with observer: any ResponseObserver) { exchange.observe(with: observer) }
+
     func tagConnection(_ tag: String) { exchange.tagConnection(tag) }
 
     // MARK: StreamWriting

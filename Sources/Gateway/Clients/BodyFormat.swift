@@ -10,9 +10,9 @@ enum BodyFormat {
     case form
     case multipart(boundary: String?)
     /// The body is the content, and the envelope has the other fields.
-    case content(envelope: Draft, isPlainText: Bool)
+    indirect case content(envelope: Draft, isPlainText: Bool)
     /// Each line is the content of one message.
-    case contentLines(envelope: Draft)
+    indirect case contentLines(envelope: Draft)
 
     /// The query parameters that describe a raw body.
     static let parameters = ["sender", "recipient", "expires", "deliver", "attribute"]
@@ -21,6 +21,10 @@ enum BodyFormat {
     private static let types = [MediaType.json, MediaType.lines, MediaType.text, MediaType.form, MediaType.multipart]
 
     init(_ request: Request, _ query: Query) throws(Problem) {
+        if request.query.isEmpty, request.hasHeader(.contentType, equalTo: MediaType.json) {
+            self = .json
+            return
+        }
         let (sender, recipient) = (try query.one("sender"), try query.one("recipient"))
         let header = request.header(.contentType)
         let type = header == MediaType.json ? nil : header.flatMap { MediaType($0) }

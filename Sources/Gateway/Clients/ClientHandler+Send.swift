@@ -18,15 +18,18 @@ extension ClientHandler {
         // Browsers send JSON only after a preflight request, which a foreign origin fails.
         if !format.isJSON { try origins.requireOwnPage(request) }
         let inflated = try inflate(call, chargingTo: granted == nil ? authorizer : nil)
-        let body = try MessageBody(inflated ?? request.body, format: format, configuration)
+        let body = try MessageBody(inflated ?? request.body, format: format, bodyLimits)
         try MediaType.requireAcceptsJSON(request)
         try call.caller.requireSend(body)
         if let authorizer, granted == nil {
-            try authorizer.charge(call, messages: body.drafts.count, bodyBytes: (inflated ?? request.body).count)
+            try authorizer.charge(call, messages: body.payloads.count, bodyBytes: (inflated ?? request.body).count)
         }
         let key = try IdempotencyKey.read(from: request, scope: call.caller.token?.owner ?? "")
-        let overdue = body.overdue(at: replica.time)
-        if let overdue, key == nil { throw overdue }
+        var isRepetition = false
+        if let overdue = body.overdue(at: replica.time) {
+            guard key != nil else { throw overdue }
+            isRepetition = true
+        }
         let copies = try copies(call.query)
         var reservation = granted
         if granted == nil, body.isBatch || inflated != nil, let cost = expansionCost(of: request, to: body) {
@@ -39,10 +42,8 @@ extension ClientHandler {
             reservation: reservation
         )
         if body.isScheduled { return try schedule(reply, key: key, for: call) }
-        let payloads = Command.unstampedPayloads(of: body.drafts, key: key)
-        var pending = PendingRequest(exchange, configuration: configuration) { [self] pending in
-            propose(payloads, key: key, isRepetition: overdue != nil, copies: copies, reply: reply, for: pending)
-        }
+        let write = PendingWrite(self, reply: reply, key: key, isRepetition: isRepetition, copies: copies)
+        var pending = PendingRequest(exchange, configuration: configuration) { write.propose(for: $0) }
         if !format.isJSON || inflated != nil { pending.rewritten = rewrite(request, as: body) }
         guard !lifecycle.isStopping else { return relay.settle(pending, after: .stopping) }
         park(exchange)
@@ -50,6 +51,7 @@ extension ClientHandler {
     }
 
     private func inflate(_ call: RoutedRequest, chargingTo authorizer: Authorizer?) throws(Problem) -> [UInt8]? {
+        guard call.exchange.request.contentCoding != nil else { return nil }
         var size = 0
         let result = Result { () throws(Problem) in
             try call.exchange.request.inflatedBody(limit: configuration.bodyBytesMax, size: &size)
@@ -60,9 +62,7 @@ extension ClientHandler {
 
     /// The server reserved memory by the size of the request. Compressed or many short messages need more.
     private func expansionCost(of request: Request, to body: MessageBody) -> Int? {
-        let size = body.drafts.reduce(0) {
-            $0 + 64 + $1.sender.utf8.count + $1.recipient.utf8.count + $1.contentBytes
-        }
+        let size = body.payloadBytes + 48 * body.payloads.count
         guard size > max(2 * request.body.count, MemoryBudget.exemptBytesMax) else { return nil }
         return size * GatewayConfiguration.bodyCopies
     }
@@ -86,51 +86,6 @@ extension ClientHandler {
         let limit = configuration.bodyBytesMax
         let prepared = replica.status.role == .leader ? nil : body.jsonRequest(replacing: request, limit: limit)
         return { prepared ?? body.jsonRequest(replacing: request, limit: limit) }
-    }
-
-    private func propose(
-        _ payloads: [[UInt8]],
-        key: IdempotencyKey?,
-        isRepetition: Bool,
-        copies: Int,
-        reply: SendResponse,
-        for pending: PendingRequest,
-        admission: MemoryReservation? = nil
-    ) {
-        let bytes = payloads.reduce(0) { $0 + $1.count }
-        let isLimited = bytes > MemoryBudget.exemptBytesMax && replica.status.role == .leader
-        let admission = isLimited ? admission ?? proposalWindow.reserve(bytes, for: .requests) : nil
-        guard !isLimited || admission != nil else {
-            return proposalWindow.reserve(bytes, for: .requests, within: (pending.answerBy - .now) / 2) { [self] in
-                guard let admission = $0 else { return pending.refuse(Problem(NotAccepted.overloaded)) }
-                propose(
-                    payloads,
-                    key: key,
-                    isRepetition: isRepetition,
-                    copies: copies,
-                    reply: reply,
-                    for: pending,
-                    admission: admission
-                )
-            }
-        }
-        replica.propose(payloads, key: key, isRepetition: isRepetition, copies: copies, hold: pending.hold) {
-            [self] outcome in
-            admission?.correct(to: 0)
-            switch outcome {
-            case .committed(let ids, let stamps, let copies):
-                precondition(
-                    ids.count == payloads.count && stamps.count == payloads.count,
-                    "\(payloads.count) messages were committed as \(ids), \(stamps)"
-                )
-                pending.exchange.respond { reply.response(ids: ids, stamps: stamps, copies: copies) }
-            case .repeated(let ids, let copies): repeatReply(reply, ids: ids, copies: copies, to: pending.exchange)
-            case .notAccepted(.expired):
-                // This says which message it is.
-                pending.refuse(reply.body.overdue(at: self.replica.time) ?? Problem(.expired))
-            case .notAccepted(let reason): relay.settle(pending, after: reason)
-            }
-        }
     }
 
     /// Repeats the answer to a write with the same key, if its messages were the same.
@@ -164,7 +119,7 @@ extension ClientHandler {
                 return repeatReply(reply, ids: ids, copies: copies, to: exchange, after: messages)
             }
             exchange.respond {
-                if let difference = Self.difference(between: messages, and: reply.body.drafts) {
+                if let difference = Self.difference(between: messages, and: reply.body.drafts()) {
                     return Problem(
                         .keyReused,
                         "This Idempotency-Key was already used for \(difference). All senders share one set of keys, "

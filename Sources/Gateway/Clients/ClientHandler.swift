@@ -7,6 +7,7 @@ import Node
 /// answered.
 final class ClientHandler: Sendable {
     let configuration: GatewayConfiguration
+    let bodyLimits: MessageBody.Limits
     let replica: any ReplicaService
     let relay: Relay
     let lifecycle: Lifecycle
@@ -28,6 +29,7 @@ final class ClientHandler: Sendable {
         logger: Logger
     ) {
         self.configuration = configuration
+        bodyLimits = configuration.bodyLimits
         self.replica = replica
         self.relay = relay
         self.lifecycle = lifecycle

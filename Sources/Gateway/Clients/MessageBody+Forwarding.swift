@@ -9,7 +9,7 @@ extension MessageBody {
     /// - Returns: the original request if escaping would make a batch exceed `limit` bytes.
     func jsonRequest(replacing request: Request, limit: Int) -> Request {
         var json: [UInt8] = []
-        for draft in drafts {
+        for draft in drafts() {
             if isBatch { json.append(json.isEmpty ? "[" : ",") }
             json.append(json: draft)
             guard json.count < limit else { return request }

@@ -3,28 +3,37 @@ import Messaging
 
 /// The body of `POST /messages`: one message, or a batch that is stored atomically.
 struct MessageBody: Sendable {
-    private(set) var drafts: [Draft] = []
+    /// The messages as the log stores them, without timestamps and the idempotency key.
+    private(set) var payloads: [[UInt8]] = []
+    private(set) var payloadBytes = 0
+    /// The `expires` and `deliver` of the messages that have either.
+    private var times: [(index: Int, expires: Expiry?, deliver: Expiry?)] = []
     /// Whether the response is an array. It is for a batch, even of one message.
     private(set) var isBatch = false
 
     /// Whether the messages have `deliver`. Either all of them do, or none.
-    var isScheduled: Bool { drafts[0].deliver != nil }
+    var isScheduled: Bool { times.first?.deliver != nil }
+
+    /// Decodes the messages, which a plain write never needs.
+    func drafts() -> [Draft] {
+        var drafts = payloads.map(Command.draft(ofOwn:))
+        for time in times { drafts[time.index].deliver = time.deliver }
+        return drafts
+    }
+
+    struct Limits: Sendable {
+        let batchMax: Int
+        let contentBytesMax: Int
+    }
 
     /// With more members than fields, one is unknown or repeated, so there is no need to keep the rest.
     private static let membersMax = MessageFields.names.count + 1
 
     /// - Parameter body: already decompressed.
     /// - Throws: a problem that says what is wrong, and in which message.
-    init(_ body: [UInt8], format: BodyFormat, _ limits: GatewayConfiguration) throws(Problem) {
+    init(_ body: [UInt8], format: BodyFormat, _ limits: Limits) throws(Problem) {
         switch format {
-        case .json:
-            let document = try JSONDocument(
-                body: body,
-                membersMax: Self.membersMax,
-                elementsMax: limits.batchMax,
-                example: MessageFields.example
-            )
-            try add(document, limits)
+        case .json: try addJSON(body, limits)
         case .jsonLines: try addFile(body, limits)
         case .form: try add(FormFields.urlEncoded(body, limit: Self.membersMax), limits)
         case .multipart(let boundary):
@@ -37,19 +46,38 @@ struct MessageBody: Sendable {
                 try add(content: line, in: envelope, limits)
             }
         }
-        guard !drafts.isEmpty else { throw Self.noMessage }
+        guard !payloads.isEmpty else { throw Self.noMessage }
     }
 
     /// The problem to report if a message has already expired, unless the request is a retry of a stored one.
     func overdue(at now: Timestamp) -> Problem? {
-        guard let index = drafts.firstIndex(where: { $0.expires.map { $0.moment(since: now) <= now } ?? false }) else {
+        guard let index = times.first(where: { $0.expires.map { $0.moment(since: now) <= now } ?? false })?.index else {
             return nil
         }
         // Released versions of `tandem send` look for the words "in the past".
         return locate(.invalidField("expires", "is in the past"), at: index)
     }
 
-    private mutating func addFile(_ body: [UInt8], _ limits: GatewayConfiguration) throws(Problem) {
+    /// A syntax error is reported first, then too many messages, and then the first invalid message.
+    private mutating func addJSON(_ body: [UInt8], _ limits: Limits) throws(Problem) {
+        var (count, problems) = (0, [Problem]())
+        func addNext(_ json: inout JSONScanner) throws(JSONSyntaxError) {
+            count += 1
+            guard problems.isEmpty else { return _ = try json.value() }
+            let draft = try MessageFields.draft(from: &json)
+            do throws(Problem) { try add(draft, limits) } catch { problems.append(error) }
+        }
+        try JSONDocument.read(body: body, example: MessageFields.example) { text throws(JSONSyntaxError) in
+            var json = JSONScanner(text)
+            isBatch = json.isAt("[")
+            if isBatch { try json.array(addNext) } else { try addNext(&json) }
+            try json.end()
+        }
+        guard count <= limits.batchMax else { throw Self.tooMany(limits.batchMax) }
+        guard problems.isEmpty else { throw problems[0] }
+    }
+
+    private mutating func addFile(_ body: [UInt8], _ limits: Limits) throws(Problem) {
         guard !body.isEmpty else { throw Problem(.emptyBody, "Each line must look like \(MessageFields.example).") }
         isBatch = true
         var file = MessageFile(membersMax: Self.membersMax, elementsMax: limits.batchMax)
@@ -62,7 +90,7 @@ struct MessageBody: Sendable {
                     throw Problem(
                         .malformedJSON,
                         "Line \(error.line) is not JSON: column \(error.column): \(error.reason).\(advice)",
-                        .init(position: drafts.count + 1)
+                        .init(position: payloads.count + 1)
                     )
                 }
             }
@@ -73,7 +101,7 @@ struct MessageBody: Sendable {
         try addAll(file.finish())
     }
 
-    private mutating func add(_ document: JSONDocument, _ limits: GatewayConfiguration) throws(Problem) {
+    private mutating func add(_ document: JSONDocument, _ limits: Limits) throws(Problem) {
         if case .array(let elements, let count) = document {
             guard count > 0 else { throw Self.noMessage }
             guard count <= limits.batchMax else { throw Self.tooMany(limits.batchMax) }
@@ -81,35 +109,38 @@ struct MessageBody: Sendable {
             for element in elements { try add(element, limits) }
             return
         }
-        let draft: Draft
-        do throws(MessageFields.Invalid) {
-            draft = try MessageFields(document).draft()
-        } catch {
+        try add(Result { () throws(MessageFields.Invalid) in try MessageFields(document).draft() }, limits)
+    }
+
+    @inline(__always)
+    private mutating func add(_ parsed: Result<Draft, MessageFields.Invalid>, _ limits: Limits) throws(Problem) {
+        switch parsed {
+        case .success(let draft): try append(draft, limits)
+        case .failure(let error):
             var problem = Problem(error)
             if !["expires", "deliver", "attributes"].contains(problem.members.field) {
                 problem.detail += " \(BodyFormat.advice)"
             }
-            throw locate(problem, at: drafts.count)
+            throw locate(problem, at: payloads.count)
         }
-        try append(draft, limits)
     }
 
     private mutating func add(
         content: ArraySlice<UInt8>,
         in envelope: Draft,
-        _ limits: GatewayConfiguration
+        _ limits: Limits
     ) throws(Problem) {
         var draft = envelope
         do throws(Problem) {
             draft.content = try BodyText.string(content)
         } catch {
-            throw locate(error, at: drafts.count)
+            throw locate(error, at: payloads.count)
         }
         try append(draft, limits)
     }
 
-    private mutating func append(_ draft: Draft, _ limits: GatewayConfiguration) throws(Problem) {
-        guard drafts.count < limits.batchMax else { throw Self.tooMany(limits.batchMax) }
+    private mutating func append(_ draft: Draft, _ limits: Limits) throws(Problem) {
+        guard payloads.count < limits.batchMax else { throw Self.tooMany(limits.batchMax) }
         if let violation = draft.violation(contentBytesMax: limits.contentBytesMax) {
             let isContent = violation.field == "content"
             let otherLimit = violation.field == "attributes" ? nil : Draft.partyBytesMax
@@ -118,13 +149,17 @@ struct MessageBody: Sendable {
                 "The field \(violation.field) \(violation.rule).",
                 .init(field: violation.field, limit: isContent ? limits.contentBytesMax : otherLimit)
             )
-            throw locate(problem, at: drafts.count)
+            throw locate(problem, at: payloads.count)
         }
-        guard drafts.isEmpty || isScheduled == (draft.deliver != nil) else {
+        let deliver = draft.deliver
+        guard payloads.isEmpty || isScheduled == (deliver != nil) else {
             let rule = "must be in all messages of a request or in none; send two requests"
-            throw locate(.invalidField("deliver", rule), at: drafts.count)
+            throw locate(.invalidField("deliver", rule), at: payloads.count)
         }
-        drafts.append(draft)
+        if draft.expires != nil || deliver != nil { times.append((payloads.count, draft.expires, deliver)) }
+        let payload = Command.unstampedPayload(of: draft)
+        payloadBytes += payload.count
+        payloads.append(payload)
     }
 
     /// Adds the position of the message to a problem in a batch.
@@ -154,4 +189,8 @@ extension Problem {
         case .field(let name, let rule): self = .invalidField(name, rule)
         }
     }
+}
+
+extension GatewayConfiguration {
+    var bodyLimits: MessageBody.Limits { MessageBody.Limits(batchMax: batchMax, contentBytesMax: contentBytesMax) }
 }

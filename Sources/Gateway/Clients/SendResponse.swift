@@ -11,37 +11,43 @@ struct SendResponse: Sendable {
     let reservation: MemoryReservation?
 
     func response(ids: ClosedRange<UInt64>, stamps: [HybridTimestamp], copies: Int) -> Response {
-        response(ids: ids, copies: copies) {
-            Message(body.drafts[$0], id: ids.lowerBound + UInt64($0), hlc: stamps[$0])
+        response(ids: ids, copies: copies) { text, index in
+            text.append(jsonOfOwn: body.payloads[index], id: ids.lowerBound + UInt64(index), hlc: stamps[index])
         }
     }
 
     /// - Parameter messages: at least one, with contiguous ids.
     func response(_ messages: [Message], copies: Int) -> Response {
-        response(ids: messages[0].id...messages[messages.count - 1].id, copies: copies) { messages[$0] }
+        response(ids: messages[0].id...messages[messages.count - 1].id, copies: copies) {
+            $0.append(json: messages[$1])
+        }
     }
 
-    private static let contentType = HTTPField(name: .contentType, value: MediaType.json)
-    private static let usualDurabilities: [HTTPField] = (0...7).map(durability)
+    /// By the number of copies. Validating the same values for each response would be wasted work.
+    private static let usualHeaders: [HTTPFields] = (0...7).map(headers)
 
-    private static func durability(copies: Int) -> HTTPField {
-        HTTPField(name: .durability, value: "fsync; copies=\(copies)")
+    private static func headers(copies: Int) -> HTTPFields {
+        [.location: "", .contentType: MediaType.json, .durability: "fsync; copies=\(copies)"]
     }
 
-    private func response(ids: ClosedRange<UInt64>, copies: Int, message: (_ position: Int) -> Message) -> Response {
+    private func location(of ids: ClosedRange<UInt64>) -> String {
+        if body.isBatch { return "/messages?after=\(ids.lowerBound - 1)&before=\(ids.upperBound + 1)" }
+        return String(capacity: 32) { path in
+            path.write("/messages/")
+            path.write(decimal: ids.lowerBound)
+        }
+    }
+
+    private func response(ids: ClosedRange<UInt64>, copies: Int, appendMessage: (inout [UInt8], Int) -> Void)
+        -> Response
+    {
         let (first, last) = (ids.lowerBound, ids.upperBound)
-        let location = body.isBatch ? "/messages?after=\(first - 1)&before=\(last + 1)" : "/messages/\(first)"
-        var headers = HTTPFields()
-        headers.reserveCapacity(3)
-        headers.append(Self.contentType)
-        headers.append(HTTPField(name: .location, value: location))
-        headers.append(
-            copies < Self.usualDurabilities.count ? Self.usualDurabilities[copies] : Self.durability(copies: copies)
-        )
+        var headers = copies < Self.usualHeaders.count ? Self.usualHeaders[copies] : Self.headers(copies: copies)
+        headers[0] = HTTPField(name: .location, value: location(of: ids))
         if let preference { headers[.preferenceApplied] = "return=\(preference.rawValue)" }
         var text: [UInt8] = []
         if preference != .minimal {
-            text.reserveCapacity(body.drafts.indices.reduce(0) { $0 + 160 + body.drafts[$1].content.utf8.count })
+            text.reserveCapacity(body.payloadBytes + 112 * body.payloads.count)
         }
         if body.isBatch { text.append("[") }
         for position in 0...Int(last - first) {
@@ -51,7 +57,7 @@ struct SendResponse: Sendable {
                 text.append(decimal: first + UInt64(position))
                 text.append("}")
             } else {
-                text.append(json: message(position))
+                appendMessage(&text, position)
             }
         }
         if body.isBatch { text.append("]") }

@@ -10,15 +10,16 @@ extension ClientHandler {
     /// Handles a `POST /messages` whose messages have `deliver`.
     func schedule(_ reply: SendResponse, key: IdempotencyKey?, for call: RoutedRequest) throws(Problem) {
         let now = replica.time
-        for draft in reply.body.drafts {
+        let drafts = reply.body.drafts()
+        for draft in drafts {
             guard case .at(let end) = draft.expires, let deliver = draft.deliver else { continue }
             // A retry must still be replayed, although its delay would now end later.
             if key != nil, case .after = deliver { continue }
             guard end > deliver.moment(since: now) else { throw .invalidField("expires", "must be later than deliver") }
         }
         try begin(call, isRepeatable: key != nil) { step in
-            step.schedule(reply.body.drafts, key: key) { scheduled, copies, isReplay in
-                guard !isReplay || scheduled.elementsEqual(reply.body.drafts, by: { $0.isStored(from: $1) }) else {
+            step.schedule(drafts, key: key) { scheduled, copies, isReplay in
+                guard !isReplay || scheduled.elementsEqual(drafts, by: { $0.isStored(from: $1) }) else {
                     throw Problem(
                         .keyReused,
                         "This Idempotency-Key was already used for other messages. Use a new key."

@@ -42,7 +42,7 @@ extension ClientHandler {
         guard let source, !source.dropFirst().dropLast().allSatisfy(\.isJSONWhitespace) else {
             return try perform(operation([]), for: call, isRepeatable: from == nil)
         }
-        try acknowledge(call, sending: MessageBody(Array(source), format: .json, configuration), key: key, operation)
+        try acknowledge(call, sending: MessageBody(Array(source), format: .json, bodyLimits), key: key, operation)
     }
 
     private func acknowledge(
@@ -56,9 +56,9 @@ extension ClientHandler {
             throw .invalidField("deliver", "is not supported in an ack; use POST /messages, or a nack with a delay")
         }
         try call.caller.requireSend(body)
-        try authorizer?.charge(call, messages: body.drafts.count, bodyBytes: request.body.count)
+        try authorizer?.charge(call, messages: body.payloads.count, bodyBytes: request.body.count)
         if key == nil, let overdue = body.overdue(at: replica.time) { throw overdue }
-        let payloads = Command.unstampedPayloads(of: body.drafts, key: key)
+        let payloads = Command.adding(key, to: body.payloads)
         let change = ConsumerRequest.consumer(
             try call.consumerName(),
             operation(payloads),
@@ -66,7 +66,7 @@ extension ClientHandler {
         )
         let reply = SendResponse(body: body, preference: Preferences(request.header(.prefer)).return, reservation: nil)
         try begin(call, isRepeatable: key != nil) { [self] step in
-            step.admit(body.drafts) { [self] admission in
+            step.admit(bytes: body.payloadBytes) { [self] admission in
                 step.perform(change, key: key) { [self] result, copies in
                     admission?.correct(to: 0)
                     switch result {

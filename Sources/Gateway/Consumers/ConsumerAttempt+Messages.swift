@@ -83,7 +83,7 @@ extension ConsumerAttempt {
             return schedule(drafts, key: key) { scheduled, _, _ in try next(scheduled.map(\.number)) }
         }
         let payloads = Command.unstampedPayloads(of: drafts, key: key)
-        admit(drafts) { admission in
+        admit(bytes: drafts.reduce(0) { $0 + $1.contentBytes }) { admission in
             replica.propose(payloads, key: key, isRepetition: false, copies: copies, hold: pending.hold) { outcome in
                 admission?.correct(to: 0)
                 switch outcome {
@@ -99,7 +99,7 @@ extension ConsumerAttempt {
         key: IdempotencyKey?,
         then next: @escaping @Sendable ([ScheduledDraft], _ copies: Int, _ isReplay: Bool) throws -> Void
     ) {
-        admit(drafts) { admission in
+        admit(bytes: drafts.reduce(0) { $0 + $1.contentBytes }) { admission in
             perform(.schedule(drafts.map { ($0, $0.deliver ?? .after(.zero)) }), key: key) { result, copies in
                 admission?.correct(to: 0)
                 if case .scheduled(let scheduled) = result { return try next(scheduled, copies, false) }
@@ -114,10 +114,8 @@ extension ConsumerAttempt {
     }
 
     /// Waits until large messages fit into the primary's window for proposals.
-    func admit(_ drafts: [Draft], then next: @escaping @Sendable (MemoryReservation?) -> Void) {
-        let bytes = drafts.reduce(0) { $0 + $1.contentBytes }
-        guard bytes > MemoryBudget.exemptBytesMax, replica.status.role == .leader else { return next(nil) }
-        reserve(bytes, in: handler.proposalWindow, for: .requests, then: next)
+    func admit(bytes: Int, then next: @escaping @Sendable (MemoryReservation?) -> Void) {
+        handler.admit(bytes: bytes, of: pending) { next($1) }
     }
 
     func reserve(

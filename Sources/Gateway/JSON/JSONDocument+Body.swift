@@ -8,10 +8,21 @@ extension JSONDocument {
     ///   - example: a valid body, for clients that send none.
     /// - Throws: a problem that says where the text is not JSON, or what has changed it on its way.
     init(body: [UInt8], membersMax: Int, elementsMax: Int = 0, example: String) throws(Problem) {
+        self = try Self.read(body: body, example: example) { text throws(JSONSyntaxError) in
+            try JSONScanner.document(text, membersMax: membersMax, elementsMax: elementsMax)
+        }
+    }
+
+    /// Like `init(body:)`, for a caller that scans the text itself.
+    static func read<Parsed>(
+        body: [UInt8],
+        example: String,
+        _ scan: ([UInt8]) throws(JSONSyntaxError) -> Parsed
+    ) throws(Problem) -> Parsed {
         guard !body.isEmpty else { throw Problem(.emptyBody, "The body is empty; send an object such as \(example).") }
         let text = try BodyText.bytes(of: body, otherwise: .malformedJSON)
         do throws(JSONSyntaxError) {
-            self = try JSONScanner.document(text, membersMax: membersMax, elementsMax: elementsMax)
+            return try scan(text)
         } catch {
             let remedy = Self.advice(forMalformed: body).map { " \($0)" } ?? ""
             throw Problem(.malformedJSON, "The body is not JSON: \(error).\(remedy)")

@@ -1,3 +1,4 @@
+import HTTPServer
 import Storage
 import Synchronization
 
@@ -17,6 +18,20 @@ package final class RouteMetrics: Sendable {
         counted.withLock { values in
             values.answers[status, default: 0] += 1
             if isLongPoll { values.longPollTimes.add(time) } else { values.times.add(time) }
+        }
+    }
+}
+
+extension RouteMetrics {
+    /// Counts the responses of a route. A long poll is mostly idle time, so it has a histogram of its own.
+    final class Observer: ResponseObserver {
+        private let metrics: RouteMetrics
+        private let isLongPoll: Bool
+
+        init(_ metrics: RouteMetrics, isLongPoll: Bool) { (self.metrics, self.isLongPoll) = (metrics, isLongPoll) }
+
+        func sending(status: Int, after time: Duration) {
+            metrics.count(status: status, after: time, isLongPoll: isLongPoll)
         }
     }
 }

@@ -13,7 +13,7 @@ struct PeerHandler: Sendable {
         let exchange = call.exchange
         let request = exchange.request
         let isReplicate = request.path == PeerPath.replicate
-        let isBinary = isReplicate && request.header(.contentType) == CompactMediaType.name
+        let isBinary = isReplicate && request.hasHeader(.contentType, equalTo: CompactMediaType.name)
         if !isBinary || request.contentCoding != nil { try MediaType.requireJSON(request) }
         exchange.park(until: limit) {
             Problem(.timedOut, "The node timed out while processing the request.").response(instance: nil, outcome: nil)

@@ -33,12 +33,11 @@ extension ProtocolAdapter {
     func adapt(_ exchange: any Responder, now: Timestamp) -> (any Responder)? {
         // The forwarding node normalizes the request and translates the response.
         if exchange.request.isForwarded { return exchange }
-        var adapted = TransformingResponder(exchange: exchange, amend: translate)
         do throws(Failure) {
-            adapted.replacement = try normalize(exchange.request, now: now)
-            return adapted
+            let request = try normalize(exchange.request, now: now)
+            return TransformingResponder(exchange: exchange, replacement: request, amend: translate)
         } catch {
-            adapted.respond(error.response(to: exchange.request))
+            TransformingResponder(exchange: exchange, amend: translate).respond(error.response(to: exchange.request))
             return nil
         }
     }

@@ -25,6 +25,7 @@ package final class Route: Sendable {
     package let audience: Audience
     let handler: Handler
     let metrics = RouteMetrics()
+    let observer: RouteMetrics.Observer
 
     private init(
         _ method: HTTPRequest.Method,
@@ -43,6 +44,7 @@ package final class Route: Sendable {
         self.requirement = requirement
         audience = requirement == .peer ? .peers : .clients
         self.handler = handler
+        observer = RouteMetrics.Observer(metrics, isLongPoll: false)
     }
 
     static func get(

@@ -99,8 +99,8 @@ package struct Router: Sendable {
             )
         }
         // From here on, every answer is counted, and logged if that is wanted.
-        let measured = MeteredResponder(exchange, route.metrics)
-        let answering = log.follow(measured)
+        exchange.observe(with: route.observer)
+        let answering = log.follow(exchange)
         do throws(Problem) {
             let query = try Query(request.query, for: route)
             let call = RoutedRequest(
@@ -113,7 +113,9 @@ package struct Router: Sendable {
             )
             if !route.lastingParameters.isEmpty {
                 let wait = try query.duration("wait", atMost: MessageSelection.waitMax)
-                if let wait, wait > .zero { measured.markAsLongPoll() }
+                if let wait, wait > .zero {
+                    exchange.observe(with: RouteMetrics.Observer(route.metrics, isLongPoll: true))
+                }
             }
             if route.audience == .clients, method != .get, method != .options {
                 try call.checkWritePreconditions()

@@ -101,7 +101,7 @@ final class HTTPTransfer {
     }
 
     func receive(headLine: some BidirectionalCollection<UInt8>) -> Bool {
-        progress()
+        if !request.discardsResponseHeaders { progress() }
         isTooLarge = !head.append(line: headLine, parsing: !request.discardsResponseHeaders)
         return !isTooLarge
     }

@@ -47,6 +47,7 @@ final class Connection {
     var hasLastWords = false
     /// The request's target, or why it is refused.
     var target: Result<RequestTarget, Refusal>?
+    var (headerBuffer, bodyBuffer) = (ReusedBuffer(), ReusedBuffer())
     var head: RequestHead?
     var admission: Admission?
     var intake: RequestIntake?
@@ -64,8 +65,8 @@ final class Connection {
     var idleUntil: ContinuousClock.Instant
     /// While `awaitingHead` or `receiving`: when the request must be complete.
     var receiveUntil: ContinuousClock.Instant
-    /// When the connection was last suspended.
-    var parkedSince: ContinuousClock.Instant
+    /// When the handler was called.
+    var handledAt: ContinuousClock.Instant
     /// Whether the watcher waits for the client's hang-up. It does so until the descriptor is closed.
     var isWatched = false
     /// The memory of the body that is being received or sent.
@@ -90,9 +91,12 @@ final class Connection {
         self.deadline = deadline
         idleUntil = deadline
         receiveUntil = deadline
-        parkedSince = deadline
+        handledAt = deadline
         progress = TransferProgress(at: loop.now)
     }
+
+    /// Ends the exchange, because its response is about to be sent.
+    func endExchange(status: Int) { exchange.take()?.observer?.sending(status: status, after: .now - handledAt) }
 
     var awaitsHead: Bool {
         if case .awaitingHead = phase { return true }
@@ -102,5 +106,21 @@ final class Connection {
     var isReceiving: Bool {
         if case .receiving = phase { return true }
         return false
+    }
+}
+
+/// Keeps the memory of a small array for a connection's next request. If a handler still has the array, it is left
+/// alone and new memory is allocated.
+struct ReusedBuffer {
+    private static let bytesMax = 1024
+    private var bytes: [UInt8]?
+
+    mutating func keep(_ used: [UInt8]) { if used.capacity <= Self.bytesMax { bytes = used } }
+
+    /// Returns an empty array.
+    mutating func take() -> [UInt8] {
+        guard var bytes = bytes.take() else { return [] }
+        bytes.removeAll(keepingCapacity: true)
+        return bytes
     }
 }

@@ -69,7 +69,7 @@ extension ConnectionLoop {
 
     private func passParkedDeadline(of connection: Connection) {
         guard let exchange = connection.exchange else { preconditionFailure("parked without an exchange") }
-        if !connection.isWatched, connection.parkedSince + environment.configuration.hangUpWatchDelay <= now {
+        if !connection.isWatched, connection.handledAt + environment.configuration.hangUpWatchDelay <= now {
             // If the kernel has no memory to watch it, the deadline still holds.
             connection.isWatched = watcher.watch(connection.socket, for: .hangUp, key: connection.id.key)
         }
@@ -87,7 +87,7 @@ extension ConnectionLoop {
     /// Sets when to check a parked connection: once soon, to begin watching for a hang-up, and then when its exchange
     /// expires. Most exchanges are answered before the first check, and cost the kernel nothing.
     func setParkedDeadline(_ connection: Connection, _ exchange: Exchange) {
-        let watchTime = connection.parkedSince + environment.configuration.hangUpWatchDelay
+        let watchTime = connection.handledAt + environment.configuration.hangUpWatchDelay
         setDeadline(connection, connection.isWatched ? exchange.deadline : min(exchange.deadline, max(watchTime, now)))
     }
 

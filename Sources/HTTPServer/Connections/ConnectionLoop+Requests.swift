@@ -50,7 +50,8 @@ extension ConnectionLoop {
             of: line,
             headersMax: environment.configuration.headersMax,
             headerBytesMax: environment.configuration.headerBytesMax,
-            scratch: &headerScratch
+            scratch: &headerScratch,
+            buffer: &connection.headerBuffer
         )
         connection.phase = .receiving
         do throws(Refusal) {
@@ -66,7 +67,8 @@ extension ConnectionLoop {
             guard admitsBody(of: head, inspected, on: connection) else { return true }
             var intake = RequestIntake(
                 announcedBytes: inspected.announcedBytes,
-                bodyBytesMax: environment.bodyBytesMax
+                bodyBytesMax: environment.bodyBytesMax,
+                buffer: connection.bodyBuffer.take()
             )
             // A chunked body waits for a first reservation, which grows as the body arrives.
             let expected =
@@ -172,6 +174,8 @@ extension ConnectionLoop {
             connectionClosed: environment.connectionClosed
         )
         connection.phase = .handling
+        connection.handledAt = now
+        connection.bodyBuffer.keep(body)
         connection.exchange = exchange
         environment.handler(exchange)
         if isStopping { _ = exchange.conclude { [refusal = environment.refusal] in refusal(.answerTimeout, nil) } }
@@ -186,7 +190,6 @@ extension ConnectionLoop {
 
     private func park(_ connection: Connection, _ exchange: Exchange) {
         connection.phase = .parked
-        connection.parkedSince = now
         // The watch of an earlier request may already have reported.
         connection.isWatched = false
         // The connection is suspended before any answer is read, because both happen on this thread.
@@ -220,7 +223,7 @@ extension ConnectionLoop {
         // the header only if it closes the connection.
         let omitsLength = !isLengthKnown || (length == 0 && response.status == .notModified)
         let closes = omitsLength || response.closesConnection || isDraining || connection.isServedOnce
-        connection.exchange = nil
+        connection.endExchange(status: response.status.code)
         connection.phase = .replying
         connection.endsAfterReply = closes
         environment.counters.bodyBytesOut.add(length)

@@ -8,7 +8,7 @@ extension ConnectionLoop {
             stream.end()
             return send(Response(status: head.status, headers: head.headers), on: connection, isLengthKnown: false)
         }
-        connection.exchange = nil
+        connection.endExchange(status: head.status.code)
         connection.stream = stream
         connection.isWatched = false
         connection.phase = .streaming

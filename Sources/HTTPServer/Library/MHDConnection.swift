@@ -22,7 +22,8 @@ struct MHDConnection {
         of line: MHDRequestLine,
         headersMax: Int,
         headerBytesMax: Int,
-        scratch: inout [UInt8]
+        scratch: inout [UInt8],
+        buffer: inout ReusedBuffer
     ) -> InspectedHead {
         var head = cmicrohttpd_head()
         scratch.withUnsafeMutableBufferPointer { byteBuffer in
@@ -38,11 +39,14 @@ struct MHDConnection {
                 &head
             )
         }
+        var packed = buffer.take()
+        scratch.withUnsafeBufferPointer { packed.append(contentsOf: $0.extracting(..<head.packed_bytes)) }
+        buffer.keep(packed)
         return InspectedHead(
             refusal: InspectedHead.refusal(forViolations: Int32(bitPattern: head.violations)),
             announcedBytes: head.has_length ? Int(clamping: head.content_length) : nil,
             isChunked: head.is_chunked,
-            packed: scratch.withUnsafeBufferPointer { Array($0.extracting(..<head.packed_bytes)) }
+            packed: packed
         )
     }
 

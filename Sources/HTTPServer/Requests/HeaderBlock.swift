@@ -31,25 +31,42 @@ struct HeaderBlock: Sendable {
     }
 
     /// The values of all lines with this name, as one list (RFC 9110 §5.3).
-    func value(_ name: HTTPField.Name) -> String? {
-        guard nameLengths & 1 &<< UInt64(name.canonicalName.utf8.count) != 0 else { return nil }
-        return name.canonicalName.withBytes { wanted in packed.withUnsafeBufferPointer { value(wanted, in: $0) } }
+    @inline(__always) func value(_ name: HTTPField.Name) -> String? {
+        nameLengths & 1 &<< UInt64(name.canonicalName.utf8.count) == 0 ? nil : joinedValues(name.canonicalName)
     }
 
-    @inline(never)
-    private func value(_ wanted: UnsafeBufferPointer<UInt8>, in bytes: UnsafeBufferPointer<UInt8>) -> String? {
+    @inline(never) private func joinedValues(_ name: String) -> String? {
         var value: String?
-        var next = 0
-        while let entry = entry(at: next) {
-            if entry.name.count == wanted.count,
-                wanted.indices.allSatisfy({ Self.lowercased(bytes[entry.name.lowerBound &+ $0]) == wanted[$0] })
-            {
-                let line = String(decoding: UnsafeBufferPointer(rebasing: bytes[entry.value]), as: UTF8.self)
-                value = value.map { "\($0), \(line)" } ?? line
-            }
-            next = entry.value.upperBound
+        forEachValue(of: name) { bytes in
+            let line = String(repairing: bytes)
+            value = value.map { "\($0), \(line)" } ?? line
         }
         return value
+    }
+
+    func has(_ name: HTTPField.Name, equalTo value: String) -> Bool {
+        var (count, isEqual) = (0, false)
+        forEachValue(of: name.canonicalName) { bytes in
+            count += 1
+            isEqual = value.withBytes { $0.elementsEqual(bytes) }
+        }
+        return count == 1 && isEqual
+    }
+
+    @inline(__always) private func forEachValue(of name: String, _ body: (UnsafeBufferPointer<UInt8>) -> Void) {
+        name.withBytes { wanted in
+            packed.withUnsafeBufferPointer { bytes in
+                var next = 0
+                while let entry = entry(at: next) {
+                    if entry.name.count == wanted.count,
+                        wanted.indices.allSatisfy({ Self.lowercased(bytes[entry.name.lowerBound &+ $0]) == wanted[$0] })
+                    {
+                        body(bytes.extracting(entry.value))
+                    }
+                    next = entry.value.upperBound
+                }
+            }
+        }
     }
 
     var fields: HTTPFields {

@@ -58,4 +58,9 @@ package final class Request: Sendable {
 
     /// A header's value, without decoding all ``headers``. Values on several lines are joined with commas.
     package func header(_ name: HTTPField.Name) -> String? { head.headers.value(name) }
+
+    /// Whether `header(name) == value`, for a value without commas. It allocates no string.
+    package func hasHeader(_ name: HTTPField.Name, equalTo value: String) -> Bool {
+        head.headers.has(name, equalTo: value)
+    }
 }

@@ -25,7 +25,7 @@ struct RequestIntake {
 
     private(set) var phase = Phase.receiving
     private var hasRefused = false
-    private(set) var body: [UInt8] = []
+    private(set) var body: [UInt8]
     private(set) var receivedBytes = 0
     private let bodyBytesMax: Int
     private let keepsBody: Bool
@@ -36,7 +36,8 @@ struct RequestIntake {
     /// How much memory is reserved at once for an announced length. Longer bodies grow.
     static let reservedBytesMax = 256 * 1024
 
-    init(announcedBytes: Int?, bodyBytesMax: Int, keepsBody: Bool = true) {
+    init(announcedBytes: Int?, bodyBytesMax: Int, keepsBody: Bool = true, buffer: [UInt8] = []) {
+        body = buffer
         self.keepsBody = keepsBody
         self.bodyBytesMax = bodyBytesMax
         if let announcedBytes { body.reserveCapacity(min(announcedBytes, Self.reservedBytesMax, bodyBytesMax)) }

@@ -1,5 +1,11 @@
 import Synchronization
 
+/// Receives the outcome of a request, on its connection's thread.
+package protocol ResponseObserver: AnyObject, Sendable {
+    /// - Parameter time: since the request was completely received.
+    func sending(status: Int, after time: Duration)
+}
+
 /// One request and its answer. Of several answers, deadlines and hang-ups the first counts, and the others are dropped.
 package final class Exchange: Sendable {
     /// The response to an exchange: complete or streamed.
@@ -23,6 +29,7 @@ package final class Exchange: Sendable {
         var deadline: ContinuousClock.Instant
         var onDeadline: (@Sendable () -> Response)?
         var onHangUp: (@Sendable () -> Void)?
+        var observer: (any ResponseObserver)?
         var isAbandoned = false
 
         /// Takes out what the exchange holds for its owner, to be released outside the lock.
@@ -106,6 +113,8 @@ package final class Exchange: Sendable {
         if isOver { body() }
     }
 
+    package func observe(with observer: any ResponseObserver) { shared.withLock { $0.observer = observer } }
+
     /// Names the TCP connection. When the connection ends, the server calls `connectionClosed(tag)`; at once if it
     /// already has.
     package func tagConnection(_ tag: String) {
@@ -128,6 +137,8 @@ package final class Exchange: Sendable {
 
     /// When the loop must check this exchange, if it is still parked then.
     var deadline: ContinuousClock.Instant { shared.withLock { $0.deadline } }
+
+    var observer: (any ResponseObserver)? { shared.withLock { $0.observer } }
 
     func handlerReturned() -> ExchangeState<Reply>.HandlerAction {
         shared.withLock { $0.state.handlerReturned() }

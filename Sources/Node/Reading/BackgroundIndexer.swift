@@ -151,7 +151,8 @@ final class BackgroundIndexer: Sendable {
             var entries = offered.take(from: from, through: through)
             if entries.isEmpty { entries = try log.entries(from: from, through: through, bytesMax: Self.batchBytes) }
             guard let last = entries.last else { return }
-            try view.feed(try entries.compactMap(Self.record), through: last.index, chain: last.chain)
+            let records = try entries.indices.compactMap { try Self.record(entries[$0]) }
+            try view.feed(records, through: last.index, chain: last.chain)
         }
     }
 
@@ -186,7 +187,7 @@ final class BackgroundIndexer: Sendable {
         isFarBehind.store(log.isFar(from: position, to: applied), ordering: .relaxed)
     }
 
-    private static func record(_ entry: Entry) throws -> IndexedMessage? {
+    @inline(__always) private static func record(_ entry: Entry) throws -> IndexedMessage? {
         guard entry.kind == .command, let (sender, recipient) = try Command.parties(of: entry.payload) else {
             return nil
         }

@@ -23,12 +23,16 @@ package enum EntryCoding {
 
     static func append(_ entries: [Entry], to bytes: inout [UInt8]) {
         for entry in entries {
-            bytes.append(littleEndian: UInt32(entry.payload.count))
-            bytes.append(littleEndian: entry.chain.rawValue)
-            bytes.append(littleEndian: entry.index.rawValue)
-            bytes.append(littleEndian: entry.term.rawValue)
-            bytes.append(entry.kind.rawValue)
-            bytes.append((entry.continues ? continues : 0) | (entry.payloadElsewhere ? payloadElsewhere : 0))
+            bytes.append(atMost: headerBytes) { header in
+                header.write(littleEndian: UInt32(entry.payload.count))
+                header.write(littleEndian: entry.chain.rawValue)
+                header.write(littleEndian: entry.index.rawValue)
+                header.write(littleEndian: entry.term.rawValue)
+                header.write(littleEndian: entry.kind.rawValue)
+                header.write(
+                    littleEndian: (entry.continues ? continues : 0) | (entry.payloadElsewhere ? payloadElsewhere : 0)
+                )
+            }
             bytes.append(contentsOf: entry.payload)
         }
     }

@@ -1,7 +1,7 @@
 /// Fast failover: a refused connection shows that the leader's process is gone, long before the election timeout would.
 /// Pre-vote keeps this safe, because a needless campaign disturbs nobody.
 extension RaftNode {
-    mutating func refused(by peer: NodeID) {
+    func refused(by peer: NodeID) {
         switch election.role {
         case .leader:
             if let place = leadership?.place(of: peer) { leadership?.peers[place].refuse() }
@@ -22,17 +22,17 @@ extension RaftNode {
 
     /// In a fast failover, a refused pre-vote is repeated soon: the other voters may not have missed the leader yet, or
     /// two nodes may have campaigned at once.
-    mutating func hurryAfterRefusal() {
+    func hurryAfterRefusal() {
         guard election.isHurried(now: now) else { return }
         election.retry(in: drawPreVoteRetry(), now: now)
     }
 
-    mutating func drawPreVoteRetry() -> Duration {
+    func drawPreVoteRetry() -> Duration {
         settings.refusedPreVoteRetry + draw(below: settings.refusedPreVoteRetry)
     }
 
     /// A request, or the answer to one, did not arrive.
-    mutating func lost(to peer: NodeID, lane: RPCRequest.Lane) {
+    func lost(to peer: NodeID, lane: RPCRequest.Lane) {
         switch election.role {
         case .leader:
             guard lane == .append, let place = leadership?.place(of: peer) else { return }

@@ -2,14 +2,14 @@
 extension RaftNode {
     // MARK: Asking
 
-    mutating func campaignIfAllowed() {
+    func campaignIfAllowed() {
         guard mayCampaign, election.role != .leader else { return }
         askForPreVotes()
     }
 
     /// §5.2: "If a follower receives no communication over a period of time called the election timeout, then it
     /// assumes there is no viable leader and begins an election to choose a new leader."
-    mutating func electionDeadlineReached() {
+    func electionDeadlineReached() {
         guard mayCampaign else {
             cancelTransfer()
             election.forgetLeader()
@@ -27,7 +27,7 @@ extension RaftNode {
     /// they would be willing to grant the candidate their votes".
     ///
     /// Pre-votes wait for this node's disk like votes: a node whose disk hangs must not disturb the others (C10).
-    private mutating func askForPreVotes() {
+    private func askForPreVotes() {
         cancelTransfer()
         election.becomePreCandidate(timeout: drawElectionTimeout(), now: now)
         if isVoter { election.count(identity.id, granted: true) }
@@ -37,7 +37,7 @@ extension RaftNode {
 
     /// §5.2: "To begin an election, a follower increments its current term and transitions to candidate state. It then
     /// votes for itself and issues RequestVote RPCs in parallel to each of the other servers in the cluster."
-    private mutating func askForVotes(isTransfer: Bool = false) {
+    private func askForVotes(isTransfer: Bool = false) {
         election.becomeCandidate(timeout: drawElectionTimeout(), now: now)
         // B2: a promise, so it leaves once term and vote are on disk; our own vote counts then, not before.
         setHardState(HardState(term: term.next, vote: identity.id))
@@ -46,9 +46,9 @@ extension RaftNode {
 
     /// A hand-over: the leader itself wants this campaign, so no pre-vote is needed, and no voter refuses because the
     /// leader is alive.
-    mutating func campaignForTransfer() { askForVotes(isTransfer: true) }
+    func campaignForTransfer() { askForVotes(isTransfer: true) }
 
-    private mutating func askVoters(_ request: RequestVote) {
+    private func askVoters(_ request: RequestVote) {
         for voter in membership.voters where voter.id != identity.id {
             promises.append(.request(.requestVote(request), to: voter.id))
         }
@@ -56,7 +56,7 @@ extension RaftNode {
 
     // MARK: Answering
 
-    mutating func receive(_ request: RequestVote, from candidate: NodeID, token: ReplyToken) {
+    func receive(_ request: RequestVote, from candidate: NodeID, token: ReplyToken) {
         // Dissertation §4.2.3: "if a server receives a RequestVote request within the minimum election timeout of
         // hearing from a current leader, it does not update its term or grant its vote."
         // Unless that leader itself asked for the election.
@@ -73,7 +73,7 @@ extension RaftNode {
         }
     }
 
-    private mutating func replyToPreVote(_ request: RequestVote, from candidate: NodeID, token: ReplyToken) {
+    private func replyToPreVote(_ request: RequestVote, from candidate: NodeID, token: ReplyToken) {
         let granted = (request.term > term || mayVote(for: candidate)) && isUpToDate(request.lastEntry)
         if granted, election.isHurried(now: now) {
             election.standBack(for: drawPreVoteRetry(), now: now)
@@ -81,7 +81,7 @@ extension RaftNode {
         sendReply(request, granted: granted, to: candidate, token: token)
     }
 
-    private mutating func replyToVote(_ request: RequestVote, from candidate: NodeID, token: ReplyToken) {
+    private func replyToVote(_ request: RequestVote, from candidate: NodeID, token: ReplyToken) {
         adopt(request.term)
         let granted = mayVote(for: candidate) && isUpToDate(request.lastEntry)
         if granted {
@@ -104,7 +104,7 @@ extension RaftNode {
 
     /// Answers a vote or pre-vote. Granted or not, the answer is a promise, because it carries this node's term. C3: a
     /// granted pre-vote repeats the term that was asked for.
-    private mutating func sendReply(_ request: RequestVote, granted: Bool, to candidate: NodeID, token: ReplyToken) {
+    private func sendReply(_ request: RequestVote, granted: Bool, to candidate: NodeID, token: ReplyToken) {
         let reply = RequestVote.Reply(
             term: request.isPreVote && granted ? request.term : term,
             isPreVote: request.isPreVote,
@@ -115,7 +115,7 @@ extension RaftNode {
 
     // MARK: Counting
 
-    mutating func receive(_ reply: RequestVote.Reply, from voter: NodeID) {
+    func receive(_ reply: RequestVote.Reply, from voter: NodeID) {
         guard let member = membership[voter], member.kind != .learner else { return }
         if reply.term > term, !(reply.isPreVote && reply.granted) {
             // C2: also a refused pre-vote teaches the term, or a long log in a low term could never win.
@@ -133,7 +133,7 @@ extension RaftNode {
     }
 
     /// This node's own vote is on disk.
-    mutating func ownVotePersisted() {
+    func ownVotePersisted() {
         // C11: the term may have changed since.
         guard election.role == .candidate, hardState.vote == identity.id, isVoter else { return }
         election.count(identity.id, granted: true)
@@ -143,7 +143,7 @@ extension RaftNode {
         concludeElection()
     }
 
-    private mutating func concludeElection() {
+    private func concludeElection() {
         switch election.outcome(quorum: quorum) {
         case .open: break
         case .lost: becomeFollower()

@@ -26,7 +26,7 @@ extension RaftNode {
     /// value. If a candidate or leader discovers that its term is out of date, it immediately reverts to follower."
     ///
     /// B4: a term seen is not a vote given.
-    mutating func adopt(_ newer: Term) {
+    func adopt(_ newer: Term) {
         guard newer > term else { return }
         setHardState(HardState(term: newer, vote: nil))
         becomeFollower()
@@ -34,7 +34,7 @@ extension RaftNode {
 
     /// Steps down. B3: the vote stays what it is. The election timer goes on, except for a former leader, which had
     /// none.
-    mutating func becomeFollower() {
+    func becomeFollower() {
         let led = election.role == .leader
         election.becomeFollower()
         guard led else { return }
@@ -50,7 +50,7 @@ extension RaftNode {
     /// A leader of this term was heard: an append or a heartbeat came from it.
     ///
     /// - Parameter pause: how much longer than usual it may be silent now.
-    mutating func follow(_ leader: NodeID, pausing pause: Duration = .zero) {
+    func follow(_ leader: NodeID, pausing pause: Duration = .zero) {
         if let known = election.leader, known != leader {
             return halt(
                 .twoLeaders,
@@ -65,24 +65,24 @@ extension RaftNode {
     }
 
     /// §5.2: "Raft uses randomized election timeouts": between once and twice the setting, drawn anew each time (C9).
-    mutating func drawElectionTimeout() -> Duration {
+    func drawElectionTimeout() -> Duration {
         settings.electionTimeout + draw(below: settings.electionTimeout) + hesitation
     }
 
     /// How much longer this node waits, so that others have the time to miss the leader and elect another.
     var hesitation: Duration { hesitates ? settings.electionTimeout * 3 : .zero }
 
-    mutating func hesitate(_ hesitates: Bool) {
+    func hesitate(_ hesitates: Bool) {
         guard hesitates != self.hesitates else { return }
         self.hesitates = hesitates
         if election.role == .follower { election.wait(drawElectionTimeout(), now: now) }
     }
 
-    mutating func draw(below bound: Duration) -> Duration {
+    func draw(below bound: Duration) -> Duration {
         .nanoseconds(Int64(random.next(below: bound.wholeNanoseconds)))
     }
 
-    mutating func halt(_ code: RaftFault.Code, _ explanation: String) {
+    func halt(_ code: RaftFault.Code, _ explanation: String) {
         fault = RaftFault(code: code, explanation: "\(identity.id): \(explanation)")
     }
 }

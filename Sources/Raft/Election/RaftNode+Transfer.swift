@@ -12,7 +12,7 @@ struct LeadershipTransfer: Hashable, Sendable {
 /// Leadership transfer (dissertation §3.10): "the prior leader sends its log entries to the target server, then the
 /// target server runs an election without waiting for an election timeout to elapse".
 extension RaftNode {
-    mutating func transferLeadership(_ ticket: Ticket, to wanted: NodeID?) {
+    func transferLeadership(_ ticket: Ticket, to wanted: NodeID?) {
         guard leadership != nil else { return settled.append(.rejected(ticket, .notLeader(leader: election.leader))) }
         guard transfer == nil else { return settled.append(.rejected(ticket, .transferring)) }
         if wanted == identity.id { return settled.append(.transferred(ticket, to: identity.id)) }
@@ -31,7 +31,7 @@ extension RaftNode {
     /// Tells the successor to campaign once it has every entry; no proposals are taken meanwhile. Repeated at heartbeat
     /// pace, because the request may get lost. A leader that also leaves the cluster first waits until its whole log is
     /// committed, because no successor would tell it.
-    mutating func tellSuccessor() {
+    func tellSuccessor() {
         guard let leadership, let transfer, let place = leadership.place(of: transfer.target),
             leadership.peers[place].match >= log.lastIndex, isVoter || commit == log.lastIndex
         else { return }
@@ -48,14 +48,14 @@ extension RaftNode {
 
     /// "If leadership transfer does not complete after about an election timeout, the prior leader aborts the transfer
     /// and resumes accepting client requests."
-    mutating func abortTransferWhenDue() {
+    func abortTransferWhenDue() {
         guard let transfer, now >= transfer.end else { return }
         concludeTransfer { .rejected($0, .transferTimedOut) }
         if !isVoter, memberships.latest.index <= commit { becomeFollower() }
     }
 
     /// Ends the hand-over: a leader of a later term was heard, the successor or another node that was faster.
-    mutating func concludeTransfer(to leader: NodeID) {
+    func concludeTransfer(to leader: NodeID) {
         guard let transfer else { return }
         concludeTransfer {
             leader == transfer.target ? .transferred($0, to: leader) : .rejected($0, .notLeader(leader: leader))
@@ -63,18 +63,18 @@ extension RaftNode {
     }
 
     /// Gives the hand-over up: this node no longer leads, and heard of no new leader in the time it waits for one.
-    mutating func cancelTransfer() {
+    func cancelTransfer() {
         concludeTransfer { .rejected($0, .notLeader(leader: nil)) }
     }
 
-    private mutating func concludeTransfer(_ requestResult: (Ticket) -> RequestResult) {
+    private func concludeTransfer(_ requestResult: (Ticket) -> RequestResult) {
         if let ticket = transfer?.ticket { settled.append(requestResult(ticket)) }
         transfer = nil
     }
 
     // MARK: The target
 
-    mutating func receive(_ request: TimeoutNow, from leader: NodeID, token: ReplyToken) {
+    func receive(_ request: TimeoutNow, from leader: NodeID, token: ReplyToken) {
         if request.term >= term {
             adopt(request.term)
             follow(leader)

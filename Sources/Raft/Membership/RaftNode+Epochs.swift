@@ -20,7 +20,7 @@ extension RaftNode {
     var isJoining: Bool { epoch != membership.epoch }
 
     /// Whether a member's request may be answered, judged by the epoch of the sender.
-    mutating func mayAccept(_ request: RPCRequest, from sender: NodeID, in theirs: Epoch) -> Bool {
+    func mayAccept(_ request: RPCRequest, from sender: NodeID, in theirs: Epoch) -> Bool {
         guard !hasStopped else { return false }
         if theirs == epoch { return true }
         guard theirs.number >= epoch.number, isAcceptedAcrossEpochs(request) else { return false }
@@ -39,7 +39,7 @@ extension RaftNode {
     }
 
     /// A member answered that it is of this epoch. Who is no member itself has no messages to choose between.
-    mutating func handleEpoch(_ theirs: Epoch, from sender: MemberIdentity) {
+    func handleEpoch(_ theirs: Epoch, from sender: MemberIdentity) {
         guard isMember, membership.recognises(sender), !hasStopped, isSplitBrain(theirs) else { return }
         diverge(from: sender.id, theirs)
     }
@@ -63,7 +63,7 @@ extension RaftNode {
     /// Takes over another epoch: from now on this node ignores members of its former one. Its entries after the fork
     /// were never acknowledged, because that would have needed the promoted node. Entries of both epochs may have equal
     /// terms there, so they are removed.
-    private mutating func join(_ theirs: Epoch) -> Bool {
+    private func join(_ theirs: Epoch) -> Bool {
         becomeFollower()
         forgetOutbound()
         if isMember {
@@ -75,7 +75,7 @@ extension RaftNode {
     }
 
     /// Drops messages of the former epoch that are not sent yet: in the new epoch they would be believed.
-    mutating func forgetOutbound() {
+    func forgetOutbound() {
         for outbound in announcements + promises {
             if case .reply(_, _, let token) = outbound { dropped.append(token) }
         }
@@ -83,7 +83,7 @@ extension RaftNode {
         promises.removeAll()
     }
 
-    mutating func diverge(from peer: NodeID, _ theirs: Epoch, holding last: LogIndex? = nil) {
+    func diverge(from peer: NodeID, _ theirs: Epoch, holding last: LogIndex? = nil) {
         divergence = Divergence(peer: peer, epoch: theirs, holding: last)
         cancelTransfer()
         becomeFollower()

@@ -1,8 +1,5 @@
 /// Membership changes: one voter at a time, in force as soon as their entry is in the log (dissertation chapter 4).
 extension RaftNode {
-    /// Who belongs to the cluster, as this node's log has it: committed or not.
-    package var membership: Membership { _read { yield memberships.latest.membership } }
-
     /// The membership at an entry, which may have been trimmed away. Never a later one (E5).
     package func membership(at index: LogIndex) -> Membership { memberships.membership(at: index) }
 
@@ -14,7 +11,7 @@ extension RaftNode {
     // MARK: The log
 
     /// Every entry is added to the log here, so that no membership is missed.
-    mutating func appendToLog(_ entry: Entry) {
+    func appendToLog(_ entry: Entry) {
         log.append(entry)
         guard entry.kind == .membership else { return }
         guard let membership = decodedMembership(entry) else {
@@ -24,7 +21,7 @@ extension RaftNode {
         membershipChanged()
     }
 
-    mutating func truncateLog(after index: LogIndex) {
+    func truncateLog(after index: LogIndex) {
         log.truncate(after: index)
         if memberships.truncate(after: index) { membershipChanged() }
     }
@@ -39,7 +36,7 @@ extension RaftNode {
 
     // MARK: Changing it
 
-    mutating func changeMembership(_ ticket: Ticket, _ change: MembershipChange) {
+    func changeMembership(_ ticket: Ticket, _ change: MembershipChange) {
         let next: Membership
         do {
             next = try membership(after: change)
@@ -50,7 +47,7 @@ extension RaftNode {
     }
 
     /// - Parameter ticket: the request behind the change; nil if the leader makes it by itself.
-    mutating func appendMembership(_ next: Membership, for ticket: Ticket?) {
+    func appendMembership(_ next: Membership, for ticket: Ticket?) {
         let entry = Entry(
             id: EntryID(term: term, index: log.lastIndex.next),
             kind: .membership,
@@ -119,7 +116,7 @@ extension RaftNode {
     // MARK: Its effects
 
     /// E3: who is counted, how many make a quorum, and who is sent to all follow from the one membership.
-    mutating func membershipChanged() {
+    func membershipChanged() {
         peersChanged = true
         haltIfPayloadsAreMissing()
         guard let leading = leadership else { return }
@@ -147,7 +144,7 @@ extension RaftNode {
 
     /// Stops this node if it must hold messages that its log lacks. A leader whose log was trimmed may not know that it
     /// adds a former witness.
-    mutating func haltIfPayloadsAreMissing() {
+    func haltIfPayloadsAreMissing() {
         guard memberships.lacksPayloads(of: identity) else { return }
         halt(
             .payloadsMissing,
@@ -160,7 +157,7 @@ extension RaftNode {
     /// E6: until its removal is committed "a leader can manage a cluster that does not include itself; it replicates
     /// log entries but does not count itself in majorities" (dissertation §4.2.2). Then it hands over, or steps down
     /// where nobody can take over.
-    mutating func endLeadership() {
+    func endLeadership() {
         guard leadership != nil, !isVoter, memberships.latest.index <= commit, transfer == nil else { return }
         guard let target = successor(nil) else { return becomeFollower() }
         transfer = LeadershipTransfer(ticket: nil, target: target, end: now + settings.electionTimeout)
@@ -185,7 +182,7 @@ extension RaftNode {
     /// Learners and witnesses don't campaign, so they would never be told that they were removed while they were away.
     /// While they hear of no leader, they ask. The primary finds them by that, if they have moved. Learners are not
     /// asked: one that knows no leader would take an older copy of a node for the node.
-    mutating func askWhetherRemoved() {
+    func askWhetherRemoved() {
         guard !hasStopped, membership.recognises(identity) else { return }
         // The entry that admitted this node may never have been committed: then it was not removed.
         let isKnown = memberships.membership(at: commit).recognises(identity)
@@ -199,7 +196,7 @@ extension RaftNode {
     /// C15: a node that was removed while it was away asks for votes in vain, until a member tells it why. From then on
     /// it neither campaigns nor leads, whatever its own log says, even if it was promoted since. Its log may have the
     /// removal, but after a start it does not know that it is committed.
-    mutating func handleRemoval(from sender: MemberIdentity) {
+    func handleRemoval(from sender: MemberIdentity) {
         guard membership.recognises(sender), isMember, !hasStopped else { return }
         removedBy = sender.id
         cancelTransfer()
@@ -238,7 +235,7 @@ extension RaftNode {
 
     /// Tells removed members so, once that is committed: each is sent one append with the entries it lacks, if it can
     /// be reached. Nothing depends on its arrival, but a node that knows of its removal does not campaign.
-    mutating func sendRemovalNotices() {
+    func sendRemovalNotices() {
         guard let leading = leadership, leading.removalNotices.contains(where: { $0.last <= commit }) else { return }
         for removalNotice in leading.removalNotices where removalNotice.last <= commit {
             if let append = lastAppend(removalNotice) {

@@ -4,7 +4,7 @@ extension RaftNode {
     /// that it is known not to lack.
     package var mayLackAfter: LogIndex? { memberships.takesAllVoters(commit: commit) ? nil : commit }
 
-    mutating func promote(_ ticket: Ticket, _ promotion: Promotion) {
+    func promote(_ ticket: Ticket, _ promotion: Promotion) {
         if let refusal = refusal(of: promotion) {
             return settled.append(.rejected(ticket, .promotion(refusal)))
         }
@@ -35,7 +35,7 @@ extension RaftNode {
     // MARK: The others come back
 
     /// Makes the voters of the former epoch voters again, one at a time, each once it has everything.
-    mutating func takeBackVoters() {
+    func takeBackVoters() {
         for id in membership.returning {
             guard let next = try? membership(after: .makeVoter(id)) else { continue }
             return appendMembership(next, for: nil)

@@ -10,7 +10,7 @@ extension RaftNode {
         return ForwardedReads.Source(leader: leader, term: term)
     }
 
-    mutating func readThroughLeader(_ ticket: Ticket) {
+    func readThroughLeader(_ ticket: Ticket) {
         guard let source = readSource else {
             return settled.append(.rejected(ticket, .notLeader(leader: election.leader)))
         }
@@ -21,7 +21,7 @@ extension RaftNode {
 
     /// Sends the question for the waiting reads. Called once after a batch of events, so that reads that came together
     /// share it.
-    mutating func askForReadIndex() {
+    func askForReadIndex() {
         guard let source = forwardedReads.source else { return }
         // D5: a new leader may have committed more.
         guard source == readSource else { return failForwardedReads() }
@@ -29,13 +29,13 @@ extension RaftNode {
         announcements.append(.request(.readIndex(ReadIndex(term: term, round: round)), to: source.leader))
     }
 
-    private mutating func failForwardedReads() {
+    private func failForwardedReads() {
         for ticket in forwardedReads.removeAll() {
             settled.append(.rejected(ticket, .notLeader(leader: election.leader)))
         }
     }
 
-    mutating func receive(_ reply: ReadIndex.Reply, from leader: NodeID) {
+    func receive(_ reply: ReadIndex.Reply, from leader: NodeID) {
         if reply.term > term { return adopt(reply.term) }
         // A refusal is ignored: the question is repeated until this node follows another leader.
         guard let index = reply.index else { return }
@@ -55,7 +55,7 @@ extension RaftNode {
     // MARK: The leader answers
 
     /// Answered like a read of the leader's own clients: after a heartbeat round that began since.
-    mutating func receive(_ request: ReadIndex, from asker: NodeID, token: ReplyToken) {
+    func receive(_ request: ReadIndex, from asker: NodeID, token: ReplyToken) {
         adopt(request.term)
         let question = ReadQueue.Requester.peer(asker, token, round: request.round)
         guard request.term == term, let leadership, mayRead(asker), isQuorumAvailable, !reads.isFull else {
@@ -70,7 +70,7 @@ extension RaftNode {
     }
 
     /// Answers the client or follower that asked: with `index`, or that this node can't tell.
-    mutating func sendReply(_ asker: ReadQueue.Requester, _ index: LogIndex?) {
+    func sendReply(_ asker: ReadQueue.Requester, _ index: LogIndex?) {
         switch asker {
         case .client(let ticket):
             settled.append(index.map { .readable(ticket, $0) } ?? .rejected(ticket, .notLeader(leader: leader)))

@@ -1,6 +1,6 @@
 /// Linearizable reads without writing: ReadIndex (dissertation §6.4).
 extension RaftNode {
-    mutating func read(_ ticket: Ticket) {
+    func read(_ ticket: Ticket) {
         guard let leadership else { return readThroughLeader(ticket) }
         guard isQuorumAvailable else { return settled.append(.rejected(ticket, .noQuorum)) }
         guard !reads.isFull else { return settled.append(.rejected(ticket, .overloaded)) }
@@ -13,7 +13,7 @@ extension RaftNode {
     /// new round of heartbeats and waits for their acknowledgments from a majority of the cluster."
     ///
     /// One round at a time: what arrives meanwhile shares the next.
-    mutating func beginReadRound() {
+    func beginReadRound() {
         guard isLeaderReady, reads.wantsRound else { return }
         broadcastHeartbeat()
         guard let leadership else { return }
@@ -22,7 +22,7 @@ extension RaftNode {
     }
 
     /// D2: rounds are counted within one term by its leader, so no answer to an earlier question fits a later one.
-    mutating func confirmReads() {
+    func confirmReads() {
         guard let leadership, let round = reads.round, leadersDoubt == nil else { return }
         let confirmed = leadership.peers.count { $0.isVoter && $0.confirmedRound >= round } + (isVoter ? 1 : 0)
         guard confirmed >= quorum else { return }
@@ -32,7 +32,7 @@ extension RaftNode {
     }
 
     /// D5: a new leader may have committed more.
-    mutating func failReads() {
+    func failReads() {
         for read in reads.removeAll() { sendReply(read.asker, nil) }
     }
 }

@@ -4,7 +4,7 @@ extension RaftNode {
 
     /// Sends every peer the entries it may have next. Called once after a batch of events, so that entries that came
     /// together are sent together.
-    mutating func sendAppends() {
+    func sendAppends() {
         guard leadersDoubt == nil, let leading = leadership else { return }
         for peer in leading.peers {
             while let allowed = sendLimit(for: peer, leading),
@@ -53,7 +53,7 @@ extension RaftNode {
 
     // MARK: The follower answers
 
-    mutating func receive(_ request: AppendEntries, from leader: NodeID, token: ReplyToken) {
+    func receive(_ request: AppendEntries, from leader: NodeID, token: ReplyToken) {
         // §5.1: "If a server receives a request with a stale term number, it rejects the request."
         guard request.term >= term else { return refuse(request, to: leader, token: token) }
         guard isIntact(request) else {
@@ -87,12 +87,12 @@ extension RaftNode {
     }
 
     /// A conflict that lets the leader skip a term a round trip (§5.3, end).
-    private mutating func refuse(_ request: AppendEntries, to leader: NodeID, token: ReplyToken) {
+    private func refuse(_ request: AppendEntries, to leader: NodeID, token: ReplyToken) {
         let hint = log.lastEntry(atOrBelow: request.previous.index, termAtMost: request.previous.term)
         sendReply(.conflict(rejected: request.previous.index, hint: hint), to: leader, token: token)
     }
 
-    private mutating func sendReply(_ outcome: AppendEntries.Reply.Outcome, to leader: NodeID, token: ReplyToken) {
+    private func sendReply(_ outcome: AppendEntries.Reply.Outcome, to leader: NodeID, token: ReplyToken) {
         promises.append(
             .reply(.appendEntries(AppendEntries.Reply(term: term, outcome: outcome)), to: leader, token: token)
         )
@@ -100,7 +100,7 @@ extension RaftNode {
 
     /// §5.3: "If an existing entry conflicts with a new one (same index but different terms), delete the existing entry
     /// and all that follow it", and "append any new entries not already in the log". A4: only then.
-    private mutating func store(_ entries: [Entry], from leader: NodeID, token: ReplyToken) {
+    private func store(_ entries: [Entry], from leader: NodeID, token: ReplyToken) {
         // A6 does not hold for a leader that was promoted without the entries this node has trimmed.
         if let atBase = entries.first(where: { $0.index == log.base.index }), !log.contains(atBase.id) {
             return refuseCommittedConflict(with: atBase.id, of: leader, token: token)
@@ -149,7 +149,7 @@ extension RaftNode {
 
     /// A7: committed entries stay. A leader of another epoch may have been promoted without them. A leader of the same
     /// epoch has broken a promise: this node stops so that the damage does not spread.
-    mutating func refuseCommittedConflict(with entry: EntryID, of leader: NodeID, token: ReplyToken) {
+    func refuseCommittedConflict(with entry: EntryID, of leader: NodeID, token: ReplyToken) {
         guard !isJoining else { return divergeWhileJoining(from: leader, token: token) }
         let ours = log.term(at: entry.index).map { "\($0).\(entry.index)" } ?? "nothing"
         halt(
@@ -158,14 +158,14 @@ extension RaftNode {
         )
     }
 
-    mutating func divergeWhileJoining(from leader: NodeID, token: ReplyToken) {
+    func divergeWhileJoining(from leader: NodeID, token: ReplyToken) {
         diverge(from: leader, epoch, holding: log.lastIndex)
         dropped.append(token)
     }
 
     // MARK: The leader counts
 
-    mutating func receive(_ reply: AppendEntries.Reply, from peer: NodeID) {
+    func receive(_ reply: AppendEntries.Reply, from peer: NodeID) {
         if reply.term > term { return adopt(reply.term) }
         guard reply.term == term, let place = leadership?.place(of: peer) else { return }
         leadership?.peers[place].heard(now: now)

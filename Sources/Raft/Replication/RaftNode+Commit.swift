@@ -1,6 +1,6 @@
 /// What is committed, and who leads since when.
 extension RaftNode {
-    mutating func becomeLeader() {
+    func becomeLeader() {
         let voted = election.grants
         election.becomeLeader(identity.id)
         doubt = nil
@@ -35,7 +35,7 @@ extension RaftNode {
 
     /// Figure 2: "If there exists an N such that N > commitIndex, a majority of matchIndex[i] ≥ N, and log[N].term ==
     /// currentTerm: set commitIndex = N". A11: this node counts itself for what is on its own disk, like any other.
-    mutating func advanceLeaderCommit() {
+    func advanceLeaderCommit() {
         guard let leadership else { return }
         let own = isVoter ? log.durableIndex : nil
         guard let agreed = leadership.reached(by: quorum, own: own, { $0.match }) else { return }
@@ -72,18 +72,18 @@ extension RaftNode {
     }
 
     /// Learns what is committed from a leader, which repeats it in later messages.
-    mutating func learnCommit(_ index: LogIndex) {
+    func learnCommit(_ index: LogIndex) {
         guard isEpochOnDisk else { return }
         advanceCommit(to: index)
     }
 
-    private mutating func advanceCommit(to index: LogIndex) {
+    private func advanceCommit(to index: LogIndex) {
         precondition(index <= log.lastIndex, "entry \(index) cannot be committed: the log ends at \(log.lastEntry)")
         commit = max(commit, index)
     }
 
     /// The next range to apply: committed, and on this node's own disk (B6).
-    mutating func takeCommitted() -> ClosedRange<LogIndex>? {
+    func takeCommitted() -> ClosedRange<LogIndex>? {
         let through = min(commit, log.durableIndex)
         guard through > handedOut else { return nil }
         defer { handedOut = through }

@@ -12,7 +12,7 @@ extension RaftNode {
         return min(deadline, backupDeadline(leadership) ?? deadline)
     }
 
-    mutating func leaderDeadlineReached() {
+    func leaderDeadlineReached() {
         // Dissertation §6.2: "a leader steps down if an election timeout elapses without a successful round of
         // heartbeats to a majority of its cluster". C7: it also stops its heartbeats, so that others may be elected.
         if now >= quorumContact + settings.electionTimeout { return becomeFollower() }
@@ -45,7 +45,7 @@ extension RaftNode {
         return leadership.peers[place].match > log.durableIndex
     }
 
-    mutating func broadcastHeartbeat() {
+    func broadcastHeartbeat() {
         guard let leading = leadership else { return }
         leading.pause = pause(after: leading)
         leading.round += 1
@@ -76,7 +76,7 @@ extension RaftNode {
 
     /// Followers learn what is committed from the next append. When there is none, from a heartbeat of its own, so that
     /// reads on backups are fresh: at most twelve times in a heartbeat interval.
-    mutating func sendCommitNews() {
+    func sendCommitNews() {
         guard let leading = leadership else { return }
         guard now >= leading.nextCommitNews else {
             // While writes follow each other closely, their appends carry the news.
@@ -101,7 +101,7 @@ extension RaftNode {
 
     // MARK: The follower answers
 
-    mutating func receive(_ request: Heartbeat, from leader: NodeID, token: ReplyToken) {
+    func receive(_ request: Heartbeat, from leader: NodeID, token: ReplyToken) {
         guard request.term >= term else { return sendReply(request, Heartbeat.Comparison(), to: leader, token: token) }
         adopt(request.term)
         follow(leader, pausing: request.pause)
@@ -119,7 +119,7 @@ extension RaftNode {
 
     /// Answers a heartbeat. The answer promises nothing about the log, so it need not wait for a slow disk; only the
     /// term must be on disk.
-    private mutating func sendReply(
+    private func sendReply(
         _ request: Heartbeat,
         _ history: Heartbeat.Comparison,
         to leader: NodeID,
@@ -131,7 +131,7 @@ extension RaftNode {
 
     // MARK: The leader counts
 
-    mutating func receive(_ reply: Heartbeat.Reply, from peer: NodeID) {
+    func receive(_ reply: Heartbeat.Reply, from peer: NodeID) {
         if reply.term > term { return adopt(reply.term) }
         // A round that was never begun cannot have been answered.
         guard reply.term == term, let leading = leadership, reply.round <= leading.round,

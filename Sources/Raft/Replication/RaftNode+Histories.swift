@@ -52,7 +52,7 @@ extension RaftNode {
     }
 
     /// Compares, and draws the consequences.
-    mutating func compareHistory(with leader: NodeID, _ request: Heartbeat) -> Heartbeat.Comparison {
+    func compareHistory(with leader: NodeID, _ request: Heartbeat) -> Heartbeat.Comparison {
         var comparison = compare(request.mark)
         if let equal = comparison.equalThrough, let doubt, doubt.mark.entry.index <= equal { self.doubt = nil }
         if let mark = comparison.different { recordHistory(mark, of: leader, verdict: request.verdict) }
@@ -65,7 +65,7 @@ extension RaftNode {
     }
 
     /// Notes that the leader of this term has another history.
-    mutating func recordHistory(_ mark: HistoryMark, of leader: NodeID, verdict: HistoryVerdict) {
+    func recordHistory(_ mark: HistoryMark, of leader: NodeID, verdict: HistoryVerdict) {
         guard let here = log.chain(at: mark.entry.index) else { return }
         let difference = HistoryDifference(
             peer: leader,
@@ -80,7 +80,7 @@ extension RaftNode {
     }
 
     /// From now on this node takes, sends and serves nothing.
-    private mutating func stop(_ difference: HistoryDifference) {
+    private func stop(_ difference: HistoryDifference) {
         stopped = difference
         cancelTransfer()
         becomeFollower()
@@ -88,7 +88,7 @@ extension RaftNode {
     }
 
     /// A stopped node still answers comparisons, so that others know why it is silent.
-    mutating func replyWhileStopped(
+    func replyWhileStopped(
         _ request: RPCRequest,
         from sender: NodeID,
         _ theirs: Epoch,
@@ -139,7 +139,7 @@ extension RaftNode {
     // MARK: The leader judges
 
     /// Notes how a peer's history compares with that of this node, which leads.
-    mutating func recordHistory(_ comparison: Heartbeat.Comparison, of place: Int) {
+    func recordHistory(_ comparison: Heartbeat.Comparison, of place: Int) {
         if let equal = comparison.equalThrough { leadership?.peers[place].history.equal(through: equal) }
         if let end = comparison.end {
             // The next heartbeat asks there, if this log lacks the entry as well.
@@ -161,7 +161,7 @@ extension RaftNode {
     }
 
     /// Stops this node if so many voters differ from it that no majority can agree with it.
-    private mutating func stopIfOutvoted() {
+    private func stopIfOutvoted() {
         let differing = leadership?.peers.filter { $0.isVoter && $0.history.different != nil } ?? []
         guard let first = differing.first, membership.voters.count - differing.count < quorum,
             let difference = difference(from: first, differing.count >= quorum ? .majority : .nobody)

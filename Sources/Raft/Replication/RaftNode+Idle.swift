@@ -14,7 +14,7 @@ extension RaftNode {
     package var pause: Duration { leadership?.pause ?? election.leaderPause }
 
     /// Followers that get entries count on the usual heartbeats from then on.
-    mutating func endPauseIfBusy() {
+    func endPauseIfBusy() {
         guard let leadership, leadership.pause > .zero, !isIdle(leadership) else { return }
         broadcastHeartbeat()
     }

@@ -12,7 +12,7 @@ enum HardStateDurability: Hashable, Sendable {
 /// What is written to this node's disk, and what may happen once it is there.
 extension RaftNode {
     /// B1: term and vote change together, in one record.
-    mutating func setHardState(_ new: HardState) {
+    func setHardState(_ new: HardState) {
         precondition(
             new.term > hardState.term || (new.term == hardState.term && hardState.vote == nil),
             "\(hardState) cannot become \(new): a node votes only once per term"
@@ -22,14 +22,14 @@ extension RaftNode {
     }
 
     /// Queues an answer that says nothing about the log. It need not wait for a slow disk that has the term already.
-    mutating func replyOnceTermIsDurable(_ reply: Outbound) {
+    func replyOnceTermIsDurable(_ reply: Outbound) {
         switch hardStateDurability {
         case .durable: announcements.append(reply)
         case .unsubmitted, .writing: promises.append(reply)
         }
     }
 
-    mutating func takePersist() -> Persist? {
+    func takePersist() -> Persist? {
         let hasHardState = hardStateDurability == .unsubmitted
         guard hasHardState || pendingSnapshot != nil || log.hasUnsubmitted else { return nil }
         lastToken = PersistToken(lastToken.rawValue + 1)
@@ -43,7 +43,7 @@ extension RaftNode {
         return persist
     }
 
-    mutating func persisted(_ token: PersistToken) {
+    func persisted(_ token: PersistToken) {
         precondition(
             token <= lastToken,
             "write \(token.rawValue) was never requested; the last is \(lastToken.rawValue)"

@@ -1,6 +1,6 @@
 /// Clients' entries: taken, appended, settled.
 extension RaftNode {
-    mutating func propose(_ proposal: Proposal) {
+    func propose(_ proposal: Proposal) {
         precondition(!proposal.payloads.isEmpty, "proposal \(proposal.ticket.rawValue) is empty")
         let bytes = proposal.payloads.reduce(0) { $0 + $1.count + Entry.overhead }
         if let rejection = rejection(copies: proposal.copies, bytes: bytes) {
@@ -19,7 +19,7 @@ extension RaftNode {
         )
     }
 
-    mutating func confirm(_ ticket: Ticket, _ indexes: ClosedRange<LogIndex>, copies: Int) {
+    func confirm(_ ticket: Ticket, _ indexes: ClosedRange<LogIndex>, copies: Int) {
         precondition(indexes.upperBound <= handedOut, "\(indexes) is confirmed before it is committed")
         guard leadership != nil else {
             return settled.append(.rejected(ticket, .notLeader(leader: election.leader)))
@@ -63,7 +63,7 @@ extension RaftNode {
     func isAvailable(_ peer: Progress) -> Bool { peer.isAvailable(within: settings.electionTimeout, now: now) }
 
     /// §5.3: "The leader appends the command to its log as a new entry". One batch: all but the last continue.
-    private mutating func append(_ proposal: Proposal) {
+    private func append(_ proposal: Proposal) {
         let payloads = proposal.payloads
         for (place, payload) in payloads.enumerated() {
             log.append(
@@ -82,7 +82,7 @@ extension RaftNode {
 
     /// Settles proposals whose entries were handed out as committed. One that waits for more copies does not hold back
     /// those behind it.
-    mutating func settleProposals() {
+    func settleProposals() {
         guard !proposals.isEmpty else { return }
         // The proposals of earlier leaderships come first. They have the lower indexes, and a lane of waiting proposals
         // is in the order of indexes.
@@ -99,13 +99,13 @@ extension RaftNode {
         settleAwaitingCopies()
     }
 
-    private mutating func settle(_ pending: PendingProposals.Pending) {
+    private func settle(_ pending: PendingProposals.Pending) {
         let copies = copies(of: pending.indexes.upperBound)
         guard copies >= pending.copies else { return proposals.awaitCopies(pending) }
         settled.append(.committed(pending.ticket, indexes: pending.indexes, copies: copies))
     }
 
-    private mutating func settleAwaitingCopies() {
+    private func settleAwaitingCopies() {
         guard leadership?.copiesMayHaveGrown == true else { return }
         leadership?.copiesMayHaveGrown = false
         guard proposals.awaitingCount > 0 else { return }

@@ -3,7 +3,7 @@
 extension RaftNode {
     /// Notes that a durable state covers everything up to this entry, and that earlier entries are no longer kept. If
     /// the entry was not applied here, the state came from another member that had it committed.
-    mutating func trimmed(through last: EntryID, chain: ChainValue) {
+    func trimmed(through last: EntryID, chain: ChainValue) {
         if last.index > handedOut {
             precondition(log.contains(last), "entry \(last) is not in the log and cannot be removed")
             commit = max(commit, last.index)
@@ -31,7 +31,7 @@ extension RaftNode {
     /// No log grows that long, so a higher index is damage.
     private static let indexMax = LogIndex(1 << 62)
 
-    mutating func receive(_ request: InstallSnapshot, from leader: NodeID, token: ReplyToken) {
+    func receive(_ request: InstallSnapshot, from leader: NodeID, token: ReplyToken) {
         guard request.term >= term else { return sendReply(match: .zero, to: leader, token: token) }
         guard request.snapshot.last.term <= request.term, request.snapshot.last.index < Self.indexMax else {
             corruptAppends += 1
@@ -69,7 +69,7 @@ extension RaftNode {
     }
 
     /// §7: "discard the entire log", and "reset state machine using snapshot contents".
-    private mutating func install(_ snapshot: Snapshot) {
+    private func install(_ snapshot: Snapshot) {
         log.reset(to: snapshot.last, chain: snapshot.chain)
         memberships.reset(to: MembershipVersion(index: snapshot.last.index, membership: snapshot.membership))
         membershipChanged()
@@ -82,7 +82,7 @@ extension RaftNode {
 
     /// The answer is a promise: it waits until the snapshot is on disk, because that is when the entries it replaces
     /// are gone.
-    private mutating func sendReply(match: LogIndex, to leader: NodeID, token: ReplyToken) {
+    private func sendReply(match: LogIndex, to leader: NodeID, token: ReplyToken) {
         promises.append(
             .reply(.installSnapshot(InstallSnapshot.Reply(term: term, match: match)), to: leader, token: token)
         )
@@ -90,7 +90,7 @@ extension RaftNode {
 
     // MARK: The leader counts
 
-    mutating func receive(_ reply: InstallSnapshot.Reply, from peer: NodeID) {
+    func receive(_ reply: InstallSnapshot.Reply, from peer: NodeID) {
         if reply.term > term { return adopt(reply.term) }
         // Nothing matched, because the request was of an earlier term.
         guard reply.term == term, reply.match > .zero, reply.match <= log.lastIndex,

@@ -2,7 +2,7 @@
 /// three, whose leader never lets the witness be the only one with an entry.
 extension RaftNode {
     /// Checks the backup's standing again. Called once after a batch of events, before anything is sent.
-    mutating func updateBackup() {
+    func updateBackup() {
         guard let leading = leadership, var backup = leading.backup, let place = leading.place(of: backup.id)
         else { return }
         let before = backup.phase

@@ -13,8 +13,6 @@ package struct ClientWrite: Sendable {
     package var holdUntil: Instant
     /// Whether the write is held because the disks have no room for it.
     var awaitsSpace = false
-    /// When the primary took the write.
-    var proposedAt: Instant = .zero
     package var completion: @Sendable (WriteOutcome) -> Void
 
     package init(

@@ -27,7 +27,7 @@ package final class RequestCoordinator: ReplicaComponent {
         (context, clock, keys, retention) = (applier.context, applier.clock, applier.keys, applier.retention)
     }
 
-    func register(_ request: WaitingClients.Submitted) -> Ticket { waiting.ask(request, now: now) }
+    func register(_ request: consuming WaitingClients.Submitted) -> Ticket { waiting.ask(request, now: now) }
     func hold(_ writes: [ClientWrite]) { if !writes.isEmpty { waiting.heldWrites += writes } }
     func add(_ waiter: AppliedWaiter) { waiting.appliedWaiters.append(waiter) }
     func add(_ waiter: PrimaryWaiter) { waiting.primaryWaiters.append(waiter) }
@@ -63,9 +63,7 @@ package final class RequestCoordinator: ReplicaComponent {
             Command.stamp(&stamped[position], with: stamp)
             stamps.append(stamp)
         }
-        var write = write
-        write.proposedAt = now
-        let ticket = register(.write(write, stamps: stamps))
+        let ticket = register(.write(write, stamps: stamps, proposedAt: now))
         context.step(.propose(Proposal(ticket: ticket, payloads: stamped, copies: write.copies)))
     }
 
@@ -147,7 +145,7 @@ package final class RequestCoordinator: ReplicaComponent {
         for _ in 0..<settling.count {
             let requestResult = settling.removeFirst()
             // If nobody waits for the outcome any more, the settlement need not wait either.
-            if !waiting.isWaiting(requestResult.ticket) || isDecided(requestResult) {
+            if isDecided(requestResult) || !waiting.isWaiting(requestResult.ticket) {
                 settle(requestResult)
             } else {
                 settling.append(requestResult)
@@ -157,7 +155,7 @@ package final class RequestCoordinator: ReplicaComponent {
 
     private func isDecided(_ requestResult: RequestResult) -> Bool {
         switch requestResult {
-        case .committed(_, let indexes, _): indexes.upperBound.rawValue <= applier.broker.appliedIndex
+        case .committed(_, let indexes, _): indexes.upperBound.rawValue <= applier.state.broker.appliedIndex
         case .readable(_, let index): isDecided(readableFrom: index)
         case .rejected, .overwritten, .transferred: true
         }
@@ -168,8 +166,8 @@ package final class RequestCoordinator: ReplicaComponent {
         switch requestResult {
         case .committed(let ticket, let indexes, let copies):
             switch waiting.take(ticket) {
-            case .write(let write, let stamps):
-                commitTimes.add(now.since(write.proposedAt))
+            case .write(let write, let stamps, let proposedAt):
+                commitTimes.add(now.since(proposedAt))
                 let ids = indexes.lowerBound.rawValue...indexes.upperBound.rawValue
                 write.completion(.committed(ids: ids, stamps: stamps, copies: copies))
             case .repeated(let write):
@@ -190,7 +188,7 @@ package final class RequestCoordinator: ReplicaComponent {
             }
         case .overwritten(let ticket):
             switch waiting.take(ticket) {
-            case .write(let write, _), .repeated(let write): write.completion(.notAccepted(.overwritten))
+            case .write(let write, _, _), .repeated(let write): write.completion(.notAccepted(.overwritten))
             case .change(let completion): completion(.notAccepted(.overwritten))
             case .promote(let completion, _): completion(.notAccepted(.overwritten))
             case .directive(let completion): completion(.notAccepted(.overwritten))
@@ -208,7 +206,7 @@ package final class RequestCoordinator: ReplicaComponent {
 
     private func refuse(_ asked: WaitingClients.Submitted, _ ticket: Ticket, _ rejection: Rejection) {
         switch asked {
-        case .write(let write, _):
+        case .write(let write, _, _):
             hold(keys.release(write))
             guard let reason = NotAccepted(rejection) else { return wait(for: write) }
             write.completion(.notAccepted(reason))
@@ -254,7 +252,7 @@ package final class RequestCoordinator: ReplicaComponent {
     func endTurn() {
         serveAppliedWaiters()
         servePrimaryWaiters()
-        waiting.forgetPayloads(now: now)
+        waiting.prune(now: now)
     }
 
     private func serveAppliedWaiters() {

@@ -24,19 +24,11 @@ struct TicketTable<Value> {
         return Ticket(lastTicket)
     }
 
-    /// Setting a value has no effect if its slot has been pruned.
-    subscript(ticket: Ticket) -> Value? {
-        get { position(of: ticket).flatMap { slots[$0].value } }
-        set { _ = replace(ticket, with: newValue) }
-    }
+    func contains(_ ticket: Ticket) -> Bool { position(of: ticket).map { slots[$0].value != nil } ?? false }
 
-    /// Returns the previous value.
-    mutating func replace(_ ticket: Ticket, with value: Value?) -> Value? {
-        guard let position = position(of: ticket) else { return nil }
-        var value = value
-        if case .some = value { count += 1 }
-        swap(&slots[position].value, &value)
-        if case .some = value { count -= 1 }
+    mutating func remove(_ ticket: Ticket) -> Value? {
+        guard let position = position(of: ticket), let value = slots[position].value.take() else { return nil }
+        count -= 1
         return value
     }
 

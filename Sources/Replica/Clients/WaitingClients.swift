@@ -5,7 +5,7 @@ import Raft
 package struct WaitingClients {
     /// A request that was submitted to the Raft node.
     enum Submitted {
-        case write(ClientWrite, stamps: [HybridTimestamp])
+        case write(ClientWrite, stamps: [HybridTimestamp], proposedAt: Instant)
         /// The messages are stored already, under the same key.
         case repeated(ClientWrite)
         case read(ClientRead)
@@ -19,8 +19,6 @@ package struct WaitingClients {
 
     /// Requests that were given to the node and are not settled yet.
     private(set) var asked = TicketTable<Submitted>()
-    /// Requests that were given to the node in this turn. It may still give them back.
-    private var fresh: [Ticket] = []
     /// Writes that are held until a primary is known, or until there is room for them.
     var heldWrites: [ClientWrite] = []
     var heldReads: [ClientRead] = []
@@ -30,35 +28,18 @@ package struct WaitingClients {
     /// Longer than any client waits for an outcome.
     private static let patience = Duration.seconds(120)
 
-    mutating func ask(_ asked: Submitted, now: Instant) -> Ticket {
-        let ticket = self.asked.add(asked, expiry: now + Self.patience)
-        fresh.append(ticket)
-        return ticket
+    mutating func ask(_ asked: consuming Submitted, now: Instant) -> Ticket {
+        self.asked.add(asked, expiry: now + Self.patience)
     }
 
     mutating func take(_ ticket: Ticket) -> Submitted? {
-        asked.replace(ticket, with: nil)
+        asked.remove(ticket)
     }
 
-    func isWaiting(_ ticket: Ticket) -> Bool { asked[ticket] != nil }
+    func isWaiting(_ ticket: Ticket) -> Bool { asked.contains(ticket) }
 
-    /// Drops payloads that the node has taken over: they are in its log now. Also drops requests whose outcome never
-    /// came.
-    mutating func forgetPayloads(now: Instant) {
-        for ticket in fresh {
-            switch asked[ticket] {
-            case .write(var write, let stamps):
-                write.payloads = []
-                asked[ticket] = .write(write, stamps: stamps)
-            case .repeated(var write):
-                write.payloads = []
-                asked[ticket] = .repeated(write)
-            case .read, .transfer, .change, .promote, .directive, .callback, nil: break
-            }
-        }
-        fresh.removeAll(keepingCapacity: true)
-        asked.prune(now: now)
-    }
+    /// Drops requests whose outcome never came.
+    mutating func prune(now: Instant) { asked.prune(now: now) }
 
     package var submittedCount: Int { asked.count }
 

@@ -6,9 +6,9 @@ package struct PeerMap<Value>: Sequence {
     private var values: [Value] = []
 
     package subscript(peer: NodeID) -> Value? {
-        get { peers.firstIndex(of: peer).map { values[$0] } }
+        get { position(of: peer).map { values[$0] } }
         set {
-            switch (peers.firstIndex(of: peer), newValue) {
+            switch (position(of: peer), newValue) {
             case (let place?, let value?): values[place] = value
             case (let place?, nil):
                 peers.remove(at: place)
@@ -20,6 +20,8 @@ package struct PeerMap<Value>: Sequence {
             }
         }
     }
+
+    private func position(of peer: NodeID) -> Int? { peers.firstIndex { $0.rawValue == peer.rawValue } }
 
     package func makeIterator() -> Zip2Sequence<[NodeID], [Value]>.Iterator { zip(peers, values).makeIterator() }
 }

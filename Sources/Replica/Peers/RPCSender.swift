@@ -7,7 +7,7 @@ package final class RPCSender: ReplicaComponent {
     let context: ReplicaContext
     private let clock: ClockMonitor
     package private(set) var channels = PeerMap<PeerChannel>()
-    package private(set) var reachability = Reachability()
+    package let reachability = Reachability()
     /// The newest format that each peer can read, as reported under the current leader.
     package private(set) var formats = PeerMap<Format>()
     private(set) var replicationTimes = LatencyHistogram()

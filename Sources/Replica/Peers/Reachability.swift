@@ -1,7 +1,7 @@
 package import Raft
 
 /// Which peers can't be reached, and which disks are known to be full.
-package struct Reachability {
+package final class Reachability {
     private var refusedAt = PeerMap<Instant>()
     private var heardAt = PeerMap<Instant>()
     /// For each peer, when the first and the last of its latest requests failed, with no answer in between.
@@ -15,15 +15,15 @@ package struct Reachability {
     /// A peer that was silent for longer counts as gone. No election waits this long for an answer.
     static let silenceMax = Duration.seconds(1)
 
-    mutating func recordRefused(_ peer: NodeID, now: Instant) { refusedAt[peer] = now }
+    func recordRefused(_ peer: NodeID, now: Instant) { refusedAt[peer] = now }
 
     /// Forgets the silence of the other peers: a follower asks only its leader, so what it knows of them is old, and
     /// they may have been starting.
-    mutating func recordLeaderLost(_ leader: NodeID?) {
+    func recordLeaderLost(_ leader: NodeID?) {
         for (peer, _) in refusedAt where peer != leader { refusedAt[peer] = nil }
     }
 
-    mutating func recordUnanswered(_ peer: NodeID, now: Instant) {
+    func recordUnanswered(_ peer: NodeID, now: Instant) {
         // While another node leads, this one asks the peer nothing, so an old silence proves nothing.
         guard let known = silence[peer], now.since(known.last) < Self.silenceMax else {
             return silence[peer] = (now, now)
@@ -32,18 +32,18 @@ package struct Reachability {
     }
 
     /// The peer is there, and may vote soon.
-    mutating func recordNotReady(_ peer: NodeID) {
+    func recordNotReady(_ peer: NodeID) {
         refusedAt[peer] = nil
         silence[peer] = nil
     }
 
-    mutating func recordContact(_ peer: NodeID, now: Instant) {
+    func recordContact(_ peer: NodeID, now: Instant) {
         refusedAt[peer] = nil
         silence[peer] = nil
         heardAt[peer] = now
     }
 
-    mutating func recordDisk(of peer: NodeID, isFull: Bool, roomBytes bytes: Int = .max) {
+    func recordDisk(of peer: NodeID, isFull: Bool, roomBytes bytes: Int = .max) {
         roomBytes[peer] = bytes
         diskFull[peer] = isFull
     }

@@ -66,7 +66,7 @@ final class SimulatedReplica {
         core.context.observer = self
     }
 
-    var node: RaftNode { _read { yield core.context.node } }
+    var node: RaftNode { core.context.node }
     var broker: Broker { _read { yield core.applier.broker } }
     var directory: DataDirectory { core.context.directory }
     var now: Instant { core.context.now }

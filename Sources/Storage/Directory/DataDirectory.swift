@@ -219,9 +219,10 @@ package final class DataDirectory: Sendable {
                     published.withLock { $0.memberships.truncate(after: index) }
                 }
                 if !part.entries.isEmpty {
-                    try raiseFormat(toRead: part.entries.memberships)
+                    let memberships = part.entries.memberships
+                    try raiseFormat(toRead: memberships)
                     steps.append(.append(part.entries))
-                    published.withLock { $0.memberships.add(part.entries) }
+                    if !memberships.isEmpty { published.withLock { $0.memberships.add(part.entries) } }
                 }
                 done = part.token
             }
@@ -322,5 +323,5 @@ package final class DataDirectory: Sendable {
 
 extension [Entry] {
     /// The payloads of the membership entries among these.
-    fileprivate var memberships: [[UInt8]] { filter { $0.kind == .membership }.map(\.payload) }
+    fileprivate var memberships: [[UInt8]] { indices.filter { self[$0].kind == .membership }.map { self[$0].payload } }
 }

@@ -204,7 +204,9 @@ private final class RealFile: DiskFile {
     func write(_ bytes: [UInt8], at offset: Int) throws(StorageError) {
         var written = 0
         while written < bytes.count {
-            let length = min(bytes.count - written, bytesPerCallMax)
+            // Linux sizes cached pages by the write that creates them, and a later sync of one block visits its whole
+            // page. So the zeros of a new segment must not arrive in large writes.
+            let length = min(bytes.count - written, bytesPerCallMax, 64 << 10)
             let done = written
             let count = try System.call("write", shownPath) {
                 bytes.withUnsafeBytes { pwrite(open, $0.baseAddress.map { $0 + done }, length, offset + done) }

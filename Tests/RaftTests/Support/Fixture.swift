@@ -110,7 +110,7 @@ enum Fixture {
 
     /// Makes a candidate of the node: the pre-vote is won, its own vote is on disk, nobody else has answered.
     @discardableResult
-    static func makeCandidate(_ node: inout RaftNode, now: Instant = .zero) -> [Ready] {
+    static func makeCandidate(_ node: RaftNode, now: Instant = .zero) -> [Ready] {
         node.step(.campaign, now: now)
         node.persistAll(now: now)
         let grant = RequestVote.Reply(term: node.status.term.next, isPreVote: true, granted: true)
@@ -123,7 +123,7 @@ enum Fixture {
     }
 
     /// Makes a leader of the node, in the term after its own: all voters grant, and its disk writes at once.
-    static func elect(_ node: inout RaftNode, now: Instant = .zero) {
+    static func elect(_ node: RaftNode, now: Instant = .zero) {
         node.step(.campaign, now: now)
         node.persistAll(now: now)
         for isPreVote in [true, false] {
@@ -148,7 +148,7 @@ extension RaftNode {
     /// Takes what is ready and reports its writes as durable, until nothing is left. Gives back all that was sent and
     /// settled.
     @discardableResult
-    mutating func persistAll(now: Instant) -> [Ready] {
+    func persistAll(now: Instant) -> [Ready] {
         var readies: [Ready] = []
         while let ready = takeReady() {
             readies.append(ready)
@@ -157,7 +157,7 @@ extension RaftNode {
         return readies
     }
 
-    mutating func receive(
+    func receive(
         _ request: RPCRequest,
         from sender: NodeID,
         token: UInt64 = 0,
@@ -166,12 +166,12 @@ extension RaftNode {
         step(.request(request, from: Fixture.identity(sender), token: ReplyToken(token)), now: now)
     }
 
-    mutating func receive(_ reply: RPCReply, from sender: NodeID, now: Instant = .zero) {
+    func receive(_ reply: RPCReply, from sender: NodeID, now: Instant = .zero) {
         step(.reply(reply, from: Fixture.identity(sender)), now: now)
     }
 
     /// Steps one request and gives the answer, wherever it stands.
-    mutating func answer(_ request: RPCRequest, from sender: NodeID, now: Instant = .zero) -> RPCReply? {
+    func answer(_ request: RPCRequest, from sender: NodeID, now: Instant = .zero) -> RPCReply? {
         receive(request, from: sender, token: 77, now: now)
         return persistAll(now: now).flatMap { $0.promises + $0.announcements }.compactMap {
             if case .reply(let reply, _, ReplyToken(77)) = $0 { reply } else { nil }

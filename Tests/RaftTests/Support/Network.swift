@@ -23,7 +23,7 @@ struct Network {
     final class Running {
         var raft: RaftNode
 
-        init(_ raft: consuming RaftNode) { self.raft = raft }
+        init(_ raft: RaftNode) { self.raft = raft }
     }
 
     struct Machine {

@@ -11,11 +11,13 @@ package final class FakeExchange: Responder {
         var limit: Duration?
         var otherwise: (@Sendable () -> Response)?
         var tag: String?
+        var observer: (any ResponseObserver)?
         var onHangUp: (@Sendable () -> Void)?
         var stream: FakeStream?
     }
 
     package let request: Request
+    private let begun = ContinuousClock.now
     private let state = Mutex(State())
 
     package init(_ request: Request) { self.request = request }
@@ -28,7 +30,9 @@ package final class FakeExchange: Responder {
 
     package func respond(_ response: Response) {
         state.withLock { state in
-            if state.response == nil { state.response = response }
+            guard state.response == nil else { return }
+            state.response = response
+            state.observer?.sending(status: response.status.code, after: .now - begun)
         }
     }
 
@@ -58,9 +62,12 @@ package final class FakeExchange: Responder {
         state.withLock { state in
             guard state.response == nil else { return }
             (state.response, state.stream) = (head, stream)
+            state.observer?.sending(status: head.status.code, after: .now - begun)
         }
         return stream
     }
+
+    package func observe(with observer: any ResponseObserver) { state.withLock { $0.observer = observer } }
 
     package func tagConnection(_ tag: String) { state.withLock { $0.tag = tag } }
 

@@ -37,7 +37,7 @@ struct BatchEncoder {
     /// The size of a record that gives the state of the log and the number of its batch.
     static let baseRecordSize = RecordHeader.size(payloadLength: 8)
 
-    mutating func encode(_ entry: Entry) {
+    @inline(__always) mutating func encode(_ entry: Entry) {
         precondition(
             entry.index == tip.id.index.next && entry.term >= tip.id.term,
             "entry \(entry.id) does not follow \(tip.id)"

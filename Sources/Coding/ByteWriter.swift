@@ -1,0 +1,85 @@
+/// Fills a buffer of known capacity, and traps beyond it. A write costs a fraction of `Array.append`, which checks
+/// uniqueness and may reallocate.
+@usableFromInline package struct ByteWriter {
+    @usableFromInline let buffer: UnsafeMutableBufferPointer<UInt8>
+    @usableFromInline var count = 0
+
+    @inlinable init(_ buffer: UnsafeMutableBufferPointer<UInt8>) { self.buffer = buffer }
+
+    @inlinable @inline(__always) mutating func claim(_ length: Int) -> UnsafeMutableRawBufferPointer {
+        precondition(length >= 0 && length <= buffer.count &- count, "the buffer is too small")
+        defer { count &+= length }
+        return UnsafeMutableRawBufferPointer(start: buffer.baseAddress?.advanced(by: count), count: length)
+    }
+
+    @inlinable @inline(__always) mutating func write(bytes: UnsafeRawBufferPointer) {
+        claim(bytes.count).copyMemory(from: bytes)
+    }
+
+    @inlinable @inline(__always) package mutating func write(_ literal: StaticString) {
+        write(bytes: UnsafeRawBufferPointer(start: literal.utf8Start, count: literal.utf8CodeUnitCount))
+    }
+
+    @inlinable @inline(__always) package mutating func write(littleEndian value: some FixedWidthInteger) {
+        withUnsafeBytes(of: value.littleEndian) { write(bytes: $0) }
+    }
+
+    /// Writes length-prefixed UTF-8.
+    @inlinable @inline(__always)
+    package mutating func write<Length: FixedWidthInteger>(_ text: String, length: Length.Type) {
+        text.withBytes {
+            write(littleEndian: Length($0.count))
+            write(bytes: UnsafeRawBufferPointer($0))
+        }
+    }
+
+    /// Writes up to 20 digits.
+    package mutating func write(decimal number: UInt64) {
+        var (digits, rest) = (1, number)
+        while rest >= 10 { (digits, rest) = (digits + 1, rest / 10) }
+        write(number, digits: digits)
+    }
+
+    /// Writes the lowest digits of a number, with leading zeros and lowercase letters.
+    @inlinable @inline(__always) package mutating func write(_ number: UInt64, digits: Int, radix: UInt64 = 10) {
+        let text = claim(digits)
+        var rest = number
+        for place in 0..<digits {
+            let digit = UInt8(truncatingIfNeeded: rest % radix)
+            text[digits &- 1 &- place] = digit &+ (digit < 10 ? 0x30 : 0x57)
+            rest /= radix
+        }
+    }
+}
+
+extension [UInt8] {
+    @inlinable @inline(__always) package init(capacity: Int, _ fill: (inout ByteWriter) -> Void) {
+        self.init(unsafeUninitializedCapacity: capacity) { buffer, count in
+            var writer = ByteWriter(buffer)
+            fill(&writer)
+            count = writer.count
+        }
+    }
+
+    /// Appends several short values in one step.
+    @inlinable @inline(__always) package mutating func append(atMost capacity: Int, _ fill: (inout ByteWriter) -> Void)
+    {
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: capacity) { buffer in
+            var writer = ByteWriter(buffer)
+            fill(&writer)
+            append(bytes: UnsafeBufferPointer(start: buffer.baseAddress, count: writer.count))
+        }
+    }
+
+    package mutating func append(decimal number: UInt64) { append(atMost: 20) { $0.write(decimal: number) } }
+}
+
+extension String {
+    @inlinable @inline(__always) package init(capacity: Int, _ fill: (inout ByteWriter) -> Void) {
+        self = withUnsafeTemporaryAllocation(of: UInt8.self, capacity: capacity) { buffer in
+            var writer = ByteWriter(buffer)
+            fill(&writer)
+            return String(repairing: UnsafeBufferPointer(start: buffer.baseAddress, count: writer.count))
+        }
+    }
+}
