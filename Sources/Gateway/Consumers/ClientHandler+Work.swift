@@ -42,7 +42,14 @@ extension ClientHandler {
         guard let source, !source.dropFirst().dropLast().allSatisfy(\.isJSONWhitespace) else {
             return try perform(operation([]), for: call, isRepeatable: from == nil)
         }
-        try acknowledge(call, sending: MessageBody(Array(source), format: .json, bodyLimits), key: key, operation)
+        let body: MessageBody
+        do throws(Problem) {
+            body = try MessageBody(Array(source), format: .json, bodyLimits)
+        } catch {
+            // An ack can't have a raw body.
+            throw Problem(error.type, error.detail.replacing(" \(BodyFormat.advice)", with: ""), error.members)
+        }
+        try acknowledge(call, sending: body, key: key, operation)
     }
 
     private func acknowledge(
