@@ -17,11 +17,16 @@ let httpTypes = Target.Dependency.product(name: "HTTPTypes", package: "swift-htt
 let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let yams = Target.Dependency.product(name: "Yams", package: "Yams")
 
+let applePlatforms: [Platform] = [.macOS, .iOS, .macCatalyst, .tvOS, .watchOS, .visionOS]
+
 let package = Package(
     name: "tandem",
+    // Only the client library supports Apple platforms.
+    platforms: [.macOS(.v15), .iOS(.v18), .macCatalyst(.v18), .tvOS(.v18), .watchOS(.v11), .visionOS(.v2)],
     products: [
         .executable(name: "tandem", targets: ["tandem"]),
         .library(name: "TandemClient", targets: ["TandemClient"]),
+        .library(name: "TandemURLSession", targets: ["TandemURLSession"]),
         .library(name: "TandemTesting", targets: ["TandemTesting"]),
     ],
     dependencies: [
@@ -74,10 +79,12 @@ let package = Package(
             dependencies: ["CMicroHTTPD", "Coding", "Security", "Threads", collections, httpTypes, logging],
             swiftSettings: rules
         ),
+        .target(name: "HTTPTransport", dependencies: [httpTypes], swiftSettings: rules),
+        .target(name: "URLSessionTransport", dependencies: ["HTTPTransport", httpTypes], swiftSettings: rules),
         .target(name: "CCurl", linkerSettings: [.linkedLibrary("curl")]),
         .target(
             name: "HTTPClient",
-            dependencies: ["CCurl", "Coding", "Threads", collections, httpTypes],
+            dependencies: ["CCurl", "Coding", "HTTPTransport", "Threads", collections, httpTypes],
             swiftSettings: rules
         ),
         .target(
@@ -113,7 +120,16 @@ let package = Package(
         .target(name: "TandemAPI", dependencies: ["Messaging"], swiftSettings: rules),
         .target(
             name: "TandemClient",
-            dependencies: ["TandemAPI", "HTTPClient", "Messaging", httpTypes],
+            dependencies: [
+                "Coding", "HTTPTransport", "Messaging", "TandemAPI", httpTypes,
+                .target(name: "HTTPClient", condition: .when(platforms: [.linux])),
+                .target(name: "URLSessionTransport", condition: .when(platforms: applePlatforms)),
+            ],
+            swiftSettings: rules
+        ),
+        .target(
+            name: "TandemURLSession",
+            dependencies: ["HTTPTransport", "TandemClient", "URLSessionTransport"],
             swiftSettings: rules
         ),
         .target(
@@ -179,7 +195,9 @@ let package = Package(
         ),
         .testTarget(
             name: "TandemClientTests",
-            dependencies: ["HTTPClient", "SocketTestSupport", "TandemClient", "brief-client", httpTypes],
+            dependencies: [
+                "HTTPClient", "SocketTestSupport", "TandemClient", "TandemURLSession", "brief-client", httpTypes,
+            ],
             swiftSettings: rules
         ),
         .testTarget(
@@ -240,7 +258,7 @@ let package = Package(
             name: "AcceptanceTests",
             dependencies: [
                 "HTTPClient", "OpenAPITestSupport", "ProcessTestSupport", "Security", "TandemClient", "TandemTesting",
-                httpTypes,
+                "TandemURLSession", httpTypes,
             ],
             path: "Tests/System/Acceptance",
             swiftSettings: rules

@@ -21,7 +21,9 @@ extension [UInt8] {
     /// The integer at `offset`, which must end within the array.
     @inlinable package func littleEndian<Value>(at offset: Int, as: Value.Type = Value.self) -> Value
     where Value: FixedWidthInteger & UnsignedInteger & BitwiseCopyable {
-        Value(littleEndian: span.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: Value.self))
+        // `Array.span` would require macOS 26 or iOS 26 of TandemClient's users.
+        precondition(offset >= 0 && offset <= count - MemoryLayout<Value>.size, "the integer is out of bounds")
+        return Value(littleEndian: withUnsafeBytes { $0.loadUnaligned(fromByteOffset: offset, as: Value.self) })
     }
 }
 

@@ -1,3 +1,4 @@
+@_exported public import HTTPTransport
 import Synchronization
 import Threads
 
@@ -11,7 +12,7 @@ import Threads
 /// let response = try await client.send(HTTPClientRequest(url: "http://127.0.0.1:12345/status"))
 /// client.close()
 /// ```
-package final class HTTPClient: Sendable {
+package final class HTTPClient: ClientTransport {
     package typealias Completion = @Sendable (Result<HTTPClientResponse, HTTPClientError>) -> Void
 
     /// Nil if the process had no descriptor left.

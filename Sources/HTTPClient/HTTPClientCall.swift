@@ -1,7 +1,7 @@
 import Synchronization
 
 /// A request that was handed to an `HTTPClient`.
-package struct HTTPClientCall: Sendable {
+package struct HTTPClientCall: StreamSource {
     let id: UInt64
     let inbox: JobInbox?
 
@@ -11,7 +11,7 @@ package struct HTTPClientCall: Sendable {
     }
 
     /// Goes on with a response whose reader was busy.
-    func resume() { inbox?.resume(id) }
+    package func resume() { inbox?.resume(id) }
 }
 
 /// A call and the cancellation of its task, which may come before the call is made.

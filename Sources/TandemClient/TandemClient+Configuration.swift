@@ -1,4 +1,4 @@
-package import HTTPClient
+package import HTTPTransport
 
 extension TandemClient {
     /// A client's limits and credentials. The defaults suit a cluster with default settings.

@@ -1,8 +1,14 @@
-import HTTPClient
+package import HTTPTransport
 import HTTPTypes
 @_exported public import Messaging
 import Synchronization
 @_exported public import TandemAPI
+
+#if os(Linux)
+    import HTTPClient
+#else
+    import URLSessionTransport
+#endif
 
 /// Sends and receives messages through a Tandem cluster.
 ///
@@ -23,7 +29,7 @@ import Synchronization
 /// The client is safe for concurrent use. Share one instance to reuse connections.
 public final class TandemClient: Sendable {
     package let configuration: Configuration
-    private let http: HTTPClient
+    private let http: any ClientTransport
     let nodes: Nodes
     private let onProgress: (@Sendable (CallProgress) -> Void)?
 
@@ -41,13 +47,18 @@ public final class TandemClient: Sendable {
     package init(
         urls: [String],
         configuration: Configuration,
+        transport: (any ClientTransport)? = nil,
         onProgress: (@Sendable (CallProgress) -> Void)?
     ) {
         precondition(!urls.isEmpty, "a TandemClient needs the URL of at least one node")
         self.configuration = configuration
         self.onProgress = onProgress
         nodes = Nodes(urls)
-        http = HTTPClient(name: "tandem", tls: configuration.tls)
+        #if os(Linux)
+            http = transport ?? HTTPClient(name: "tandem", tls: configuration.tls)
+        #else
+            http = transport ?? SessionTransport(tls: configuration.tls?.current)
+        #endif
     }
 
     /// Closes all connections. In-flight and later calls fail with `TandemError.Code.closed`.

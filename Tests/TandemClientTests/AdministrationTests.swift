@@ -2,7 +2,7 @@ import SocketTestSupport
 import TandemClient
 import XCTest
 
-final class AdministrationTests: TandemClientTestCase {
+class AdministrationTests: TandemClientTestCase {
     private static let answer = #"{"leader":{"id":"b","url":"http://127.0.0.1:12346"}}"#
 
     func testMembers() async throws {

@@ -6,7 +6,7 @@ import XCTest
 
 @testable import TandemClient
 
-final class CredentialTests: TandemClientTestCase {
+class CredentialTests: TandemClientTestCase {
     /// Supplies the tokens 1, 2, and so on.
     private func countingProvider(limit: Int = .max) -> TokenProvider {
         let count = Atomic(0)

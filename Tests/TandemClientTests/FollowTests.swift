@@ -3,7 +3,7 @@ import TandemClient
 import XCTest
 
 /// Messages as they come.
-final class FollowTests: TandemClientTestCase {
+class FollowTests: TandemClientTestCase {
     private static func event(_ id: UInt64, epoch: String = "") -> String {
         "id: \(id)\(epoch)\nevent: message\ndata: \(Message.example(id: id).json)\n\n"
     }

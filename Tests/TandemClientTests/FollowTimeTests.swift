@@ -4,7 +4,7 @@ import TandemClient
 import XCTest
 
 /// Expiry and start times while the local clock is decades ahead of the cluster's, or behind it.
-final class FollowTimeTests: TandemClientTestCase {
+class FollowTimeTests: TandemClientTestCase {
     private let (past, future): (UInt64, UInt64) = (1_000_000_000_000, 4_000_000_000_000)
 
     func testMessagesThatExpiredInTheBufferAreSkipped() async throws {

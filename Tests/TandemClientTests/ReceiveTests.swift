@@ -3,7 +3,7 @@ import TandemClient
 import XCTest
 
 /// Reading: one message, and pages.
-final class ReceiveTests: TandemClientTestCase {
+class ReceiveTests: TandemClientTestCase {
     func testOneMessage() async throws {
         let node = try node { _, request in
             request.line.contains("/messages/7 ")

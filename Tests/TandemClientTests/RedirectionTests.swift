@@ -4,7 +4,7 @@ import TandemClient
 import XCTest
 
 /// Nodes that name the primary instead of asking it themselves.
-final class RedirectionTests: TandemClientTestCase {
+class RedirectionTests: TandemClientTestCase {
     func testRedirectIsFollowedAndThePrimaryKept() async throws {
         let primary = try node { number, _ in .created(.example(id: UInt64(number))) }
         let backup = try node { _, _ in

@@ -1,8 +1,10 @@
 import Foundation
+import FoundationNetworking
 import Messaging
 import SocketTestSupport
 import Synchronization
 import TandemClient
+import TandemURLSession
 import XCTest
 
 /// A server that answers its n-th request as the script says, and remembers what it was asked.
@@ -121,6 +123,8 @@ class TandemClientTestCase: XCTestCase {
     private var nodes: [ScriptedNode] = []
     private var clients: [TandemClient] = []
 
+    var usesURLSession: Bool { getenv("US") != nil }
+
     override func tearDown() {
         for client in clients { client.close() }
         for node in nodes { node.stop() }
@@ -142,7 +146,10 @@ class TandemClientTestCase: XCTestCase {
         configuration.timeout = .seconds(10)
         configuration.pollInterval = .milliseconds(1)
         configure(&configuration)
-        let client = TandemClient(urls: urls, configuration: configuration)
+        let client =
+            usesURLSession
+            ? TandemClient(urls: urls, configuration: configuration, session: .ephemeral)
+            : TandemClient(urls: urls, configuration: configuration)
         clients.append(client)
         return client
     }

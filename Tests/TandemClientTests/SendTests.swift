@@ -3,7 +3,7 @@ import TandemClient
 import XCTest
 
 /// `send`: never twice, and honest about what is not known.
-final class SendTests: TandemClientTestCase {
+class SendTests: TandemClientTestCase {
     func testSendsOneMessageAndReturnsItAsKept() async throws {
         let node = try node { _, _ in .created(.example(id: 7)) }
         let message = try await client(node.url).send(from: "alice", to: "bob", content: "hello")

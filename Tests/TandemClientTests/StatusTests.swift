@@ -2,7 +2,7 @@ import SocketTestSupport
 import TandemClient
 import XCTest
 
-final class StatusTests: TandemClientTestCase {
+class StatusTests: TandemClientTestCase {
     private static let full = """
         {"node":{"id":"a","url":"http://127.0.0.1:12345","kind":"voter","version":"1.0.0","uptimeSeconds":17},\
         "cluster":{"id":"c0ffee","epoch":0},"role":"primary","state":"leader","term":3,\

@@ -38,10 +38,34 @@ final class BoundaryTests: XCTestCase {
         }
     }
 
-    func testOnlyTestingHelpersImportAllOfFoundation() throws {
-        for file in try SourceTree.swiftSources() where file.target != "TandemTesting" {
-            XCTAssertEqual(code(in: file, matches: /\bimport\s+Foundation\s*$/), [], "\(file.path) imports Foundation")
+    func testTheServerDoesNotImportAllOfFoundation() throws {
+        let exempt = ["TandemTesting", "TandemURLSession", "URLSessionTransport"]
+        for file in try SourceTree.swiftSources() where !exempt.contains(file.target) {
+            let modules = imports(of: file, onLinux: true)
+            XCTAssertEqual(modules.intersection(exempt + ["Foundation", "FoundationNetworking"]), [], file.path)
         }
+    }
+
+    func testTheClientImportsOnlyPortableModulesOnApplePlatforms() throws {
+        let targets = [
+            "Coding", "HTTPTransport", "Messaging", "TandemAPI", "TandemClient", "TandemURLSession",
+            "URLSessionTransport",
+        ]
+        let allowed = targets + ["Darwin", "Foundation", "HTTPTypes", "Synchronization"]
+        for file in try SourceTree.swiftSources() where targets.contains(file.target) {
+            XCTAssertEqual(imports(of: file, onLinux: false).subtracting(allowed), [], file.path)
+        }
+    }
+
+    /// By convention, conditional imports have Linux in the `#if` branch and Apple platforms in the `#else` branch.
+    private func imports(of file: SourceTree.File, onLinux: Bool) -> Set<String> {
+        var modules: Set<String> = []
+        var isActive = true
+        for line in file.code.lines where line.hasPrefix("#") || line.contains("import ") {
+            if line.hasPrefix("#") { isActive = line.hasPrefix("#endif") || line.hasPrefix("#if") == onLinux }
+            if isActive, let match = line.firstMatch(of: /\bimport\s+(\w+)/) { modules.insert(String(match.1)) }
+        }
+        return modules
     }
 
     func testUnmanagedReferencesStayBehindTheWallsToC() throws {

@@ -1,4 +1,4 @@
-import HTTPClient
+import HTTPTransport
 import HTTPTypes
 
 /// One call of the API, independent of the node that will get it.

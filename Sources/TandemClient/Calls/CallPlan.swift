@@ -1,4 +1,4 @@
-import HTTPClient
+import HTTPTransport
 import HTTPTypes
 
 /// Decides what follows each attempt at a call: whether it is over, or where and when it is tried next. Pure.

@@ -1,6 +1,11 @@
-import FoundationEssentials
-import HTTPClient
+import HTTPTransport
 import HTTPTypes
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
 
 extension TandemClient {
     static func encode(_ value: some Encodable) throws(TandemError) -> [UInt8] {

@@ -1,6 +1,11 @@
-import FoundationEssentials
-import HTTPClient
+import HTTPTransport
 import HTTPTypes
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
 
 extension TandemError {
     /// The error for an answer that is not a success.

@@ -1,5 +1,10 @@
-import FoundationEssentials
 import Messaging
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
 
 /// Estimates the cluster's time. It starts from the local clock, which may be wrong, and learns from the cluster.
 struct ClusterTimeEstimate {

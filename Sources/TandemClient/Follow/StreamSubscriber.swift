@@ -1,6 +1,11 @@
-import FoundationEssentials
-import HTTPClient
+import HTTPTransport
 import Messaging
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
 
 /// Delivers messages in order from a node's stream, and reconnects to another node after a failure.
 actor StreamSubscriber {

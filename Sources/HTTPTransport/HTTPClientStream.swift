@@ -5,9 +5,9 @@ import Synchronization
 /// If nobody holds the stream any more, the request is given up.
 package final class HTTPClientStream: Sendable {
     private let buffer: StreamBuffer
-    private let call: HTTPClientCall
+    private let call: any StreamSource
 
-    init(_ buffer: StreamBuffer, of call: HTTPClientCall) {
+    package init(_ buffer: StreamBuffer, of call: any StreamSource) {
         self.buffer = buffer
         self.call = call
     }
@@ -29,8 +29,15 @@ package final class HTTPClientStream: Sendable {
     }
 }
 
+/// The transfer that fills a stream's buffer.
+package protocol StreamSource: Sendable {
+    func cancel()
+    /// Called when a full buffer has room again.
+    func resume()
+}
+
 /// Holds the bytes of a stream between the client's thread and the task that reads them.
-final class StreamBuffer: Sendable {
+package final class StreamBuffer: Sendable {
     private struct State {
         var bytes: [UInt8] = []
         var isOver = false
@@ -44,8 +51,10 @@ final class StreamBuffer: Sendable {
 
     private let state = Mutex(State())
 
+    package init() {}
+
     /// Adds a piece. Returns false if the reader must first take what is there: then the piece comes again.
-    func take(_ piece: some Collection<UInt8>) -> Bool {
+    package func take(_ piece: some Collection<UInt8>) -> Bool {
         let (reader, isTaken) = state.withLock { state -> (CheckedContinuation<[UInt8]?, Never>?, Bool) in
             if let reader = state.reader {
                 state.reader = nil
@@ -59,7 +68,7 @@ final class StreamBuffer: Sendable {
         return isTaken
     }
 
-    var isFull: Bool { state.withLock { $0.isFull } }
+    package var isFull: Bool { state.withLock { $0.isFull } }
 
     /// Returns whether the transfer waits for room and can go on, because the reader has taken everything.
     func makeRoom() -> Bool {
@@ -69,13 +78,15 @@ final class StreamBuffer: Sendable {
         }
     }
 
-    func end() {
+    /// - Parameter rest: the last bytes, which are accepted even if the buffer is full.
+    package func end(after rest: [UInt8] = []) {
         let reader = state.withLock { state in
             state.isOver = true
+            state.bytes += rest
             defer { state.reader = nil }
             return state.reader
         }
-        reader?.resume(returning: nil)
+        reader?.resume(returning: take())
     }
 
     func next() async -> [UInt8]? {

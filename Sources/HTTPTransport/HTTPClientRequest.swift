@@ -76,7 +76,7 @@ package struct HTTPClientRequest: Sendable {
     }
 
     /// Scheme, host and port of `url`: what requests must share to share a connection. Nil if `url` is not absolute.
-    var origin: Substring? {
+    package var origin: Substring? {
         var url = url
         let length = url.withUTF8 { bytes -> Int? in
             let slash = UInt8(ascii: "/")

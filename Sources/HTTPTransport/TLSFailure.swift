@@ -11,7 +11,7 @@ package enum TLSFailure: Hashable, Sendable {
     case notTLS
 
     /// The cause and the remedy.
-    func explanation(usesSecret: Bool) -> String {
+    package func explanation(usesSecret: Bool) -> String {
         switch self {
         case .untrusted where usesSecret, .rejected where usesSecret:
             "the server has a different secret: copy the cluster's current secret file to both machines"

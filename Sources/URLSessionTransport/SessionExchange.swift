@@ -1,0 +1,141 @@
+import Foundation
+import HTTPTransport
+import HTTPTypes
+import Synchronization
+
+#if canImport(FoundationNetworking)
+    import FoundationNetworking
+#endif
+
+/// One request and its response or stream.
+final class SessionExchange: StreamSource {
+    private struct State {
+        /// Nil after the exchange has ended.
+        var task: URLSessionTask?
+        var watchdog: Task<Void, Never>?
+        var lastProgress = ContinuousClock.now
+        /// The response so far. For a stream, only what its buffer had no room for.
+        var body: [UInt8] = []
+        var isStream = false
+        var sentBytes: Int64 = 0
+        var wasResent = false
+    }
+
+    let request: HTTPClientRequest
+    let trust: ServerTrust
+    private let onEnd: @Sendable (URLSessionTask) -> Void
+    private let started = ContinuousClock.now
+    private let state = Mutex(State())
+    private let buffer = StreamBuffer()
+    /// Only the first element counts.
+    private let outcome = AsyncStream<Result<HTTPClientResponse, HTTPClientError>>.makeStream()
+
+    init(_ request: HTTPClientRequest, trust: ServerTrust, onEnd: @escaping @Sendable (URLSessionTask) -> Void) {
+        self.request = request
+        self.trust = trust
+        self.onEnd = onEnd
+    }
+
+    func start(_ task: URLSessionTask) {
+        state.withLock { state in
+            state.task = task
+            task.resume()
+            state.watchdog = Task { await self.enforceDeadline() }
+        }
+    }
+
+    func response() async throws(HTTPClientError) -> HTTPClientResponse {
+        for await result in outcome.stream {
+            var response = try result.get()
+            if state.withLock({ $0.isStream }) { response.stream = HTTPClientStream(buffer, of: self) }
+            return response
+        }
+        cancel()
+        throw request.interrupted(.cancelled, "the task was cancelled")
+    }
+
+    func cancel() { abort(.cancelled, "the task was cancelled") }
+
+    /// Nothing to do: a full buffer ends the stream instead of pausing it.
+    func resume() {}
+
+    func abort(_ code: HTTPClientError.Code, _ reason: String) { end(request.interrupted(code, reason))?.cancel() }
+
+    private var deadline: ContinuousClock.Instant {
+        state.withLock { state in
+            if state.isStream, let streaming = request.streaming { return state.lastProgress + streaming.silenceMax }
+            return min(started + request.timeout, state.lastProgress + (request.stallTimeout ?? request.timeout))
+        }
+    }
+
+    private func enforceDeadline() async {
+        while deadline > .now {
+            guard (try? await Task.sleep(until: deadline)) != nil else { return }
+        }
+        abort(.timedOut, "timed out waiting for a response")
+    }
+
+    /// Returns the task, unless the exchange had already ended.
+    @discardableResult
+    func end(_ error: HTTPClientError?) -> URLSessionTask? {
+        let last = state.withLock { state in
+            defer { (state.task, state.watchdog, state.body) = (nil, nil, []) }
+            return state
+        }
+        guard let task = last.task else { return nil }
+        last.watchdog?.cancel()
+        buffer.end(after: last.isStream ? last.body : [])
+        onEnd(task)
+        if error == nil, var response = Self.head(of: task) {
+            response.body = last.body
+            response.wasResent = last.wasResent || last.sentBytes > request.body.count
+            outcome.continuation.yield(.success(response))
+        } else {
+            var error = error ?? request.interrupted(.connectionLost, "the response is not HTTP")
+            // URLSession reconnects silently, so even a refused connection can follow a complete request.
+            if last.sentBytes > 0 || last.wasResent { error.mayHaveBeenReceived = true }
+            outcome.continuation.yield(.failure(error))
+        }
+        return task
+    }
+
+    private static func head(of task: URLSessionTask) -> HTTPClientResponse? {
+        guard let response = task.response as? HTTPURLResponse, 0...999 ~= response.statusCode else { return nil }
+        var headers = HTTPFields()
+        for case (let name as String, let value as String) in response.allHeaderFields {
+            if let name = HTTPField.Name(name) { headers[name] = value }
+        }
+        return HTTPClientResponse(status: .init(code: response.statusCode), headers: headers)
+    }
+
+    func didReceive(_ data: Data, of dataTask: URLSessionTask) {
+        let (size, endsStream) = state.withLock { state in
+            guard state.task != nil else { return (0, false) }
+            state.lastProgress = .now
+            if !state.isStream, let type = request.streaming?.mediaType, let head = Self.head(of: dataTask),
+                head.status.kind == .successful, head.headers[.contentType]?.hasPrefix(type) == true
+            {
+                state.isStream = true
+                outcome.continuation.yield(.success(head))
+            }
+            if state.isStream, state.body.isEmpty, buffer.take(data) { return (0, false) }
+            state.body += data
+            // Suspending a task restarts its request on Linux. So a slow reader's stream ends instead, and the reader
+            // reconnects. Ending only after a complete event ensures progress with events larger than the buffer.
+            return (state.body.count, state.isStream && data.range(of: Data("\n\n".utf8)) != nil)
+        }
+        if endsStream { return cancel() }
+        if size > request.responseBytesMax {
+            abort(.responseTooLarge, "the response exceeds the limit of \(request.responseBytesMax) bytes")
+        }
+    }
+
+    func didSend(bytes: Int64) {
+        state.withLock { state in
+            state.sentBytes += bytes
+            state.lastProgress = .now
+        }
+    }
+
+    func didResend() { state.withLock { $0.wasResent = true } }
+}

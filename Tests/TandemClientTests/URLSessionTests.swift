@@ -1,0 +1,74 @@
+import Foundation
+import SocketTestSupport
+import TandemClient
+import XCTest
+
+// These classes run the inherited tests with the other transport.
+final class URLSessionAdministrationTests: AdministrationTests { override var usesURLSession: Bool { true } }
+final class URLSessionCredentialTests: CredentialTests { override var usesURLSession: Bool { true } }
+final class URLSessionFollowTests: FollowTests { override var usesURLSession: Bool { true } }
+final class URLSessionFollowTimeTests: FollowTimeTests { override var usesURLSession: Bool { true } }
+final class URLSessionReceiveTests: ReceiveTests { override var usesURLSession: Bool { true } }
+final class URLSessionRedirectionTests: RedirectionTests { override var usesURLSession: Bool { true } }
+final class URLSessionSendTests: SendTests { override var usesURLSession: Bool { true } }
+final class URLSessionStatusTests: StatusTests { override var usesURLSession: Bool { true } }
+
+final class URLSessionTests: TandemClientTestCase {
+    override var usesURLSession: Bool { true }
+
+    func testUnsupportedTLSSettingsAreRejectedBeforeConnecting() async throws {
+        let node = try node { _, _ in .hangUp }
+        let file = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString)
+        try Data("-----BEGIN CERTIFICATE-----\r\nAAAA\r\n-----END CERTIFICATE-----\r\n".utf8).write(to: file)
+        addTeardownBlock { try FileManager.default.removeItem(at: file) }
+        for (client, words) in [
+            (client(node.url) { $0.authoritiesFile = file.path }, "trust store"),
+            (client(node.url) { $0.authoritiesFile = "/dev/null" }, "readable PEM"),
+            (client(node.url) { $0.certificateFile = file.path }, "with a token"),
+        ] {
+            let error = try await failure(of: client.version)
+            XCTAssertEqual(error.code, .rejected)
+            XCTAssertTrue(error.message.contains(words), error.message)
+        }
+        XCTAssertEqual(node.lines, [])
+    }
+
+    func testAChallengeKeepsItsProblemDetails() async throws {
+        for scheme in ["Basic", "Bearer"] {
+            let node = try node { _, _ in
+                .problem(401, "token-missing", headers: ["WWW-Authenticate: \(scheme) realm=\"tandem\""])
+            }
+            let error = try await failure(of: client(node.url).version)
+            XCTAssertEqual(error.problem?.name, "token-missing")
+        }
+    }
+
+    func testEventsLargerThanTheBufferArriveOnceAndInOrder() async throws {
+        let content = String(repeating: "x", count: 1_200_000)
+        let node = try node { _, request in
+            let after = request.field("Last-Event-ID").flatMap { UInt64($0) } ?? 0
+            let messages = (after + 1..<4).map { Message.example(id: $0, content: content) }
+            return .events(messages.map { "id: \($0.id)\nevent: message\ndata: \($0.json)\n\n" }.joined())
+        }
+        var ids: [UInt64] = []
+        for try await message in client(node.url).follow().prefix(3) where message.content == content {
+            ids.append(message.id)
+        }
+        XCTAssertEqual(ids, [1, 2, 3])
+    }
+
+    func testCancellingAndClosingCanRaceWithResponses() async throws {
+        let node = try node { _, _ in .json(#"{"version":"1"}"#) }
+        for _ in 1...20 {
+            let client = client(node.url)
+            let calls = (1...10).map { _ in Task { try await client.version() } }
+            _ = try await calls[0].value
+            for call in calls.prefix(5) { call.cancel() }
+            client.close()
+            for call in calls {
+                guard case .failure(let error) = await call.result else { continue }
+                XCTAssertTrue([.cancelled, .closed].contains((error as? TandemError)?.code), "\(error)")
+            }
+        }
+    }
+}
