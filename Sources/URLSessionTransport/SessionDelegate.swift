@@ -31,6 +31,15 @@ final class SessionDelegate: NSObject, URLSessionDataDelegate {
         if let exchange = self[task] { exchange.end(error.map(exchange.request.translate)) }
     }
 
+    /// Declines to resend a body. Without a response, FoundationNetworking blocks the session for seven seconds.
+    func urlSession(
+        _ session: URLSession,
+        task: URLSessionTask,
+        needNewBodyStream completionHandler: @escaping @Sendable (InputStream?) -> Void
+    ) {
+        completionHandler(nil)
+    }
+
     /// `TandemClient` decides where a token may go, so it follows redirects itself.
     func urlSession(
         _ session: URLSession,

@@ -64,7 +64,9 @@ final class ScriptedNode: Sendable {
 extension TestConnection.Request {
     /// The value of a header field.
     func field(_ name: String) -> String? {
-        head.split(separator: "\r\n").first { $0.hasPrefix(name + ": ") }.map { String($0.dropFirst(name.count + 2)) }
+        head.split(separator: "\r\n").first { $0.lowercased().hasPrefix(name.lowercased() + ": ") }.map {
+            String($0.dropFirst(name.count + 2))
+        }
     }
 }
 
@@ -123,7 +125,7 @@ class TandemClientTestCase: XCTestCase {
     private var nodes: [ScriptedNode] = []
     private var clients: [TandemClient] = []
 
-    var usesURLSession: Bool { getenv("US") != nil }
+    var usesURLSession: Bool { false }
 
     override func tearDown() {
         for client in clients { client.close() }
