@@ -138,12 +138,13 @@ let package = Package(
             swiftSettings: rules
         ),
         .systemLibrary(name: "CAllocator"),
+        .target(name: "CProcess"),
         .executableTarget(
             name: "tandem",
             dependencies: [
-                "CAllocator", "Coding", "Gateway", "HTTPClient", "HTTPServer", "MessageIndex", "Messaging", "Node",
-                "Raft", "SQS", "Security", "Storage", "TandemAPI", "TandemClient", "Threads", argumentParser, httpTypes,
-                logging,
+                "CAllocator", "CProcess", "Coding", "Gateway", "HTTPClient", "HTTPServer", "MessageIndex", "Messaging",
+                "Node", "Raft", "SQS", "Security", "Storage", "TandemAPI", "TandemClient", "Threads", argumentParser,
+                httpTypes, logging,
             ],
             swiftSettings: rules
         ),
@@ -185,6 +186,12 @@ let package = Package(
             dependencies: ["TandemClient"],
             path: "deploy/examples",
             exclude: ["messages.html", "messages.py", "messages.sh"],
+            swiftSettings: rules
+        ),
+        .executableTarget(
+            name: "queue-worker",
+            dependencies: ["TandemClient"],
+            path: "Tests/Support/QueueWorker",
             swiftSettings: rules
         ),
         .executableTarget(
@@ -267,7 +274,7 @@ let package = Package(
             name: "ChaosTests",
             dependencies: [
                 "HTTPClient", "ProcessTestSupport", "Raft", "Storage", "TandemClient", "TandemTesting",
-                "messages-example", httpTypes,
+                "messages-example", "queue-worker", httpTypes,
             ],
             path: "Tests/System/Chaos",
             swiftSettings: rules

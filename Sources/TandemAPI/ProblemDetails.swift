@@ -42,6 +42,8 @@ public struct ProblemDetails: Hashable, Codable, Sendable {
     public let firstId: UInt64?
     /// The primary, if the request must be sent there.
     public let primary: Node?
+    /// The leases that are no longer valid.
+    public let leases: [String]?
 
     /// The last part of `type`, such as `no-primary`.
     public var name: String { type.split(separator: "/").last.map(String.init) ?? type }
@@ -64,7 +66,8 @@ extension ProblemDetails {
             parameter: nil,
             scope: nil,
             firstId: firstKept,
-            primary: nil
+            primary: nil,
+            leases: nil
         )
     }
 }

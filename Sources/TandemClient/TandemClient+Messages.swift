@@ -78,7 +78,7 @@ extension TandemClient {
 
     /// Returns the message with this id, or nil if it does not exist.
     ///
-    /// - Throws: `.rejected` with status 410 if retention has deleted the message.
+    /// - Throws: `.rejected` with status 410 if the message was deleted.
     public func message(
         id: UInt64,
         consistency: ReadConsistency = .linearizable
@@ -90,6 +90,15 @@ extension TandemClient {
         } catch  where error.problem?.name == "no-such-message" {
             return nil
         }
+    }
+
+    /// Hides a message from all readers and consumers. Its bytes stay on disk until retention removes them.
+    ///
+    /// - Throws: `.rejected` with status 404 if the message never existed.
+    public func deleteMessage(id: UInt64) async throws(TandemError) {
+        var call = Call(.delete, "/messages/\(id)", isWrite: true)
+        call.isIdempotent = true
+        _ = try await perform(call)
     }
 }
 
@@ -107,6 +116,8 @@ public struct OutgoingMessage: Hashable, Codable, Sendable {
     public var contentType: String?
     /// Metadata such as a trace id: at most 32 entries and 8 KiB.
     public var attributes: [String: String]?
+    /// Set only on the way to `schedule`, because it changes the response.
+    package var deliver: Expiry?
 
     package var contentBytes: Int {
         (attributes ?? [:]).reduce(content.utf8.count) { $0 + $1.key.utf8.count + $1.value.utf8.count }
@@ -128,7 +139,7 @@ public struct OutgoingMessage: Hashable, Codable, Sendable {
 
 extension Call {
     /// Uses the caller's key, or draws one.
-    fileprivate mutating func useKey(_ key: String?) {
+    mutating func useKey(_ key: String?) {
         isKeyOptional = key == nil
         idempotencyKey =
             key ?? (0..<2).map { _ in String(UInt64.random(in: .min ... .max), radix: 16) }.joined(separator: "-")

@@ -68,12 +68,12 @@ public final class TandemClient: Sendable {
 
     /// Tries a call at one node after the other until it is answered, refused for good, or out of time.
     func perform(_ call: Call) async throws(TandemError) -> HTTPClientResponse {
-        let deadline = ContinuousClock.now + configuration.timeout
+        let deadline = ContinuousClock.now + configuration.timeout + call.wait
         var call = call
         if call.isKeyOptional, !nodes.knowsKeys { call.idempotencyKey = nil }
         var plan = CallPlan(call, nodes: call.isAboutNode ? nodes.listedInOrder : nodes.inOrder)
         var url = plan.firstURL
-        onProgress?(.began(node: Nodes.base(of: url)))
+        if call.wait == .zero { onProgress?(.began(node: Nodes.base(of: url))) }
         while true {
             let step: CallPlan.Step
             do throws(TandemError) {
@@ -148,7 +148,7 @@ public final class TandemClient: Sendable {
         before deadline: ContinuousClock.Instant,
         isOfCluster: Bool
     ) async -> Result<HTTPClientResponse, HTTPClientError> {
-        let left = max(.zero, ContinuousClock.now.duration(to: deadline))
+        let left = max(.zero, ContinuousClock.now.duration(to: deadline)) + call.wait
         var headers = call.headers(token: token)
         if isOfCluster { headers[Nodes.clusterField] = nodes.cluster }
         let request = HTTPClientRequest(
@@ -158,7 +158,7 @@ public final class TandemClient: Sendable {
             body: call.body,
             timeout: left,
             connectTimeout: min(left, configuration.connectTimeout),
-            stallTimeout: min(left, configuration.attemptTimeout),
+            stallTimeout: min(left, configuration.attemptTimeout + call.wait),
             responseBytesMax: configuration.responseBytesMax,
             isRepeatable: call.isRepeatable,
             streaming: call.isFollowed ? StreamSubscriber.streaming : call.isDownload ? Self.download : nil

@@ -19,7 +19,8 @@ struct Tandem: AsyncParsableCommand {
             """,
         version: TandemVersion.text,
         subcommands: [
-            Serve.self, Send.self, Receive.self, Status.self, Member.self, Transfer.self, Promote.self, Backup.self,
+            Serve.self, Send.self, Receive.self, Work.self, ConsumerCommand.self, Delete.self,
+            Status.self, Member.self, Transfer.self, Promote.self, Backup.self,
             Restore.self, Salvage.self,
             Retention.self, SecretCommand.self, TokenCommand.self, Bench.self, Version.self,
         ]
@@ -76,7 +77,8 @@ struct Tandem: AsyncParsableCommand {
         }
         try requireSubcommand(in: arguments, words: words)
         let description = try CommandDescription(of: command)
-        let excluded = command == TokenCommand.Revoke.self ? TokenCommand.Revoke.commandLineOnly : []
+        var excluded = Set(command == TokenCommand.Revoke.self ? TokenCommand.Revoke.commandLineOnly : [])
+        if command == ConsumerCommand.Set.self { excluded = ConsumerCommand.Set.commandLineOnly(in: arguments) }
         do {
             return try EnvironmentArguments(
                 try TextArguments(arguments, words: words, command: description).arguments,

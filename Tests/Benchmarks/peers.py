@@ -23,6 +23,8 @@ class Peers:
             "256 clients, etcd": (lambda: self.tandem(256), lambda: self.etcd(256)),
             "64 clients, NATS": (lambda: self.tandem(64), lambda: self.nats(64)),
             "256 clients, NATS": (lambda: self.tandem(256), lambda: self.nats(256)),
+            "lease and ack 1, NATS": (lambda: self.queue(Tandem(), 1), lambda: self.queue(Nats(), 1)),
+            "lease and ack 100, NATS": (lambda: self.queue(Tandem(), 100), lambda: self.queue(Nats(), 100)),
             "pair, 256 clients, Redis": (lambda: self.tandem(256, voters=2), self.redis),
             "batches of 100, NATS": (lambda: self.tandem(4, batch=100), lambda: self.nats(0)),
             "64 clients, floor": (lambda: self.tandem(64), lambda: self.floor(64)),
@@ -45,6 +47,13 @@ class Peers:
     def nats(self, clients):
         with Nats() as cluster:
             return self.programs.run("nats", cluster.url, clients, self.seconds)
+
+    def queue(self, cluster: Tandem | Nats, batch: int) -> loads.Speed:
+        """Drains a backlog with 16 workers. Its size makes the run take very roughly the requested time."""
+        jobs = self.seconds * (4_000 if batch == 1 else 40_000)
+        with cluster:
+            protocol = "nats" if isinstance(cluster, Nats) else "tandem"
+            return self.programs.run("queue", protocol, cluster.url.rsplit(":", 1)[1], 16, batch, jobs)
 
     def redis(self):
         with Redis() as pair:

@@ -21,6 +21,10 @@ struct Call: Hashable, Sendable {
     var lastEvent: String?
     /// Whether it is about the very node that answers.
     var isAboutNode = false
+    /// Whether a write without a key has the same effect if it is carried out twice.
+    var isIdempotent = false
+    /// How long the node may hold the request as a long poll, in addition to the timeouts.
+    var wait = Duration.zero
     private var hasQuery = false
 
     init(_ method: HTTPRequest.Method, _ path: String, isWrite: Bool) {
@@ -30,7 +34,7 @@ struct Call: Hashable, Sendable {
     }
 
     /// Whether it may be sent again even if it may have been carried out.
-    var isRepeatable: Bool { !isWrite || idempotencyKey != nil }
+    var isRepeatable: Bool { !isWrite || isIdempotent || idempotencyKey != nil }
 
     /// Adds a query parameter, unless there is no value.
     mutating func query(_ name: String, _ value: (some CustomStringConvertible)?) {
@@ -42,6 +46,13 @@ struct Call: Hashable, Sendable {
     /// Adds what the read may miss. The server's default is left out.
     mutating func query(_ consistency: ReadConsistency) {
         if consistency != .linearizable { query("consistency", consistency.rawValue) }
+    }
+
+    /// Makes the call a long poll. Nodes accept only whole seconds.
+    mutating func query(wait duration: Duration) {
+        guard duration > .zero else { return }
+        wait = .seconds((min(duration, .seconds(60)) / .seconds(1)).rounded(.up))
+        query("wait", "\(wait.components.seconds)s")
     }
 
     func headers(token: String?) -> HTTPFields {

@@ -11,6 +11,7 @@ struct Receive: AsyncParsableCommand {
               tandem receive --to bob --since 10m
               tandem receive --to bob --after 1042 --follow
               tandem receive --after latest --follow
+              tandem receive --consumer bob
 
             Each line shows the id, timestamp, sender, recipient and content. Control characters are escaped, for \
             example as \\n or \\u{1b}. Use --json for the exact content.
@@ -24,6 +25,9 @@ struct Receive: AsyncParsableCommand {
 
     @Option(help: ArgumentHelp("Only messages from this sender.", valueName: "name"))
     var from: String?
+
+    @Option(help: ArgumentHelp("Print this consumer's unread messages, and acknowledge them.", valueName: "name"))
+    var consumer: String?
 
     @Option(
         help: ArgumentHelp(
@@ -57,6 +61,11 @@ struct Receive: AsyncParsableCommand {
     var json = false
 
     func validate() throws {
+        if consumer != nil, to != nil || from != nil || after != .id(0) || since != nil || last != nil {
+            throw ValidationError(
+                "A consumer has its own filter and position. Omit --to, --from, --after, --since and --last."
+            )
+        }
         if let limit, limit < 1 { throw ValidationError("--limit must be at least 1.") }
         if let last, last < 1 { throw ValidationError("--last must be at least 1.") }
         if last != nil, limit != nil { throw ValidationError("--last can't be combined with --limit.") }
@@ -83,11 +92,20 @@ struct Receive: AsyncParsableCommand {
         }
 
         var id: UInt64 { if case .id(let id) = self { id } else { 0 } }
+        var position: TandemConsumer.Position { self == .latest ? .latest : .after(id) }
     }
 
     func run() async throws {
+        let readerWatch = Task { [follow] in
+            guard follow else { return }
+            while !StandardOutput.isAbandoned { try await Task.sleep(for: .milliseconds(100)) }
+            StandardOutput.endAbandoned()
+        }
+        defer { readerWatch.cancel() }
         try await cluster.withClient { client in
-            if follow {
+            if let consumer {
+                try await printMailbox(client.consumer(consumer))
+            } else if follow {
                 try await followMessages(with: client)
             } else if last != nil {
                 _ = try await printFirst(with: client)
@@ -98,11 +116,6 @@ struct Receive: AsyncParsableCommand {
     }
 
     private func followMessages(with client: TandemClient) async throws {
-        let readerWatch = Task {
-            while !StandardOutput.isAbandoned { try await Task.sleep(for: .milliseconds(100)) }
-            StandardOutput.endAbandoned()
-        }
-        defer { readerWatch.cancel() }
         var left = limit ?? .max
         var place: UInt64?
         while left > 0 {
@@ -195,17 +208,20 @@ struct Receive: AsyncParsableCommand {
         }
     }
 
-    private func printLines(_ messages: [Message]) throws {
+    func printLines(_ messages: [Message]) throws {
         let messages = messages.filter { since?.excludes($0) != true }
         if !messages.isEmpty { try StandardOutput.print(try messages.map(text).joined(separator: "\n")) }
     }
 
     private func text(of message: Message) throws -> String {
-        if json { return try JSONLine.text(of: message) }
+        json ? try JSONLine.text(of: message) : Self.line(for: message)
+    }
+
+    static func line(for message: Message) -> String {
         let parties = "\(PlainText.line(message.sender)) → \(PlainText.line(message.recipient))"
         return "\(message.id)  \(message.timestamp)  \(parties): \(PlainText.line(message.content))"
     }
 
     /// The most messages that a node sends at once by default.
-    private static let pageSize = 1000
+    static let pageSize = 1000
 }

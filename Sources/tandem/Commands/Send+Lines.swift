@@ -27,7 +27,7 @@ extension Send {
             for (line, result) in items {
                 let message: OutgoingMessage
                 do throws(CommandFailure) {
-                    message = try result.get()
+                    message = applyingOptions(to: try result.get())
                 } catch {
                     try await send(&batch, with: client, &tally, &progress, &expired, interrupted)
                     try tally.failed(error, line)
@@ -60,7 +60,7 @@ extension Send {
         while let first = batch.next.first {
             let part = Array(batch.next)
             interrupted.sends(through: part[part.count - 1].line)
-            let stored: [Message]
+            let stored: [Receipt]
             do throws(TandemError) {
                 stored = try await send(part.map(\.message), with: client)
             } catch {

@@ -42,10 +42,25 @@ struct Send: AsyncParsableCommand {
     )
     var expires: Expiry?
 
+    @Option(
+        help: ArgumentHelp("Deliver later: a delay such as 10m, or a time (UTC by default).", valueName: "time"),
+        transform: MessageFields.delivery
+    )
+    var deliver: Expiry?
+
+    @Option(help: ArgumentHelp("Add an attribute; repeatable.", valueName: "name=value"))
+    var attribute: [String] = []
+
+    @Flag(help: "Send the text, or each line, as a JSON value.")
+    var contentJson = false
+
+    /// `attribute`, parsed by `validate`.
+    private var attributes: [String: String] = [:]
+
     @Flag(
         help: """
             Read JSON from standard input: one object per line, indented objects, or an array. Their fields override \
-            --from, --to and --expires. Print each message as JSON.
+            the options. Print each message as JSON.
             """
     )
     var json = false
@@ -56,7 +71,18 @@ struct Send: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("The message content. If omitted, read from standard input.", valueName: "text"))
     var content: String?
 
-    func validate() throws {
+    /// A stored or scheduled message.
+    typealias Receipt = (id: UInt64, value: any Encodable)
+
+    mutating func validate() throws {
+        do throws(MessageFields.Invalid) {
+            attributes = try MessageFields.attributes(pairs: attribute)
+        } catch {
+            throw ValidationError("--attribute: \(PlainText.line(error.description))")
+        }
+        if contentJson, json, content == nil {
+            throw ValidationError("With --json, each object's content can already be JSON. Omit --content-json.")
+        }
         if json, let content, content.hasPrefix("{"), from == nil || to == nil {
             throw ValidationError("--json reads objects from standard input, not from the command line.")
         }
@@ -69,8 +95,10 @@ struct Send: AsyncParsableCommand {
     func run() async throws {
         try await cluster.withClient { client in
             if let content, let from, let to {
-                let message = OutgoingMessage(sender: from, recipient: to, content: content, expires: expires)
-                let stored: [Message]
+                let message = applyingOptions(
+                    to: .init(sender: from, recipient: to, content: content, expires: expires)
+                )
+                let stored: [Receipt]
                 do throws(TandemError) {
                     stored = try await send([message], with: client)
                 } catch {
@@ -83,21 +111,35 @@ struct Send: AsyncParsableCommand {
         }
     }
 
+    /// The message's own fields take precedence.
+    func applyingOptions(to message: OutgoingMessage) -> OutgoingMessage {
+        var message = message
+        message.deliver = message.deliver ?? deliver
+        if contentJson { message.contentType = MessageFields.jsonType }
+        if !attributes.isEmpty { message.attributes = attributes.merging(message.attributes ?? [:]) { $1 } }
+        return message
+    }
+
     /// A single message is sent in the form that every release accepts.
-    func send(_ messages: [OutgoingMessage], with client: TandemClient) async throws(TandemError) -> [Message] {
-        guard messages.count == 1 else { return try await client.send(messages, copies: copies) }
-        return [try await client.send(messages[0], copies: copies)]
+    func send(_ messages: [OutgoingMessage], with client: TandemClient) async throws(TandemError) -> [Receipt] {
+        if let deliver = messages[0].deliver {
+            return try await client.schedule(messages, deliver: deliver, copies: copies).map { ($0.id, $0) }
+        }
+        guard messages.count == 1 else { return try await client.send(messages, copies: copies).map { ($0.id, $0) } }
+        return [try await client.send(messages[0], copies: copies)].map { ($0.id, $0) }
     }
 
     func failure(_ error: TandemError, sending message: OutgoingMessage, count: Int = 1) -> CommandFailure {
         let look = "tandem receive --last \(max(10, count)) --to \(PlainText.shellWord(message.recipient))"
-        return CommandFailure(error, look: look)
+        return CommandFailure(error, look: message.deliver == nil ? look : "GET /scheduled and \(look)")
     }
 
     /// Prints the ids, or the whole messages.
-    func printIDs(of messages: [Message]) throws {
+    func printIDs(of messages: [Receipt]) throws {
         do {
-            let lines = try messages.map { json ? try JSONLine.text(of: $0) : "\($0.id)" }
+            let lines = try messages.map { (id: UInt64, value: any Encodable) in
+                json ? try JSONLine.text(of: value) : "\(id)"
+            }
             try StandardOutput.print(lines.joined(separator: "\n"))
         } catch var failure as CommandFailure {
             failure.status = .uncertain

@@ -73,7 +73,7 @@ struct TextArguments {
 
     /// Options that say who or what is meant. Of two, the parser would silently take the last; of others, such as
     /// `--timeout`, that is what scripts rely on.
-    private static let addressing: Set<String> = ["from", "issuer", "to", "url"]
+    private static let addressing: Set<String> = ["consumer", "from", "issuer", "to", "url"]
 
     /// The options that every command has.
     private static let common: Set<String> = [

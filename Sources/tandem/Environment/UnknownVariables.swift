@@ -22,7 +22,7 @@ enum UnknownVariables {
     ///   - options: of all subcommands, without their dashes.
     /// - Returns: each stray variable, and the one that was probably meant.
     static func find(in names: some Sequence<String>, options: Set<String>) -> [(name: String, meant: String?)] {
-        let known = options.map(EnvironmentArguments.variable)
+        let known = options.map(EnvironmentArguments.variable) + JobProcess.variables
         return names.filter { $0.hasPrefix("TANDEM_") && !known.contains($0) && !isOfKubernetes($0) }.sorted().map {
             name in
             let distances = known.map { (name: $0, distance: $0.difference(from: name).count) }

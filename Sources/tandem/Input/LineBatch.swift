@@ -23,7 +23,10 @@ struct LineBatch {
     var isEmpty: Bool { items.isEmpty }
 
     func hasSpace(for message: OutgoingMessage) -> Bool {
-        items.isEmpty || items.count < Self.countMax && bytes + message.contentBytes <= Self.bytesMax
+        guard let first = items.first else { return true }
+        // A request schedules all its messages or none.
+        return (first.message.deliver == nil) == (message.deliver == nil) && items.count < Self.countMax
+            && bytes + message.contentBytes <= Self.bytesMax
     }
 
     mutating func add(_ message: OutgoingMessage, of line: TextLines.Line) {

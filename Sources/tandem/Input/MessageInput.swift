@@ -68,13 +68,13 @@ struct MessageInput {
             fields.sender = fields.sender ?? defaults.sender
             fields.recipient = fields.recipient ?? defaults.recipient
             let draft = try fields.draft()
-            guard draft.deliver == nil else { throw .field("deliver", rule: "is not supported by this command") }
             var message = OutgoingMessage(
                 sender: draft.sender,
                 recipient: draft.recipient,
                 content: draft.content,
                 expires: draft.expires ?? defaults.expires
             )
+            message.deliver = draft.deliver
             if draft.isJSON { message.contentType = MessageFields.jsonType }
             if !draft.attributes.isEmpty { message.attributes = draft.attributes }
             return (line, .success(message))

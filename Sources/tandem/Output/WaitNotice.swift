@@ -22,7 +22,8 @@ final class WaitNotice: Sendable {
                 if state.start == nil { (state.start, state.reason) = (.now, "no response from \(node) yet") }
                 return false
             case .waits(let reason):
-                state.reason = reason.message
+                // A long poll reports no beginning, because its silence is normal.
+                (state.start, state.reason) = (state.start ?? .now, reason.message)
                 return false
             case .ended(let isDone):
                 defer { state = State() }

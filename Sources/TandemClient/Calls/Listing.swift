@@ -1,0 +1,93 @@
+import Coding
+import HTTPTransport
+import HTTPTypes
+
+/// A response that has one array, and possibly a link to the next page.
+struct Listing<Item: Decodable & Sendable>: Decodable, Sendable {
+    let items: [Item]
+    /// The request for the next page, if there is one.
+    let next: Call?
+
+    private enum CodingKeys: CodingKey { case consumers, deliveries, messages, open, scheduled, next, more }
+
+    init(from decoder: any Decoder) throws {
+        let values = try decoder.container(keyedBy: CodingKeys.self)
+        items = try values.decode([Item].self, forKey: values.allKeys.first { $0 != .next && $0 != .more } ?? .messages)
+        guard try values.decodeIfPresent(Bool.self, forKey: .more) == true else {
+            next = nil
+            return
+        }
+        let link = try values.decode(String.self, forKey: .next)
+        // The link is appended to a node's URL, where anything but a path could change the host.
+        guard link.hasPrefix("/") else {
+            throw DecodingError.dataCorruptedError(forKey: .next, in: values, debugDescription: "expected a path")
+        }
+        next = Call(.get, link, isWrite: false)
+    }
+}
+
+extension TandemClient {
+    /// Returns the first page that has items, or the last page.
+    func listing<Item>(_ first: Call) async throws(TandemError) -> Listing<Item> {
+        var call = first
+        while true {
+            var response = try await perform(call)
+            // `decode` reports a malformed body.
+            response.body = (try? Self.quotingContent(in: response.body)) ?? response.body
+            let page = try Self.decode(Listing<Item>.self, from: response, of: call)
+            guard page.items.isEmpty, var next = page.next else { return page }
+            guard next.target != call.target else {
+                throw TandemError(.unavailable, "GET \(call.target): the node is rebuilding its index; retry later")
+            }
+            next.wait = call.wait
+            call = next
+        }
+    }
+
+    /// The items of all pages, which are fetched on demand.
+    func items<Item: Decodable & Sendable>(_ call: Call) -> AsyncThrowingStream<Item, any Error> {
+        let pager = Pager<Item>(call)
+        return AsyncThrowingStream { try await pager.next(using: self) }
+    }
+
+    /// Turns each item's embedded `message.content` into a string. `JSONDecoder` can't return a value's source text,
+    /// and encoding it again would reorder keys and round numbers.
+    private static func quotingContent(in body: [UInt8]) throws(JSONSyntaxError) -> [UInt8] {
+        var (result, copied) = ([UInt8](), 0)
+        func visit(_ scanner: inout JSONScanner, name: String, parent: String) throws(JSONSyntaxError) {
+            let (start, first) = (scanner.rest.startIndex, scanner.rest.first { !$0.isJSONWhitespace })
+            if parent == "message", name == "content", first != UInt8(ascii: "\"") {
+                _ = try scanner.value()
+                result += body[copied..<start]
+                copied = scanner.rest.startIndex
+                result.append(json: String(decoding: body[start..<copied], as: UTF8.self))
+            } else if first == UInt8(ascii: "{") {
+                try scanner.object { scanner, key throws(JSONSyntaxError) in
+                    try visit(&scanner, name: key, parent: name)
+                }
+            } else if first == UInt8(ascii: "[") {
+                try scanner.array { scanner throws(JSONSyntaxError) in try visit(&scanner, name: "", parent: name) }
+            } else {
+                _ = try scanner.value()
+            }
+        }
+        var scanner = JSONScanner(body)
+        try visit(&scanner, name: "", parent: "")
+        return result + body[copied...]
+    }
+}
+
+private actor Pager<Item: Decodable & Sendable> {
+    private var call: Call?
+    private var items: ArraySlice<Item> = []
+
+    init(_ call: Call) { self.call = call }
+
+    func next(using client: TandemClient) async throws -> Item? {
+        if items.isEmpty, let current = call {
+            let page: Listing<Item> = try await client.listing(current)
+            (items, call) = (page.items[...], page.next)
+        }
+        return items.popFirst()
+    }
+}

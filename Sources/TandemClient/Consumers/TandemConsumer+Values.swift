@@ -1,0 +1,156 @@
+public import Messaging
+
+extension TandemConsumer {
+    /// A consumer's settings. Nil selects the cluster's default.
+    public struct Settings: Hashable, Codable, Sendable {
+        /// Selects only this recipient's messages. It can't change later.
+        public var recipient: String?
+        /// Selects only this sender's messages. It can't change later.
+        public var sender: String?
+        /// The number of failed attempts after which a message is dead, or 0 for no limit. The default is 10.
+        public var attempts: Int?
+        /// The limit on leases for all workers together. The default is 1,000, or 8 with `push`.
+        public var maxLeased: Int?
+        /// Delivers a message only after the previous one is handled or dead.
+        public var ordered = false
+        /// Protects unhandled and dead messages from the retention limits on age and count.
+        public var keep = false
+        /// Stops leases and pushes.
+        public var paused = false
+        /// Sends dead letters to this recipient instead of listing them.
+        public var deadTo: String?
+        /// Metadata of up to 8 KiB.
+        public var labels: [String: String]?
+        /// Makes the cluster deliver the messages to a URL.
+        public var push: Push?
+        private var leaseText: String?
+        private var backoffTexts: [String]?
+
+        /// The duration of a lease, up to 12 hours. The default is 30 seconds.
+        public var lease: Duration? {
+            get { leaseText.flatMap(Duration.init(shortForm:)) }
+            set { leaseText = newValue?.shortForm }
+        }
+
+        /// The delays before retries, of which the last repeats. The default grows from a second to an hour.
+        public var backoff: [Duration]? {
+            get { backoffTexts?.compactMap(Duration.init(shortForm:)) }
+            set { backoffTexts = newValue?.map(\.shortForm) }
+        }
+
+        /// Creates settings. Without a recipient or sender, the consumer gets every message.
+        public init(
+            recipient: String? = nil,
+            sender: String? = nil,
+            lease: Duration? = nil,
+            attempts: Int? = nil,
+            backoff: [Duration]? = nil
+        ) {
+            (self.recipient, self.sender, self.attempts) = (recipient, sender, attempts)
+            self.lease = lease
+            self.backoff = backoff
+        }
+
+        private enum CodingKeys: String, CodingKey {
+            case recipient, sender, attempts, maxLeased, ordered, keep, paused, deadTo, labels, push
+            case leaseText = "lease"
+            case backoffTexts = "backoff"
+        }
+    }
+
+    /// A webhook.
+    public struct Push: Hashable, Codable, Sendable {
+        /// Its origin must be allowed with `--push-to`.
+        public var url: String
+        /// One or two `whsec_` signing secrets, or nil to keep the current ones. The cluster never returns them.
+        public var secrets: [String]?
+
+        /// Creates a webhook.
+        public init(url: String, secrets: [String]?) { (self.url, self.secrets) = (url, secrets) }
+    }
+
+    /// A place in the log.
+    public enum Position: Hashable, Sendable {
+        /// After the message with this id; 0 is the beginning.
+        case after(UInt64)
+        /// After every existing message.
+        case latest
+    }
+
+    /// A consumer's settings, position and counts.
+    public struct Status: Hashable, Codable, Sendable {
+        /// The consumer's name.
+        public let name: String
+        /// The settings, with the defaults filled in.
+        public let settings: Settings
+        /// Every message up to this id is handled, leased, waiting or dead.
+        public let after: UInt64
+        /// The messages after the position, counted up to 100,000. Only `status()` returns it.
+        public let unread: Int?
+        /// The messages that workers hold.
+        public let leased: Int
+        /// The messages that wait for a retry.
+        public let waiting: Int
+        /// The dead letters.
+        public let dead: Int
+        /// Whether retention may have removed unhandled messages since the last ack or seek.
+        public let gap: Bool
+
+        private enum CodingKeys: CodingKey { case name, after, unread, leased, waiting, dead, gap }
+
+        /// Decodes the flat object of the HTTP API.
+        public init(from decoder: any Decoder) throws {
+            settings = try Settings(from: decoder)
+            let values = try decoder.container(keyedBy: CodingKeys.self)
+            unread = try values.decodeIfPresent(Int.self, forKey: .unread)
+            name = try values.decode(String.self, forKey: .name)
+            after = try values.decode(UInt64.self, forKey: .after)
+            leased = try values.decode(Int.self, forKey: .leased)
+            waiting = try values.decode(Int.self, forKey: .waiting)
+            dead = try values.decode(Int.self, forKey: .dead)
+            gap = try values.decode(Bool.self, forKey: .gap)
+        }
+
+        /// Encodes the flat object of the HTTP API.
+        public func encode(to encoder: any Encoder) throws {
+            try settings.encode(to: encoder)
+            var values = encoder.container(keyedBy: CodingKeys.self)
+            try values.encodeIfPresent(unread, forKey: .unread)
+            try values.encode(name, forKey: .name)
+            try values.encode(after, forKey: .after)
+            try values.encode(leased, forKey: .leased)
+            try values.encode(waiting, forKey: .waiting)
+            try values.encode(dead, forKey: .dead)
+            try values.encode(gap, forKey: .gap)
+        }
+    }
+
+    /// A leased message.
+    public struct Delivery: Hashable, Codable, Sendable {
+        /// Identifies this attempt to the cluster.
+        public let lease: String
+        /// The number of the attempt, from 1.
+        public let attempt: Int
+        /// When the lease ends unless it is extended.
+        public let until: Timestamp
+        /// The message to handle.
+        public let message: Message
+    }
+
+    /// A message that was delivered but not acknowledged.
+    public struct OpenMessage: Hashable, Codable, Sendable {
+        /// Why a message is open.
+        public enum State: String, Codable, Sendable { case leased, waiting, dead }
+
+        /// The current state.
+        public let state: State
+        /// The number of attempts so far.
+        public let attempt: Int
+        /// The end of the lease or the backoff.
+        public let until: Timestamp?
+        /// Why the last attempt failed.
+        public let reason: String?
+        /// The message.
+        public let message: Message
+    }
+}

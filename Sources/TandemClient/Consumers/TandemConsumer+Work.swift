@@ -1,0 +1,66 @@
+extension TandemConsumer {
+    /// Settings for `work`.
+    public struct WorkOptions: Sendable {
+        /// The maximum number of handlers that run at the same time.
+        public var concurrency: Int
+        /// Returns once the consumer has no unread, leased or waiting message, instead of waiting for new ones.
+        public var untilEmpty: Bool
+        /// How long running handlers may continue after the worker stops, before they are cancelled.
+        public var gracePeriod: Duration
+        /// Receives the errors that don't stop the worker: failed handlers, lost leases and outages.
+        public var onError: @Sendable (any Error, Delivery?) -> Void
+
+        /// Creates options.
+        public init(
+            concurrency: Int = 1,
+            untilEmpty: Bool = false,
+            gracePeriod: Duration = .seconds(20),
+            onError: @escaping @Sendable (any Error, Delivery?) -> Void = { _, _ in }
+        ) {
+            self.concurrency = concurrency
+            self.untilEmpty = untilEmpty
+            self.gracePeriod = gracePeriod
+            self.onError = onError
+        }
+    }
+
+    /// An error with which a handler controls the retry.
+    public struct Failure: Error, Hashable, Sendable, CustomStringConvertible {
+        /// The reason that the cluster stores.
+        public let description: String
+        /// Replaces the backoff.
+        public let delay: Duration?
+        /// Makes the message a dead letter immediately.
+        public let dead: Bool
+
+        /// Creates a failure.
+        public init(_ reason: String, delay: Duration? = nil, dead: Bool = false) {
+            (description, self.delay, self.dead) = (reason, delay, dead)
+        }
+    }
+
+    /// Handles messages until the task is cancelled, through failovers and outages.
+    ///
+    /// The worker extends each lease while its handler runs. It acks if the handler returns, nacks if it throws, and
+    /// cancels it if the lease is lost. A handler can run more than once for the same message.
+    ///
+    /// - Throws: If leasing fails permanently, for example because the consumer was removed or the token revoked.
+    public func work(
+        _ options: WorkOptions = WorkOptions(),
+        handler: @escaping @Sendable (Delivery) async throws -> Void
+    ) async throws(TandemError) {
+        try await workAndSend(options) { delivery in
+            try await handler(delivery)
+            return []
+        }
+    }
+
+    /// Like `work`, but stores the handler's results atomically with the ack, so only one attempt's results are stored.
+    public func workAndSend(
+        _ options: WorkOptions = WorkOptions(),
+        handler: @escaping @Sendable (Delivery) async throws -> [OutgoingMessage]
+    ) async throws(TandemError) {
+        guard options.concurrency > 0 else { throw TandemError(.rejected, "concurrency must be at least 1") }
+        try await Worker(consumer: self, options: options, handler: handler).run()
+    }
+}

@@ -1,0 +1,210 @@
+import HTTPTransport
+import HTTPTypes
+public import Messaging
+
+extension TandemClient {
+    /// Returns a handle for a consumer, without contacting the cluster. Call `set` on it to create the consumer.
+    public func consumer(_ name: String) -> TandemConsumer { TandemConsumer(name: name, client: self) }
+
+    /// Lists consumers by name.
+    public func consumers(prefix: String? = nil) -> AsyncThrowingStream<TandemConsumer.Status, any Error> {
+        var call = Call(.get, "/consumers", isWrite: false)
+        call.query("prefix", prefix)
+        call.query("limit", 1000)
+        return items(call)
+    }
+}
+
+/// A named consumer: a mailbox or work queue whose progress the cluster stores.
+///
+/// ```swift
+/// let orders = client.consumer("orders")
+/// try await orders.set(.init(recipient: "orders"))
+/// try await orders.work { delivery in try await ship(delivery.message.decodeContent(as: Order.self)) }
+/// ```
+///
+/// If the consumer does not exist, calls other than `set` throw `.rejected` with the problem `no-such-consumer`.
+public struct TandemConsumer: Sendable {
+    /// The consumer's name.
+    public let name: String
+    let client: TandemClient
+
+    /// Creates the consumer, or replaces its settings. `start` applies only on creation, so a worker can call this at
+    /// every launch.
+    @discardableResult
+    public func set(_ settings: Settings, start: Position = .after(0)) async throws(TandemError) -> Status {
+        try await result(of: write(.put, "", Placement(settings: settings, position: start)))
+    }
+
+    /// Returns the settings, position and counts.
+    public func status() async throws(TandemError) -> Status { try await result(of: Call(.get, path, isWrite: false)) }
+
+    /// Removes the consumer, but not its messages.
+    public func remove() async throws(TandemError) {
+        var call = Call(.delete, path, isWrite: true)
+        call.isIdempotent = true
+        _ = try await client.perform(call)
+    }
+
+    /// Moves the position, and drops all leases, retries and dead letters.
+    public func seek(to position: Position) async throws(TandemError) {
+        _ = try await client.perform(write(.post, "/seek", Placement(position: position), isIdempotent: false))
+    }
+
+    // MARK: Mailboxes
+
+    /// Returns the next messages without moving the position. If there are none, waits for up to `wait`.
+    public func unread(limit: Int? = nil, wait: Duration = .zero) async throws(TandemError) -> [Message] {
+        var call = Call(.get, "/messages", isWrite: false)
+        call.query("consumer", name)
+        call.query("limit", limit)
+        call.query(wait: wait)
+        return try await client.listing(call).items
+    }
+
+    /// Acknowledges every message up to an id.
+    ///
+    /// - Parameters:
+    ///   - id: The new position. The position never moves back.
+    ///   - expected: The position that the consumer must have now. Required with `results`.
+    ///   - results: Messages to store atomically with the acknowledgement.
+    /// - Returns: The stored results.
+    /// - Throws: `.rejected` with the problem `position-differs` if the position is not the expected one.
+    @discardableResult
+    public func ack(
+        through id: UInt64,
+        from expected: UInt64? = nil,
+        sending results: [OutgoingMessage] = []
+    ) async throws(TandemError) -> [Message] {
+        try await ack(Body(through: id, from: expected), sending: results)
+    }
+
+    // MARK: Work queues
+
+    /// Leases up to `max` messages, by default for the `lease` setting. If there are none, waits for up to `wait`.
+    public func lease(
+        max: Int = 1,
+        for duration: Duration? = nil,
+        wait: Duration = .zero
+    ) async throws(TandemError) -> [Delivery] {
+        // Retried like a read: if a response is lost, its leases expire.
+        var call = Call(.post, path + "/lease", isWrite: false)
+        call.body = try TandemClient.encode(Body(max: max, for: duration?.shortForm))
+        call.query(wait: wait)
+        return try await client.listing(call).items
+    }
+
+    /// Acknowledges deliveries and stores `results` in one atomic step. Returns the stored results.
+    ///
+    /// - Throws: `.rejected` with the problem `lease-lost` if a message was leased again. Nothing changes then.
+    @discardableResult
+    public func ack(
+        _ deliveries: [Delivery],
+        sending results: [OutgoingMessage] = []
+    ) async throws(TandemError) -> [Message] {
+        if deliveries.isEmpty, results.isEmpty { return [] }
+        return try await ack(Body(leases: deliveries.map(\.lease)), sending: results)
+    }
+
+    /// Reports failed attempts. `reason` is cut to 256 bytes, `delay` replaces the backoff, and `dead` ends the retries.
+    public func nack(
+        _ deliveries: [Delivery],
+        reason: String? = nil,
+        delay: Duration? = nil,
+        dead: Bool = false
+    ) async throws(TandemError) {
+        guard !deliveries.isEmpty else { return }
+        var reason = reason.map { String($0.unicodeScalars.prefix(256)) }
+        while reason?.utf8.count ?? 0 > 256 { reason?.unicodeScalars.removeLast() }
+        let body = Body(leases: deliveries.map(\.lease), delay: delay?.shortForm, reason: reason, dead: dead)
+        _ = try await client.perform(write(.post, "/nack", body))
+    }
+
+    /// Renews leases from now, by default for the `lease` setting. Returns their new end.
+    @discardableResult
+    public func extend(_ deliveries: [Delivery], for duration: Duration? = nil) async throws(TandemError) -> Timestamp {
+        struct Response: Decodable { let until: Timestamp }
+        let body = Body(leases: deliveries.map(\.lease), for: duration?.shortForm)
+        return try await (result(of: write(.post, "/extend", body)) as Response).until
+    }
+
+    /// Lists the leased, waiting and dead messages in id order, or only those in one state.
+    public func openMessages(_ state: OpenMessage.State? = nil) -> AsyncThrowingStream<OpenMessage, any Error> {
+        var call = Call(.get, path + "/open", isWrite: false)
+        call.query("state", state?.rawValue)
+        return client.items(call)
+    }
+
+    /// Retries the dead letters with these ids, or all of them. With `discard`, marks them as handled instead.
+    ///
+    /// - Returns: The number of dead letters affected.
+    @discardableResult
+    public func redrive(ids: [UInt64]? = nil, discard: Bool = false) async throws(TandemError) -> Int {
+        struct Response: Decodable { let count: Int }
+        let call = try write(.post, "/redrive", Body(ids: ids, discard: discard), isIdempotent: false)
+        return try await (result(of: call) as Response).count
+    }
+}
+
+extension TandemConsumer {
+    /// The fields of all actions. Nil fields are omitted.
+    private struct Body: Encodable {
+        var leases: [String]?
+        var through: UInt64?
+        var from: UInt64?
+        var send: [OutgoingMessage]?
+        var max: Int?
+        var `for`: String?
+        var delay: String?
+        var reason: String?
+        var dead: Bool?
+        var ids: [UInt64]?
+        var discard: Bool?
+    }
+
+    private struct Placement: Encodable {
+        var settings: Settings?
+        var position: Position
+
+        private enum CodingKeys: CodingKey { case after }
+
+        func encode(to encoder: any Encoder) throws {
+            try settings?.encode(to: encoder)
+            var values = encoder.container(keyedBy: CodingKeys.self)
+            switch position {
+            case .after(let id): try values.encode(id, forKey: .after)
+            case .latest: try values.encode("latest", forKey: .after)
+            }
+        }
+    }
+
+    /// Dots are escaped because HTTP libraries resolve the segments `.` and `..`.
+    private var path: String { "/consumers/" + name.percentEncoded().replacing(".", with: "%2E") }
+
+    private func write(
+        _ method: HTTPRequest.Method,
+        _ action: String,
+        _ body: some Encodable,
+        isIdempotent: Bool = true
+    ) throws(TandemError) -> Call {
+        var call = Call(method, path + action, isWrite: true)
+        (call.body, call.isIdempotent) = (try TandemClient.encode(body), isIdempotent)
+        return call
+    }
+
+    private func result<Value: Decodable>(of call: Call) async throws(TandemError) -> Value {
+        try TandemClient.decode(Value.self, from: try await client.perform(call), of: call)
+    }
+
+    private func ack(_ body: Body, sending results: [OutgoingMessage]) async throws(TandemError) -> [Message] {
+        guard !results.isEmpty else {
+            _ = try await client.perform(write(.post, "/ack", body))
+            return []
+        }
+        var body = body
+        body.send = results
+        var call = try write(.post, "/ack", body)
+        call.useKey(nil)
+        return try await result(of: call)
+    }
+}

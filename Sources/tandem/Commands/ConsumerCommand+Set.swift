@@ -1,0 +1,108 @@
+import ArgumentParser
+import TandemClient
+
+extension ConsumerCommand {
+    struct Set: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Create a consumer, or change the given settings of an existing one."
+        )
+
+        @OptionGroup var target: Target
+
+        @Option(help: ArgumentHelp("Only messages for this recipient. Can't change later.", valueName: "name"))
+        var to: String?
+
+        @Option(help: ArgumentHelp("Only messages from this sender. Can't change later.", valueName: "name"))
+        var from: String?
+
+        @Option(
+            help: ArgumentHelp("Where a new consumer starts: an id, or latest.", valueName: "id"),
+            transform: Receive.Place.init(parsing:)
+        )
+        var after: Receive.Place?
+
+        @Option(help: ArgumentHelp("Duration of a lease.", valueName: "duration"), transform: Duration.init(parsing:))
+        var lease: Duration?
+
+        @Option(help: ArgumentHelp("Failed attempts until a message is dead; 0 means no limit.", valueName: "count"))
+        var attempts: Int?
+
+        @Option(
+            help: ArgumentHelp("Comma-separated delays before retries. The last one repeats.", valueName: "durations"),
+            transform: { try $0.split(separator: ",").map { try Duration(parsing: String($0)) } }
+        )
+        var backoff: [Duration]?
+
+        @Option(help: ArgumentHelp("Maximum leases of all workers together.", valueName: "count"))
+        var maxLeased: Int?
+
+        @Option(help: ArgumentHelp("Deliver one message at a time.", valueName: "true|false"))
+        var ordered: Bool?
+
+        @Option(help: ArgumentHelp("Protect unhandled messages from age and count limits.", valueName: "true|false"))
+        var keep: Bool?
+
+        @Option(help: ArgumentHelp("Stop leases and pushes.", valueName: "true|false"))
+        var paused: Bool?
+
+        @Option(
+            help: ArgumentHelp("Send dead letters to this recipient. An empty value removes it.", valueName: "name")
+        )
+        var deadTo: String?
+
+        @Option(help: ArgumentHelp("Push messages to this URL. An empty value removes it.", valueName: "url"))
+        var push: String?
+
+        @Option(
+            help: ArgumentHelp(
+                "A whsec_ signing secret for --push; repeatable. Prefer TANDEM_PUSH_SECRET.",
+                valueName: "secret"
+            )
+        )
+        var pushSecret: [String] = []
+
+        /// A sender's `TANDEM_FROM` must not become a permanent filter, nor an exported secret replace another one.
+        static func commandLineOnly(in arguments: [String]) -> Swift.Set<String> {
+            let hasPush = arguments.contains { $0 == "--push" || $0.hasPrefix("--push=") }
+            return Swift.Set(["to", "from", "push"] + (hasPush ? [] : ["push-secret"]))
+        }
+
+        func validate() throws {
+            if !pushSecret.isEmpty, push == nil { throw ValidationError("--push-secret requires --push.") }
+        }
+
+        func run() async throws {
+            try await target.withConsumer { consumer in
+                var settings: TandemConsumer.Settings
+                do throws(TandemError) {
+                    settings = try await consumer.status().settings
+                } catch {
+                    guard error.problem?.name == "no-such-consumer" else { throw error }
+                    settings = TandemConsumer.Settings()
+                }
+                apply(to: &settings)
+                let status = try await consumer.set(settings, start: after?.position ?? .after(0))
+                try StandardOutput.print(text(of: status))
+            }
+        }
+
+        private func apply(to settings: inout TandemConsumer.Settings) {
+            if let push {
+                // Workers and webhooks have different default limits.
+                if push.isEmpty != (settings.push == nil) { settings.maxLeased = nil }
+                settings.push =
+                    push.isEmpty ? nil : TandemConsumer.Push(url: push, secrets: pushSecret.isEmpty ? nil : pushSecret)
+            }
+            if let deadTo { settings.deadTo = deadTo.isEmpty ? nil : deadTo }
+            if let to { settings.recipient = to }
+            if let from { settings.sender = from }
+            if let lease { settings.lease = lease }
+            if let attempts { settings.attempts = attempts }
+            if let backoff { settings.backoff = backoff }
+            if let maxLeased { settings.maxLeased = maxLeased }
+            if let ordered { settings.ordered = ordered }
+            if let keep { settings.keep = keep }
+            if let paused { settings.paused = paused }
+        }
+    }
+}

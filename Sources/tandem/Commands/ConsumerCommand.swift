@@ -1,0 +1,158 @@
+import ArgumentParser
+import TandemClient
+
+/// `tandem consumer`
+struct ConsumerCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "consumer",
+        abstract: "Manage mailboxes, work queues and webhooks.",
+        subcommands: [List.self, Set.self, Show.self, Remove.self, Seek.self, Dead.self, Redrive.self],
+        defaultSubcommand: List.self
+    )
+
+    /// The cluster and the consumer that a command acts on.
+    struct Target: ParsableArguments {
+        @OptionGroup(title: "Cluster") var cluster: ClientOptions
+
+        @Argument(help: "The consumer's name.")
+        var name: String
+
+        func validate() throws {
+            if let rule = Draft.partyViolation(name) { throw ValidationError("The consumer's name \(rule).") }
+        }
+
+        func withConsumer(_ body: (TandemConsumer) async throws -> Void) async throws {
+            let word = PlainText.shellWord(name)
+            try await cluster.withClient(look: "tandem consumer show \(word)") { client in
+                do {
+                    try await body(client.consumer(name))
+                } catch let error as TandemError where error.problem?.name == "no-such-consumer" {
+                    let advice = "To create it, run: tandem consumer set \(word) --to RECIPIENT"
+                    throw CommandFailure(status: .refused, message: "\(error.message)\n\(advice)")
+                }
+            }
+        }
+    }
+
+    static func text(of status: TandemConsumer.Status) -> String {
+        let settings = status.settings
+        let backoff = (settings.backoff ?? []).map(\.text).joined(separator: ",")
+        let rows: KeyValuePairs<String, (any CustomStringConvertible)?> = [
+            "name": status.name, "to": settings.recipient ?? "(any)", "from": settings.sender ?? "(any)",
+            "after": status.after, "unread": status.unread, "leased": status.leased, "waiting": status.waiting,
+            "dead": status.dead, "gap": status.gap, "lease": settings.lease?.text, "attempts": settings.attempts,
+            "backoff": backoff.isEmpty ? "0s" : backoff, "max-leased": settings.maxLeased, "ordered": settings.ordered,
+            "keep": settings.keep, "paused": settings.paused, "dead-to": settings.deadTo, "push": settings.push?.url,
+        ]
+        return StatusTable.aligned(rows.compactMap { name, value in value.map { [name, PlainText.line("\($0)")] } })
+    }
+}
+
+extension ConsumerCommand {
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "List consumers by name.")
+
+        @OptionGroup(title: "Cluster") var cluster: ClientOptions
+
+        @Flag(help: "Print JSON, one object per line.")
+        var json = false
+
+        @Option(help: ArgumentHelp("Only names that start with this text.", valueName: "text"))
+        var prefix: String?
+
+        func run() async throws {
+            try await cluster.withClient { client in
+                var rows = [["NAME", "TO", "AFTER", "LEASED", "WAITING", "DEAD"]]
+                for try await status in client.consumers(prefix: prefix) {
+                    if json {
+                        try StandardOutput.print(try JSONLine.text(of: status))
+                    } else {
+                        let names = [status.name, status.settings.recipient ?? "(any)"].map(PlainText.line)
+                        rows.append(
+                            names + ["\(status.after)", "\(status.leased)", "\(status.waiting)", "\(status.dead)"]
+                        )
+                    }
+                }
+                if !json { try StandardOutput.print(StatusTable.aligned(rows)) }
+            }
+        }
+    }
+
+    struct Show: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Print a consumer's settings and counts.")
+
+        @OptionGroup var target: Target
+
+        @Flag(help: "Print JSON, one object per line.")
+        var json = false
+
+        func run() async throws {
+            try await target.withConsumer { consumer in
+                let status = try await consumer.status()
+                try StandardOutput.print(json ? try JSONLine.text(of: status) : text(of: status))
+            }
+        }
+    }
+
+    struct Remove: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Remove a consumer, but not its messages.")
+
+        @OptionGroup var target: Target
+
+        func run() async throws { try await target.withConsumer { try await $0.remove() } }
+    }
+
+    struct Seek: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Move the position, and drop all leases, retries and dead letters."
+        )
+
+        @OptionGroup var target: Target
+
+        @Argument(
+            help: "The id to continue after, 0 for the beginning, or latest.",
+            transform: Receive.Place.init(parsing:)
+        )
+        var after: Receive.Place
+
+        func run() async throws { try await target.withConsumer { try await $0.seek(to: after.position) } }
+    }
+
+    struct Dead: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Print the dead letters and why they failed.")
+
+        @OptionGroup var target: Target
+
+        @Flag(help: "Print JSON, one object per line.")
+        var json = false
+
+        func run() async throws {
+            try await target.withConsumer { consumer in
+                for try await dead in consumer.openMessages(.dead) {
+                    let reason = "attempt \(dead.attempt): \(PlainText.line(dead.reason ?? "no reason given"))"
+                    let line = json ? try JSONLine.text(of: dead) : "\(Receive.line(for: dead.message))  (\(reason))"
+                    try StandardOutput.print(line)
+                }
+            }
+        }
+    }
+
+    struct Redrive: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Retry dead letters, and print their number.")
+
+        @OptionGroup var target: Target
+
+        @Argument(help: "The messages to retry. If omitted, all dead letters.")
+        var ids: [UInt64] = []
+
+        @Flag(help: "Mark the messages as handled instead.")
+        var discard = false
+
+        func run() async throws {
+            try await target.withConsumer { consumer in
+                let count = try await consumer.redrive(ids: ids.isEmpty ? nil : ids, discard: discard)
+                try StandardOutput.print("\(count)")
+            }
+        }
+    }
+}

@@ -1,0 +1,179 @@
+// queue tandem|nats PORT WORKERS BATCH JOBS: fills a queue on loopback, then times how fast workers drain it.
+//
+// A worker takes a batch, acknowledges it, and waits for the confirmation. Both protocols use plain sockets and two
+// writes for each batch, so that neither side pays for a client library.
+#include <arpa/inet.h>
+#include <netinet/tcp.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+enum { BATCH_MAX = 100, WORKERS_MAX = 256, BUFFER_BYTES = 1 << 16 };
+
+struct peer {
+    FILE *in, *out;
+    int socket;
+    char line[1024], body[BUFFER_BYTES], input[BUFFER_BYTES], output[BUFFER_BYTES];
+};
+
+static int port, batch, batches, is_nats;
+static atomic_int next_batch;
+static double *times;
+static char content[101];
+
+static void require(int condition, const char *reason) {
+    if (condition) return;
+    fprintf(stderr, "%s\n", reason);
+    exit(1);
+}
+
+static double now(void) {
+    struct timespec time;
+    clock_gettime(CLOCK_MONOTONIC, &time);
+    return time.tv_sec + time.tv_nsec / 1e9;
+}
+
+static struct peer *dial(void) {
+    struct peer *peer = calloc(1, sizeof *peer);
+    require(peer != NULL, "out of memory");
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    peer->socket = socket(AF_INET, SOCK_STREAM, 0);
+    require(!connect(peer->socket, (struct sockaddr *)&address, sizeof address), "can't connect");
+    setsockopt(peer->socket, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    setsockopt(peer->socket, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){.tv_sec = 20}, sizeof(struct timeval));
+    setvbuf(peer->in = fdopen(peer->socket, "r"), peer->input, _IOFBF, BUFFER_BYTES);
+    setvbuf(peer->out = fdopen(peer->socket, "w"), peer->output, _IOFBF, BUFFER_BYTES);
+    if (is_nats) fprintf(peer->out, "CONNECT {\"verbose\":false}\r\nSUB inbox.%d 1\r\n", peer->socket);
+    return peer;
+}
+
+static char *read_line(struct peer *peer) {
+    fflush(peer->out);
+    require(fgets(peer->line, sizeof peer->line, peer->in) != NULL, "the server did not respond");
+    return peer->line;
+}
+
+static char *read_body(struct peer *peer, size_t size) {
+    require(size < BUFFER_BYTES && fread(peer->body, 1, size, peer->in) == size, "incomplete response");
+    peer->body[size] = 0;
+    return peer->body;
+}
+
+static char *http(struct peer *peer, const char *request, const char *body) {
+    fprintf(peer->out, "%s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n", request);
+    fprintf(peer->out, "Content-Length: %zu\r\n\r\n%s", strlen(body), body);
+    const int succeeded = !strncmp(read_line(peer), "HTTP/1.1 2", 10);
+    size_t size = 0;
+    while (strcmp(read_line(peer), "\r\n"))
+        if (!strncasecmp(peer->line, "Content-Length:", 15)) size = atol(peer->line + 15);
+    require(succeeded, read_body(peer, size));
+    return peer->body;
+}
+
+static void tandem_fill(struct peer *peer, int jobs) {
+    char body[BUFFER_BYTES], *end = body;
+    for (int i = 0; i < BATCH_MAX; i++)
+        end += sprintf(end, "%c{\"sender\":\"a\",\"recipient\":\"jobs\",\"content\":\"%s\"}", i ? ',' : '[', content);
+    strcpy(end, "]");
+    for (int sent = 0; sent < jobs; sent += BATCH_MAX) http(peer, "POST /messages", body);
+    http(peer, "PUT /consumers/jobs", "{\"recipient\":\"jobs\",\"maxLeased\":100000}");
+}
+
+static void tandem_work(struct peer *peer) {
+    char body[BUFFER_BYTES];
+    for (int left = batch; left > 0;) {
+        sprintf(body, "{\"max\":%d}", left);
+        char *lease = http(peer, "POST /consumers/jobs/lease?wait=10s", body), *end = stpcpy(body, "{\"leases\":[");
+        for (; (lease = strstr(lease, "\"lease\":")); left--) {
+            lease += strlen("\"lease\":");
+            end += sprintf(end, "%.*s,", (int)strcspn(lease, ",}"), lease);
+        }
+        require(end[-1] == ',', "the queue is empty too early");
+        strcpy(end - 1, "]}");
+        http(peer, "POST /consumers/jobs/ack", body);
+    }
+}
+
+static void publish(struct peer *peer, const char *subject, const char *body) {
+    fprintf(peer->out, "PUB %s inbox.%d %zu\r\n%s\r\n", subject, peer->socket, strlen(body), body);
+}
+
+static char *receive(struct peer *peer) {
+    while (strncmp(read_line(peer), "MSG ", 4)) {
+        require(peer->line[0] != '-', peer->line);
+        if (!strncmp(peer->line, "PING", 4)) fputs("PONG\r\n", peer->out);
+    }
+    read_body(peer, atol(strrchr(peer->line, ' ')) + 2);
+    require(!strstr(peer->body, "\"error\""), peer->body);
+    return peer->body;
+}
+
+static void nats_fill(struct peer *peer, int jobs) {
+    publish(peer, "$JS.API.STREAM.CREATE.jobs", "{\"name\":\"jobs\",\"num_replicas\":3,\"storage\":\"file\"}");
+    receive(peer);
+    for (int sent = 0; sent < jobs; sent += BATCH_MAX) {
+        for (int i = 0; i < BATCH_MAX; i++) publish(peer, "jobs", content);
+        for (int i = 0; i < BATCH_MAX; i++) receive(peer);
+    }
+    publish(peer, "$JS.API.CONSUMER.DURABLE.CREATE.jobs.jobs",
+            "{\"stream_name\":\"jobs\",\"config\":{\"durable_name\":\"jobs\",\"ack_policy\":\"explicit\","
+            "\"max_ack_pending\":100000,\"num_replicas\":3}}");
+    // Workers connect to the leader, as they do for Tandem. The servers n1 to n3 have consecutive ports.
+    const char *leader = strstr(receive(peer), "\"leader\":\"n");
+    require(leader != NULL, peer->body);
+    port += atoi(leader + strlen("\"leader\":\"n")) - 1;
+}
+
+static void nats_work(struct peer *peer) {
+    char count[16], replies[BATCH_MAX][128];
+    sprintf(count, "%d", batch);
+    publish(peer, "$JS.API.CONSUMER.MSG.NEXT.jobs.jobs", count);
+    for (int i = 0; i < batch; i++) {
+        receive(peer);
+        const char *reply = strstr(peer->line, "$JS.ACK.");
+        require(reply != NULL, peer->line);
+        snprintf(replies[i], sizeof replies[i], "%.*s", (int)strcspn(reply, " "), reply);
+    }
+    for (int i = 0; i < batch; i++) publish(peer, replies[i], "+ACK");
+    for (int i = 0; i < batch; i++) receive(peer);
+}
+
+static void *work(void *peer) {
+    for (int index; (index = next_batch++) < batches;) {
+        const double start = now();
+        (is_nats ? nats_work : tandem_work)(peer);
+        times[index] = now() - start;
+    }
+    return NULL;
+}
+
+static int compare(const void *one, const void *other) {
+    const double a = *(const double *)one, b = *(const double *)other;
+    return (a > b) - (a < b);
+}
+
+// Prints jobs per second, and the p50 and p99 of a batch in milliseconds.
+int main(int count, char **arguments) {
+    require(count == 6, "usage: queue tandem|nats PORT WORKERS BATCH JOBS");
+    is_nats = !strcmp(arguments[1], "nats");
+    port = atoi(arguments[2]);
+    batch = atoi(arguments[4]);
+    const int workers = atoi(arguments[3]), jobs = atoi(arguments[5]);
+    require(batch > 0 && batch <= BATCH_MAX && jobs >= batch, "BATCH must be 1 to 100, and at most JOBS");
+    require(workers > 0 && workers <= WORKERS_MAX, "WORKERS must be 1 to 256");
+    batches = jobs / batch;
+    require((times = calloc(batches, sizeof *times)) != NULL, "out of memory");
+    memset(content, 'x', sizeof content - 1);
+    (is_nats ? nats_fill : tandem_fill)(dial(), jobs);
+
+    pthread_t threads[WORKERS_MAX];
+    const double start = now();
+    for (int i = 0; i < workers; i++) require(!pthread_create(&threads[i], NULL, work, dial()), "can't start a thread");
+    for (int i = 0; i < workers; i++) pthread_join(threads[i], NULL);
+    const double rate = batches * batch / (now() - start);
+    qsort(times, batches, sizeof *times, compare);
+    printf("%.0f %.3f %.3f\n", rate, times[batches / 2] * 1e3, times[batches * 99L / 100] * 1e3);
+}

@@ -1,0 +1,29 @@
+import Glibc
+import TandemClient
+
+/// `queue-worker BATCH URL...` works the consumer `jobs` until it is killed. For each delivery, it prints the job and
+/// the attempt, and acknowledges with a result that has the same text.
+@main
+enum QueueWorker {
+    static func main() async throws {
+        let jobs = TandemClient(urls: Array(CommandLine.arguments.dropFirst(2))).consumer("jobs")
+        guard let batch = Int(CommandLine.arguments[1]), batch > 1 else {
+            return try await jobs.workAndSend(.init(concurrency: 2)) { [handle($0)] }
+        }
+        while true {
+            do throws(TandemError) {
+                let deliveries = try await jobs.lease(max: batch, wait: .seconds(5))
+                try await jobs.ack(deliveries, sending: deliveries.map(handle))
+            } catch {
+                guard error.code != .rejected || error.problem?.name == "lease-lost" else { throw error }
+            }
+        }
+    }
+
+    private static func handle(_ delivery: TandemConsumer.Delivery) -> OutgoingMessage {
+        let line = "\(delivery.message.content) \(delivery.attempt)\n"
+        // Unbuffered, so that the line survives SIGKILL.
+        precondition(write(STDOUT_FILENO, line, line.utf8.count) == line.utf8.count, "can't record the delivery")
+        return OutgoingMessage(sender: "worker", recipient: "results", content: line)
+    }
+}

@@ -1,0 +1,96 @@
+import Foundation
+import XCTest
+
+/// `tandem work`, `consumer` and `delete`, and the related options of `send` and `receive`.
+final class ConsumerCommandTests: CommandTestCase {
+    /// Runs a script in an empty directory, with a consumer named `$PARTY`.
+    private func expect(_ script: String, prints lines: [String], line: UInt = #line) throws {
+        let prelude = #"""
+            set -eu; work=$(mktemp -d); cd "$work"
+            t() { timeout 30 "$TANDEM" "$@"; }
+            send() { t send --from a --to $PARTY "$@"; }
+            trap 't consumer remove $PARTY; rm -r "$work"' EXIT
+            t consumer set $PARTY --to $PARTY --attempts 2 --backoff 0s >log
+            """#
+        let result = try shell(prelude + "\n" + script)
+        XCTAssertEqual(result.output.split(separator: "\n").map(String.init), lines, result.errors, line: line)
+        XCTAssertEqual(result.status, 0, result.errors, line: line)
+    }
+
+    func testWorkPassesContentAsDataAndRetriesUntilDead() throws {
+        try expect(
+            #"""
+            send --attribute 'k=`v`' '$(echo no); é' >log
+            t work $PARTY --until-empty -- sh -c 'cat; echo " $TANDEM_MESSAGE_ATTEMPT"; exit 7'
+            t consumer dead $PARTY | grep -o '(attempt.*'
+            t receive --consumer $PARTY || echo $?
+            t consumer redrive $PARTY
+            t work $PARTY --until-empty -- printenv TANDEM_MESSAGE_ATTRIBUTES
+            printf '%0200000d' 0 | send >log
+            t work $PARTY --until-empty -- echo --jobs
+            """#,
+            prints: [
+                "$(echo no); é 1", "$(echo no); é 2", "(attempt 2: exit status 7)", "1", "1", #"{"k":"`v`"}"#, "--jobs",
+            ]
+        )
+    }
+
+    func testSignalLetsACommandFinishWithinTheGracePeriod() throws {
+        try expect(
+            #"""
+            send one >log
+            t work $PARTY --grace 0s -- sh -c 'trap "exit 0" TERM; kill $PPID; sleep 20; echo not terminated'
+            t work $PARTY --jobs 2 -- sh -c 'kill $PPID; sleep 0.1; echo $TANDEM_MESSAGE_ATTEMPT'
+            t consumer show $PARTY | grep -cE '^(unread|leased|waiting|dead) +0'
+            """#,
+            prints: ["2", "4"]
+        )
+    }
+
+    func testCommandThatCannotStartStopsTheWorker() throws {
+        try expect(
+            #"""
+            send one >log
+            t work $PARTY -- ./missing || echo $?
+            t consumer show $PARTY --json | grep -o '"unread":1'
+            echo true >script; chmod +x script
+            t work $PARTY -- ./script || echo $?
+            t work $PARTY-missing -- true || echo $?
+            t work $PARTY || echo $?
+            """#,
+            prints: ["1", #""unread":1"#, "1", "1", "2"]
+        )
+    }
+
+    func testMailboxAcknowledgesOnlyWhatWasPrinted() throws {
+        try expect(
+            #"""
+            inbox() { t receive --consumer $PARTY "$@" | sed 's/.*: //' | paste -sd,; }
+            t delete "$(seq 4 | send | tail -n 1)"
+            t delete --scheduled "$(send --deliver 1h never)"
+            t receive --consumer $PARTY >/dev/full || echo failed
+            inbox --limit 1; inbox
+            printf '{"content":5}\n{"content":6,"deliver":"100ms"}' | send --json >log
+            inbox --follow --limit 2
+            t consumer seek $PARTY 0; inbox
+            export TANDEM_FROM=other TANDEM_PUSH_SECRET=other
+            t consumer set $PARTY --paused true | grep -cE '^(attempts +2|paused +true)'
+            t consumer list --prefix $PARTY | wc -l
+            """#,
+            prints: ["failed", "1", "2,3", "5,6", "1,2,3,5,6", "2", "2"]
+        )
+    }
+
+    func testExportAndImportKeepJSONAndAttributes() throws {
+        try expect(
+            #"""
+            send --content-json --attribute k=v '{"b": 1.0, "a": []}' >log
+            send --content-json '{' || echo $?
+            t receive --to $PARTY --json | t send --json | sed 's/,"hlc.*//'
+            """#,
+            prints: [
+                "1", #"{"attributes":{"k":"v"},"content":"{\"b\":1.0,\"a\":[]}","contentType":"application/json""#,
+            ]
+        )
+    }
+}
