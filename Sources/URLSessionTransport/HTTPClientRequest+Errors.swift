@@ -26,7 +26,7 @@ extension HTTPClientRequest {
         let reason = error.localizedDescription
         return switch (error as? URLError)?.code ?? .unknown {
         case .cannotConnectToHost: notSent(.refused, "connection refused")
-        case .cannotFindHost, .dnsLookupFailed, .notConnectedToInternet: notSent(.couldNotConnect, reason)
+        case .cannotFindHost, .dnsLookupFailed: notSent(.couldNotConnect, reason)
         case .appTransportSecurityRequiresSecureConnection: notSent(.invalidURL, reason)
         case .serverCertificateUntrusted, .serverCertificateHasUnknownRoot: notSent(.untrusted)
         case .serverCertificateHasBadDate, .serverCertificateNotYetValid: notSent(.expired)
