@@ -31,12 +31,14 @@ final class SessionDelegate: NSObject, URLSessionDataDelegate {
         if let exchange = self[task] { exchange.end(error.map(exchange.request.translate)) }
     }
 
-    /// Declines to resend a body. Without a response, FoundationNetworking blocks the session for seven seconds.
+    /// FoundationNetworking resends a request after a lost connection, but without its body, which would stall it.
     func urlSession(
         _ session: URLSession,
         task: URLSessionTask,
         needNewBodyStream completionHandler: @escaping @Sendable (InputStream?) -> Void
     ) {
+        // This runs on the session's own queue, where cancelling the task would deadlock.
+        Task { self[task]?.abort(.connectionLost, "the connection closed before a response") }
         completionHandler(nil)
     }
 

@@ -19,10 +19,9 @@ struct Tandem: AsyncParsableCommand {
             """,
         version: TandemVersion.text,
         subcommands: [
-            Serve.self, Send.self, Receive.self, Work.self, ConsumerCommand.self, Delete.self,
-            Status.self, Member.self, Transfer.self, Promote.self, Backup.self,
-            Restore.self, Salvage.self,
-            Retention.self, SecretCommand.self, TokenCommand.self, Bench.self, Version.self,
+            Serve.self, Send.self, Receive.self, Work.self, ConsumerCommand.self, Delete.self, Status.self, Member.self,
+            Transfer.self, Promote.self, Backup.self, Restore.self, Salvage.self, Retention.self, SecretCommand.self,
+            TokenCommand.self, Bench.self, Version.self,
         ]
     )
 

@@ -125,7 +125,7 @@ class TandemClientTestCase: XCTestCase {
     private var nodes: [ScriptedNode] = []
     private var clients: [TandemClient] = []
 
-    var usesURLSession: Bool { getenv("US") != nil }
+    var usesURLSession: Bool { false }
 
     override func tearDown() {
         for client in clients { client.close() }

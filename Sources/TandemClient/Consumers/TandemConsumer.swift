@@ -141,6 +141,7 @@ public struct TandemConsumer: Sendable {
     @discardableResult
     public func redrive(ids: [UInt64]? = nil, discard: Bool = false) async throws(TandemError) -> Int {
         struct Response: Decodable { let count: Int }
+        if ids == [] { return 0 }
         let call = try write(.post, "/redrive", Body(ids: ids, discard: discard), isIdempotent: false)
         return try await (result(of: call) as Response).count
     }

@@ -39,7 +39,7 @@ final class ConsumerCommandTests: CommandTestCase {
         try expect(
             #"""
             send one >log
-            t work $PARTY --grace 0s -- sh -c 'trap "exit 0" TERM; kill $PPID; sleep 20; echo not terminated'
+            t work $PARTY --grace 0s -- sh -c 'trap "exit 0" TERM; sleep 20 & kill $PPID; wait; echo not terminated'
             t work $PARTY --jobs 2 -- sh -c 'kill $PPID; sleep 0.1; echo $TANDEM_MESSAGE_ATTEMPT'
             t consumer show $PARTY | grep -cE '^(unread|leased|waiting|dead) +0'
             """#,

@@ -12,9 +12,7 @@ class ConsumerClientTests: AcceptanceTestCase {
     private lazy var client = makeClient()
 
     func makeClient() -> TandemClient {
-        getenv("US") != nil
-            ? TandemClient(urls: nodes.reversed().map(\.url), session: .ephemeral)
-            : TandemClient(urls: nodes.map(\.url))
+        TandemClient(urls: nodes.map(\.url))
     }
 
     private func queue(_ json: [String], lease: Duration? = nil) async throws -> TandemConsumer {
