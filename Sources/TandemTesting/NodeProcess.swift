@@ -99,7 +99,11 @@ package final class NodeProcess: Sendable {
 
         var pointers = words.map { strdup($0) } + [nil]
         // The security settings of the developer's own cluster would lock the test out.
-        let excluded = ["TANDEM_SECRET", "TANDEM_TLS_CERT", "TANDEM_TLS_KEY", "TANDEM_PROXY"]
+        let excluded = [
+            "TANDEM_SECRET", "TANDEM_TLS_CERT", "TANDEM_TLS_KEY", "TANDEM_PROXY",
+            // Settings of the tests, which a node would report as unknown.
+            "TANDEM_BINARY", "TANDEM_LONG_TESTS", "TANDEM_SYSTEM_TESTS", "TANDEM_URL",
+        ]
         let inherited = ProcessInfo.processInfo.environment.filter { !excluded.contains($0.key) }
         var environment = inherited.map { strdup("\($0.key)=\($0.value)") } + [nil]
         defer { (pointers + environment).forEach { free($0) } }

@@ -62,6 +62,7 @@ struct Tandem: AsyncParsableCommand {
     /// The long options of all subcommands, without their dashes.
     static var options: Set<String> {
         let commands = configuration.subcommands.flatMap { [$0] + $0.configuration.subcommands }
+            .filter { $0.configuration.subcommands.isEmpty }
         let descriptions = commands.compactMap { try? CommandDescription(of: $0) }
         return Set(descriptions.flatMap { $0.options.map(\.name) })
     }

@@ -2,9 +2,17 @@ import FoundationEssentials
 
 /// Finds environment variables that are meant for this program but match no option.
 enum UnknownVariables {
+    /// Describing every subcommand would delay a node's start, so that happens only for a variable that `serve` lacks.
+    private static let current: [(name: String, meant: String?)] = {
+        let names = ProcessInfo.processInfo.environment.keys.filter { $0.hasPrefix("TANDEM_") }
+        if names.isEmpty { return [] }
+        let serveOptions: [String] = (try? CommandDescription(of: Serve.self))?.options.map(\.name) ?? []
+        return find(in: names, options: Set(serveOptions)).isEmpty ? [] : find(in: names, options: Tandem.options)
+    }()
+
     /// What to tell the user about this process's environment.
     static func warnings() -> [String] {
-        find(in: ProcessInfo.processInfo.environment.keys, options: Tandem.options).map { name, meant in
+        current.map { name, meant in
             let question = meant.map { "; the closest match is \($0)" } ?? ""
             return "Unknown environment variable \(name)\(question)"
         }
@@ -12,7 +20,7 @@ enum UnknownVariables {
 
     /// A variable that was probably meant to name the members of the cluster.
     static var ofMembers: (name: String, meant: String)? {
-        for case (let name, let meant?) in find(in: ProcessInfo.processInfo.environment.keys, options: Tandem.options)
+        for case (let name, let meant?) in current
         where ["TANDEM_VOTER", "TANDEM_WITNESS", "TANDEM_JOIN"].contains(meant) { return (name, meant) }
         return nil
     }
