@@ -71,10 +71,15 @@ package struct IndexQuery {
         }
     }
 
-    /// Appends the messages of all senders.
+    /// Appends the messages of up to `rowBudget` senders. It skips from sender to sender, so it reads no older rows.
     private func scan(_ database: Database, into result: inout IndexMatches) throws {
-        let sql = "SELECT party, last, steps FROM sent WHERE last > ? AND expires > ?"
-        let rows = try Row.fetchCursor(database, sql: sql, arguments: [Int64(after), now])
+        let sql = """
+            WITH RECURSIVE sender(id) AS (
+                SELECT MIN(party) FROM sent UNION ALL
+                SELECT (SELECT MIN(party) FROM sent WHERE party > id) FROM sender WHERE id NOT NULL LIMIT ?)
+            SELECT party, last, steps FROM sender CROSS JOIN sent ON party = id WHERE last > ? AND expires > ?
+            """
+        let rows = try Row.fetchCursor(database, sql: sql, arguments: [rowBudget, Int64(after), now])
         while result.ids.count < limit, let row = try rows.next() {
             let postings = try IndexRow(party: row["party"], last: row["last"], steps: row["steps"]).postings
             let ids = postings.filter { $0.id > after && $0.id <= through && $0.expires > now }.map(\.id.magnitude)

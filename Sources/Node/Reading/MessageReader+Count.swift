@@ -4,11 +4,11 @@ import Raft
 import Storage
 
 extension MessageReader {
-    /// Without a recipient or sender, the index is scanned in full, so less than this is counted in the log instead.
-    private static let countedInLogBytes = 1 << 20
+    /// Without a recipient or sender, a search visits every sender, so less than this is counted in the log.
+    private static let countedInLogBytes = 4 << 20
 
     /// Counts the messages of the filter's recipient and sender that are neither expired nor deleted, up to `limit`.
-    /// The work is bounded, so the count is too low while the index is far behind the log.
+    /// The work is bounded, so the count can be too low: if the index lags, or with over 100 000 senders and no filter.
     package func count(
         _ filter: MessageFilter,
         after: UInt64,

@@ -20,7 +20,7 @@ struct Backup: AsyncParsableCommand {
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
     func validate() throws {
-        if file.isEmpty { throw ValidationError("The file name is empty.") }
+        if file.isEmpty || file.hasSuffix("/") { throw ValidationError("Name a file, such as tandem.backup.") }
         if file == "-", isatty(STDOUT_FILENO) == 1 {
             throw ValidationError("A backup is binary. Redirect standard output, or name a file.")
         }

@@ -49,6 +49,14 @@ struct Restore: ParsableCommand {
     }
 
     func run() throws {
+        do {
+            try restore()
+        } catch let error where error is BackupError || error is StorageError {
+            throw CommandFailure(status: .refused, message: "\(error)")
+        }
+    }
+
+    private func restore() throws {
         let source = file == "-" ? STDIN_FILENO : open(file, O_RDONLY | O_CLOEXEC)
         guard source >= 0 else {
             throw CommandFailure(status: .refused, message: "can't read \(file): \(String(cString: strerror(errno)))")
