@@ -9,7 +9,7 @@ struct Backup: AsyncParsableCommand {
         abstract: "Save a backup of a running cluster.",
         discussion: """
             The backup has all messages, consumers and revocations that were acknowledged before the command started. \
-            It is verified during the download, and only then replaces an earlier backup of the same name. It is not \
+            It is verified during the download, and only then replaces an earlier backup of that cluster. It is not \
             encrypted, and contains push secrets. Use tandem restore to check or restore it.
             """
     )
@@ -40,6 +40,7 @@ struct Backup: AsyncParsableCommand {
                 defer { progress.clear() }
                 try await client.backup { bytes in
                     try parser.read(bytes)
+                    try output.requireSameCluster(as: parser.header)
                     try output.write(bytes)
                     progress.show(parser)
                 }

@@ -10,6 +10,8 @@ struct BackupOutput: Sendable {
     /// Nil for a pipe or a device.
     private var paths: (temporary: String, final: URL)?
     private var unsyncedBytes = 0
+    /// The cluster whose backup is being replaced.
+    private var formerCluster: String?
 
     /// One large sync at the end would stall a node that uses the same disk.
     private static let syncBytes = 2 << 20
@@ -20,22 +22,33 @@ struct BackupOutput: Sendable {
         name = path == "-" ? "standard output" : path
         guard path != "-" else { return }
         var status = stat()
-        if stat(path, &status) == 0 {
-            guard status.st_mode & S_IFMT == S_IFREG else {
-                descriptor = try checked(open(path, O_WRONLY | O_CLOEXEC))
-                return
-            }
-            let existing = try checked(open(path, O_RDONLY | O_CLOEXEC))
-            defer { close(existing) }
-            let start = try StandardInput.read(from: existing, named: path)
-            guard start.isEmpty || start.starts(with: BackupFrame.magic) else {
-                throw CommandFailure(status: .refused, message: "\(path) exists and is not a backup. Use another name.")
-            }
+        if stat(path, &status) == 0, status.st_mode & S_IFMT != S_IFREG {
+            descriptor = try checked(open(path, O_WRONLY | O_CLOEXEC))
+            return
         }
         let final = URL(filePath: path).absoluteURL.resolvingSymlinksInPath()
+        if stat(final.path, &status) == 0, status.st_size > 0 || status.st_mode & S_IFMT != S_IFREG {
+            let existing = try checked(open(final.path, O_RDONLY | O_NONBLOCK | O_CLOEXEC))
+            defer { close(existing) }
+            let start = try StandardInput.read(from: existing, named: path)
+            var parser = BackupParser()
+            // Only the header matters: a backup that is corrupt after it may be replaced.
+            _ = try? parser.read(start)
+            guard let header = parser.header else {
+                throw CommandFailure(status: .refused, message: "\(path) exists and is not a backup. Use another name.")
+            }
+            formerCluster = header.clusterID
+        }
         let temporary = "\(final.path).\(UInt32.random(in: 0 ... .max)).part"
         descriptor = try checked(open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600))
         paths = (temporary, final)
+    }
+
+    /// A node that lost its data may form an empty cluster. A scheduled backup of that must not replace the good one.
+    func requireSameCluster(as header: BackupHeader?) throws {
+        guard let header, let formerCluster, header.clusterID != formerCluster else { return }
+        let message = "\(name) is a backup of another cluster, \(formerCluster). Move it aside, or use another name."
+        throw CommandFailure(status: .refused, message: message)
     }
 
     mutating func write(_ bytes: [UInt8]) throws {
