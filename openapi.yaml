@@ -1464,6 +1464,8 @@ paths:
       responses:
         '200':
           description: The backup. It is not encrypted, and contains the secrets of push consumers.
+          headers:
+            Content-Disposition: { description: A suggested file name., schema: { type: string } }
           content:
             application/octet-stream:
               schema: { type: string, format: binary }

@@ -26,7 +26,7 @@ final class BackupCommandTests: SecuredClusterTestCase {
             says: "mode600"
         )
         try shell("tandem backup \(secret) - | tandem restore --check -", says: "1 message, 0 consumers")
-        try shell("echo text >notes; tandem backup \(secret) notes", status: 1, says: "is not a backup")
+        try shell("echo text >notes; tandem backup \(secret) notes/.", status: 1, says: "is not a backup")
         try shell("tandem backup \(secret) /dev/full", status: 1, says: "No space left")
         try shell("\(send) too-late")
 
@@ -42,5 +42,6 @@ final class BackupCommandTests: SecuredClusterTestCase {
         let replayed = try await sendOnce()
         XCTAssertEqual(replayed, first)
         XCTAssertEqual(try shell(list), messages)
+        try shell("tandem backup \(secret) saved", status: 1, says: "another cluster")
     }
 }
