@@ -33,15 +33,21 @@ extension SQSCall {
         }
     }
 
-    func purgeQueue() throws {
-        call.perform(try request(.purge, on: fields("QueueUrl").queueName())) { _, _ in respond() }
+    func purgeQueue() throws { try purge(fields("QueueUrl").queueName()) { respond() } }
+
+    private func purge(_ name: ExactText, then next: @escaping @Sendable () throws -> Void) throws {
+        let change = try request(.purge, on: name)
+        call.settings(of: name) { settings in
+            _ = try queue(name, settings)
+            call.perform(change) { _, _ in try next() }
+        }
     }
 
     func deleteQueue() throws {
         let name = try fields("QueueUrl").queueName()
         try call.caller.require(.receive(nil))
         // Purging cancels the delayed messages, which a new queue with this name would otherwise get.
-        call.perform(try request(.purge, on: name)) { _, _ in
+        try purge(name) {
             call.perform(try request(.remove, on: name)) { _, _ in respond() }
         }
     }

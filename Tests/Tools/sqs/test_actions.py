@@ -114,6 +114,13 @@ def test_purge_and_delete(sqs, queue):
             call()
 
 
+def test_other_consumers_are_not_queues(endpoint, sqs):
+    assert endpoint[0].request("PUT", "/consumers/native", json={"recipient": "native", "sender": "bob"}).ok
+    for call in [sqs.purge_queue, sqs.delete_queue, sqs.receive_message]:
+        with fails("QueueDoesNotExist"):
+            call(QueueUrl="native")
+
+
 def test_queue_attributes(queue):
     for name, default, lowest, highest in [
         ("DelaySeconds", 0, 0, 900),
