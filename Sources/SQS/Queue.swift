@@ -34,6 +34,8 @@ struct Queue: Equatable, Sendable {
     init(new name: ExactText) {
         (self.name, settings) = (name, ConsumerSettings(recipient: name))
         (settings.keep, settings.attempts, settings.backoff, settings.maxLeased) = (true, 0, [], ConsumerLimits.openMax)
+        // The primary reads this label when it moves a dead letter here, and does not know the default.
+        settings.labels[Self.labelPrefix + Setting.retention.name] = "\(Setting.retention.standard)"
     }
 
     /// Returns nil if the consumer is missing, or would not receive exactly what is sent to its name.
@@ -100,7 +102,7 @@ struct Queue: Equatable, Sendable {
         for (name, value) in attributes.sorted(by: { $0.key < $1.key }) {
             if let setting = Setting.all.first(where: { $0.name == name }) {
                 let number = try Self.number(value, in: setting.range, name)
-                settings.labels[Self.labelPrefix + name] = number == setting.standard ? nil : "\(number)"
+                if number != self[setting] { settings.labels[Self.labelPrefix + name] = "\(number)" }
             } else if name == "VisibilityTimeout" {
                 settings.lease = .seconds(try Self.number(value, in: Self.visibilityRange, name))
             } else if name == "RedrivePolicy" {

@@ -121,6 +121,8 @@ extension ConsumerDispatcher {
         guard let dead = index.dead[queue.name] else { return }
         queue.wasUsed = true
         let ids = Array(dead.ids().prefix(100))
+        // A dead-letter queue usually keeps messages longer than its source, so that an operator can inspect them.
+        let retention = Expiry.after(state[recipient]?.settings.retentionPeriod ?? .zero)
         for id in ids {
             guard !batch.isFull else { return queues.wake(queue) }
             guard let message = queue.loaded[id] else {
@@ -128,7 +130,7 @@ extension ConsumerDispatcher {
             }
             guard hasSpace(batch.byteCount + message.cachedBytes) else { return }
             var copy = Draft(sender: message.sender, recipient: recipient.text, content: message.content)
-            copy.expires = message.expires.map(Expiry.at)
+            copy.expires = message.expires.map { .at(max($0, retention.moment(since: message.timestamp))) }
             copy.isJSON = message.isJSON
             copy.attributes = message.attributes
             batch.send([Command.unstampedPayload(of: copy)])

@@ -40,6 +40,9 @@ package struct ConsumerSettings: Hashable, Sendable {
     /// Whether the primary works for this consumer even if no client calls.
     var isMonitored: Bool { keep || push != nil }
 
+    /// The retention period that the SQS API has stored for this queue, if any.
+    var retentionPeriod: Duration? { labels["sqs:MessageRetentionPeriod"].flatMap { UInt32($0) }.map { .seconds($0) } }
+
     var leasedMax: Int { ordered ? 1 : maxLeased }
 
     package var filter: ConsumerFilter { ConsumerFilter(recipient: recipient, sender: sender) }

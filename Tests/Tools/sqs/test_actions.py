@@ -286,6 +286,16 @@ def test_dead_letter_queue(sqs, queue):
     assert "RedrivePolicy" not in source.attributes()
 
 
+def test_dead_letters_outlive_the_retention_of_their_source(sqs, endpoint, queue):
+    policy = json.dumps({"deadLetterTargetArn": queue.attributes()["QueueArn"], "maxReceiveCount": 1})
+    source = Queue(sqs, RedrivePolicy=policy, VisibilityTimeout="0", MessageRetentionPeriod="600")
+    source.send_message(MessageBody="poison")
+    assert [each.receive()[0]["Body"] for each in (source, queue)] == ["poison"] * 2
+    [original], [copy] = (endpoint[0].messages(each.name) for each in (source, queue))
+    parse = datetime.datetime.fromisoformat
+    assert parse(copy["expires"]) - parse(original["timestamp"]) == datetime.timedelta(days=4)
+
+
 def test_the_native_api_shares_the_queue(endpoint, queue):
     node = endpoint[0]
     queue.send_message(MessageBody="sqs")
