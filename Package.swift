@@ -236,8 +236,8 @@ let package = Package(
         .testTarget(
             name: "TandemTests",
             dependencies: [
-                "Gateway", "HTTPServer", "Messaging", "Node", "Raft", "Security", "Storage", "TandemClient", "tandem",
-                argumentParser, logging,
+                "Gateway", "HTTPServer", "Messaging", "Node", "Raft", "Replica", "Security", "Storage", "TandemClient",
+                "tandem", argumentParser, logging,
             ],
             swiftSettings: rules
         ),

@@ -2,6 +2,7 @@ import ArgumentParser
 import Gateway
 import HTTPServer
 import Node
+import Replica
 import XCTest
 
 @testable import tandem

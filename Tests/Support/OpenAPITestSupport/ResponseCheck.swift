@@ -59,6 +59,7 @@ package struct ResponseCheck {
     /// Fields that any answer may have. `Primary` stands on those that a backup has passed on.
     private static let generalFields: Set = [
         "Content-Type", "Cache-Control", "Retry-After", "Content-Length", "Connection", "Date", "Server", "Primary",
+        "Access-Control-Allow-Origin", "Access-Control-Expose-Headers", "Vary",
     ]
 
     /// The documented answers to a call, also to one that does not exist.
