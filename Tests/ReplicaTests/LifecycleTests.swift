@@ -91,7 +91,7 @@ final class LifecycleTests: XCTestCase {
         node.onUpdate = { _ in .unavailable("no primary") }
         for (id, incarnation, starts) in [("d", 8, 0), ("e", 9, 0), ("d", 9, 1)] as [(NodeID, Incarnation, Int)] {
             let receiver = MemberIdentity(id: id, incarnation: incarnation)
-            _ = node.lifecycle.rejectRPC(of: cluster, from: "a", to: receiver)
+            node.lifecycle.recordRPC(of: cluster, from: "a", to: receiver)
             try node.run()
             XCTAssertEqual(node.started.count, starts)
         }

@@ -1,6 +1,7 @@
 import Logging
 import Raft
 package import Replica
+import Synchronization
 import Threads
 
 extension BootstrapRequest: CodableWireValue {}
@@ -12,6 +13,8 @@ final class LifecycleThread: Sendable {
 
     /// Nil stops the thread.
     let queue = Inbox<Work?>()
+    /// Keeps rejected RPCs from filling the queue while the thread waits for the disk. Peers repeat them.
+    private let isRPCQueued = Atomic(false)
     private let thread = WorkerThread(name: "formation")
 
     func start(for node: NodeRuntime, logger: Logger) {
@@ -53,8 +56,11 @@ final class LifecycleThread: Sendable {
     /// Handles any other RPC while this node has no cluster.
     func reject(_ body: [UInt8], respond: @escaping @Sendable (PeerHTTPResponse) -> Void) throws {
         let (head, _) = try WireJSON.decodeHead(EnvelopeHeader.self, of: body)
-        queue.send {
-            respond(.unavailable($0.lifecycle.rejectRPC(of: head.cluster, from: head.from.id, to: head.to)))
+        defer { respond(.unavailable("this node has no cluster yet")) }
+        guard !isRPCQueued.exchange(true, ordering: .relaxed) else { return }
+        queue.send { [self] shell in
+            isRPCQueued.store(false, ordering: .relaxed)
+            shell.lifecycle.recordRPC(of: head.cluster, from: head.from.id, to: head.to)
         }
     }
 }

@@ -141,7 +141,7 @@ final class ClusterJoin {
     }
 
     private func stop(because reason: String) {
-        let text = "the cluster rejected the role change; this node keeps its current role"
+        let text = "the requested role is not available; this node keeps its current role"
         node.shell.log(.warning, text, ["wished": request.kind.name, "reason": reason])
     }
 

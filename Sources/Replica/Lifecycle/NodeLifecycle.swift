@@ -91,15 +91,10 @@ package final class NodeLifecycle {
         try bootstrap.reply(to: request)
     }
 
-    /// Records an RPC that arrived before this node had a cluster, and returns the reason to reject it.
-    package func rejectRPC(of cluster: ClusterID, from sender: NodeID, to receiver: MemberIdentity) -> String {
-        guard let join else {
-            let claim = Claim(cluster: cluster, by: sender, to: receiver, own: own, at: shell.now)
-            bootstrap.claim = claim ?? bootstrap.claim
-            return "this node has no cluster yet"
-        }
-        guard receiver == own else { return "this node has no cluster yet, and the request is for a different node" }
-        join.addressedBy = cluster
-        return "this node is joining the cluster; retry"
+    /// Records an RPC that was rejected because this node has no cluster yet.
+    package func recordRPC(of cluster: ClusterID, from sender: NodeID, to receiver: MemberIdentity) {
+        bootstrap.claim = Claim(cluster: cluster, by: sender, to: receiver, own: own, at: shell.now) ?? bootstrap.claim
+        guard receiver == own else { return }
+        join?.addressedBy = cluster
     }
 }

@@ -64,9 +64,8 @@ extension World {
         }
         if receiver.isOff { return }
         if let process = receiver.process, process.directory.identity.cluster == nil {
-            let (sender, member) = (packet.sender.id, packet.message.receiver)
-            let reason = process.lifecycle.rejectRPC(of: packet.cluster, from: sender, to: member)
-            return answer(packet, .notReady(reason))
+            process.lifecycle.recordRPC(of: packet.cluster, from: packet.sender.id, to: packet.message.receiver)
+            return answer(packet, .notReady("no cluster yet"))
         }
         let isServed = receiver.isWiped || receiver.process != nil
         answer(packet, isServed ? .unserved("nobody of this name takes part here") : .refused)
