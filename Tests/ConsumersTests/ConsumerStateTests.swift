@@ -44,14 +44,14 @@ final class ConsumerStateTests: XCTestCase {
         XCTAssertEqual(try ConsumerRecord(body: record.body[...]), record)
         var decoded = try ConsumerState(decoding: state.encoded[...])
         XCTAssertEqual(decoded, state)
-        XCTAssertEqual(decoded.encodedSize, state.encoded.count)
+        XCTAssertGreaterThanOrEqual(decoded.encodedSize, state.encoded.count)
         XCTAssertEqual(decoded["q"]?.counts, OpenCounts(leased: 1, waiting: 0, dead: 1))
         XCTAssertEqual(decoded.retentionHold?.after, 4)
         decoded.forget(through: 7)
         XCTAssertEqual(decoded.retentionHold?.after, 9)
         XCTAssertEqual(decoded["q"]?.gap, true)
         XCTAssertTrue(decoded.deleted.isEmpty)
-        XCTAssertEqual(decoded.encodedSize, decoded.encoded.count)
+        XCTAssertEqual(decoded.encodedSize, try ConsumerState(decoding: decoded.encoded[...]).encodedSize)
     }
 
     func testCorruptBytesAreRejectedOrDecodeToAUsableState() {
@@ -62,7 +62,7 @@ final class ConsumerStateTests: XCTestCase {
             corrupt[offset] ^= 0xFF
             guard let decoded = try? ConsumerState(decoding: corrupt[...]) else { continue }
             XCTAssertEqual(ConsumerSnapshot(decoded).consumers(limit: 9).count, decoded.consumerCount)
-            XCTAssertEqual(decoded.encoded.count, decoded.encodedSize)
+            XCTAssertLessThanOrEqual(decoded.encoded.count, decoded.encodedSize)
         }
     }
 
@@ -93,6 +93,13 @@ final class ConsumerStateTests: XCTestCase {
             let page = snapshot.consumers(prefix: "1", after: ExactText(names[20]), limit: .max)
             XCTAssertEqual(page.map(\.name.text), names[21...].filter { $0.first == "1" })
         }
+    }
+
+    func testMailboxesEncodeToLessThanTheirNames() {
+        var state = ConsumerState()
+        let names = (1...200).map { ExactText("user-\($0)@example.com") }
+        state.apply(ConsumerRecord(names.map { .create($0, ConsumerSettings(recipient: $0)) }), at: 1)
+        XCTAssertLessThan(state.encoded.count, names.map(\.text).joined().utf8.count)
     }
 
     func testNamesAreComparedByBytes() {

@@ -25,8 +25,8 @@ package struct ConsumerState: Sendable {
     package var scheduledCount: Int { schedules.count }
     package var hasKeepingConsumer: Bool { !keeping.isEmpty }
 
-    /// The length of `encoded`, in constant time.
-    package var encodedSize: Int { 21 + table.byteCount + variableBytes + 8 * deleted.count }
+    /// An upper bound of the length of `encoded`, in constant time.
+    package var encodedSize: Int { 21 + table.encodedSizeMax + variableBytes + 8 * deleted.count }
 
     subscript(name: ExactText) -> Consumer? { table[name].map(withCounts) }
 

@@ -39,7 +39,9 @@ struct ConsumerTable: Sendable {
     /// No chunk is empty.
     private var chunks: [Chunk] = []
     private(set) var count = 0
-    private(set) var byteCount = 0
+    private var byteCount = 0
+
+    var encodedSizeMax: Int { RowDelta.encodedSizeMax(rows: count, bytes: byteCount) }
 
     private static let chunkBytes = 8192
 
@@ -121,23 +123,28 @@ struct ConsumerTable: Sendable {
 
     func encode(into bytes: inout [UInt8]) {
         bytes.append(littleEndian: UInt32(count))
-        for chunk in chunks { bytes += chunk.bytes }
+        var delta = RowDelta()
+        for chunk in chunks {
+            for row in chunk.starts.indices { delta.encode(chunk.bytes[chunk.range(row)], into: &bytes) }
+        }
     }
 
     /// Validates every row, so that later lookups can't fail.
     init(from reader: inout ByteReader) throws(ByteCodingError) {
         count = Int(try reader.number(bytes: 4))
-        var (chunkReader, starts, previous) = (reader, [Int32](), ExactText(""))
+        var (delta, chunk, previous) = (RowDelta(), Chunk(), ExactText(""))
         for row in 0..<count {
-            starts.append(Int32(reader.position - chunkReader.position))
-            let name = try reader.consumer().name
+            try delta.decode(from: &reader)
+            var fields = ByteReader(delta.row[...])
+            let name = try fields.consumer().name
             guard row == 0 || previous < name else { throw ByteCodingError("consumer \(row) is out of order") }
             previous = name
-            let size = reader.position - chunkReader.position
-            guard size >= Self.chunkBytes || row == count - 1 else { continue }
-            chunks.append(Chunk(bytes: Array(try chunkReader.take(size)), starts: starts))
-            byteCount += size
-            starts = []
+            chunk.starts.append(Int32(chunk.bytes.count))
+            chunk.bytes += delta.row
+            byteCount += delta.row.count
+            guard chunk.bytes.count >= Self.chunkBytes || row == count - 1 else { continue }
+            chunks.append(chunk.copy(chunk.starts.indices))
+            chunk = Chunk()
         }
     }
 }
