@@ -149,6 +149,24 @@ final class ConsumerStateTests: XCTestCase {
         XCTAssertEqual(dispatcher.index.deadlines.count, 3000)
     }
 
+    func testALargeRedriveRunsInSteps() {
+        var state = ConsumerState()
+        let dead = (UInt64(1)...2100).map {
+            OpenMessage(id: $0, state: .dead, attempt: 1, stamp: .zero, since: Self.time, until: Self.time)
+        }
+        state.apply(ConsumerRecord([.create("q", .init()), .open("q", dead)]), at: 1)
+        let dispatcher = ConsumerDispatcher(state, stamp: { .zero }, hasSpace: { _ in true })
+        dispatcher.begin(at: Self.time, log: LogExtent(), lastIndex: 1)
+        XCTAssertTrue(dispatcher.decide(.consumer("q", .redrive(ids: nil)), for: 1))
+        let batches = (1...3).compactMap { _ in
+            XCTAssertEqual(dispatcher.idleTime, .zero)
+            dispatcher.advance()
+            return dispatcher.takeBatch()
+        }
+        XCTAssertEqual(batches.map { $0.replies.map(\.result) }, [[], [.success(.count(2100))]])
+        XCTAssertEqual(dispatcher.state["q"]?.counts.waiting, 2100)
+    }
+
     func testTimersRestartWhenTheClockIsSetBack() {
         let dispatcher = ConsumerDispatcher(state, stamp: { .zero }, hasSpace: { _ in true })
         dispatcher.begin(at: Timestamp(millisecondsSinceEpoch: 4999), log: LogExtent(), lastIndex: 10)

@@ -1,9 +1,10 @@
+import DequeModule
 package import Messaging
 
 // Clients' requests. Each one is checked completely before its first change.
 extension ConsumerDispatcher {
-    /// Decides a validated request, and returns whether it was accepted. The reply is in the next batch, except that a
-    /// lease request waits for messages.
+    /// Decides a validated request, and returns whether it was accepted. The reply is in the next batch, except that
+    /// a lease request waits for messages, and a redrive of all messages takes several turns.
     package func decide(_ request: ConsumerRequest, key: IdempotencyKey? = nil, for call: UInt64) -> Bool {
         do {
             if let result = try result(of: request, key, call) { batch.replies.append((call, .success(result))) }
@@ -117,7 +118,10 @@ extension ConsumerDispatcher {
             }
             write(.open(name, messages.map { $0.entering(.leased, at: now, until: until) }))
             return .extended(until: until)
-        case .redrive(let ids, let discard): return .count(redrive(ids, of: name, discard: discard))
+        case .redrive(let ids?, let discard): return .count(redrive(Set(ids).sorted(), of: name, discard: discard))
+        case .redrive(nil, let discard):
+            redrives.append(Redrive(call: call, consumer: name, discard: discard))
+            return nil
         }
         return .done
     }
@@ -144,24 +148,6 @@ extension ConsumerDispatcher {
             write(.define(consumer))
         }
         return .consumer(ConsumerSnapshot(state, log: log)[consumer.name] ?? consumer, isNew: previous == nil)
-    }
-
-    private func redrive(_ ids: [UInt64]?, of name: ExactText, discard: Bool) -> Int {
-        guard let open = state.open[name]?.byID else { return 0 }
-        let selected = ids.map { Set($0).sorted().compactMap { open[$0] } } ?? open.map { $0.value }
-        let fresh = selected.filter { $0.state == .dead }.map {
-            OpenMessage(
-                id: $0.id,
-                state: .waiting,
-                attempt: 0,
-                stamp: .zero,
-                since: now,
-                until: now,
-                expires: $0.expires
-            )
-        }
-        if !fresh.isEmpty { write(discard ? .close(name, fresh.map(\.id), isAck: false) : .open(name, fresh)) }
-        return fresh.count
     }
 
     /// The open messages that the leases are valid for. Throws if any lease is lost.

@@ -26,6 +26,7 @@ package final class ConsumerDispatcher {
     /// Nil once `index` and `dueSchedules` cover the whole state.
     var indexing: IndexingCursor? = IndexingCursor()
     var reads: Deque<CandidateRead> = []
+    var redrives: Deque<Redrive> = []
     var emptyLeases: [UInt64] = []
 
     package init(_ state: ConsumerState, stamp: @escaping () -> HybridTimestamp, hasSpace: @escaping (Int) -> Bool) {
@@ -39,7 +40,9 @@ package final class ConsumerDispatcher {
 
     /// How long until `advance` has work; nil if it has none.
     package var idleTime: Duration? {
-        guard indexing == nil, !queues.hasPending, batch.isEmpty, forgotten >= log.keptAfter else { return .zero }
+        guard indexing == nil, !queues.hasPending, redrives.isEmpty, batch.isEmpty, forgotten >= log.keptAfter else {
+            return .zero
+        }
         let schedule = lacksSpace ? nil : dueSchedules.first?.key.time
         let next = min(index.deadlines.first?.key.time ?? .max, schedule ?? .max)
         return next == .max ? nil : .milliseconds(next - min(next, now.millisecondsSinceEpoch))
@@ -56,6 +59,7 @@ package final class ConsumerDispatcher {
         closeRemoved()
         guard continueIndexing() else { return }
         handleDeadlines()
+        continueRedrive()
         for _ in 0..<Self.stepsPerTurn {
             guard !batch.isFull, let queue = queues.nextPending() else { break }
             serve(queue)

@@ -45,7 +45,8 @@ package enum ConsumerOperation: Sendable {
     case nack([Lease], delay: Duration? = nil, reason: String? = nil, dead: Bool = false)
     /// Returns `.extended`.
     case extend([Lease], duration: Duration? = nil)
-    /// Retries or discards these dead messages, or all of them. Returns `.count`.
+    /// Retries or discards these dead messages, or all of them. Returns `.count`. A redrive of all messages runs in
+    /// steps, so a failure may leave it incomplete.
     case redrive(ids: [UInt64]?, discard: Bool = false)
 
     /// Creates the consumer or replaces its settings.

@@ -19,7 +19,7 @@ final class ConsumerSession: ReplicaComponent {
     private let requests: RequestCoordinator
     private let dispatcher: ConsumerDispatcher
     private var replies: ConsumerReplies
-    /// The requests that the dispatcher has not replied to. Between turns, these are waiting lease requests.
+    /// The requests that the dispatcher has not replied to. Between turns, these are lease requests and redrives.
     private var calls: [UInt64: ConsumerCall] = [:]
     private var waits = Heap<WaitDeadline>()
     private var reads: [UInt64: CandidateRead] = [:]
@@ -57,7 +57,7 @@ final class ConsumerSession: ReplicaComponent {
 
     var isOver: Bool { node.leadingSince != leadingSince || wasRejected && now >= pausedUntil }
 
-    /// The requests that changed nothing and can be decided again.
+    /// The requests that are safe to decide again.
     var unfinishedCalls: [ConsumerCall] { (calls.values + replies.unconfirmedCalls).sorted { $0.id < $1.id } }
 
     var nextDeadline: Instant {
