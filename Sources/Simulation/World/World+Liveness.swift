@@ -209,6 +209,7 @@ extension World {
                 guard let replica = machine.replica, let scrubber = machine.scrubber else { return false }
                 return scrubber.isIntact && machine.corruptAt == nil && replica.broker.appliedIndex == last.rawValue
                     && replica.directory.log.summary.last.index == last && isJoinRecorded(machine)
+                    && replica.core.health.isIntact
             }
             && keepTheSame(members)
     }
