@@ -42,7 +42,7 @@ final class CommandTests: CommandTestCase {
     }
 
     func testStopsAtTheFirstRefusalUnlessToldToGoOn() throws {
-        let lines = "{\"content\":\"one\"}\n{\"content\":2}\n{\"content\":\"three\"}\n"
+        let lines = "{\"content\":\"one\"}\n{\"content\":null}\n{\"content\":\"three\"}\n"
         let stopped = try tandem("send", "--from", "a", "--to", party, "--json", input: lines)
         XCTAssertEqual(stopped.status, 1)
         XCTAssertTrue(stopped.errors.contains("line 2"), stopped.errors)

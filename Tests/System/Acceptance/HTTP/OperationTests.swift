@@ -12,8 +12,7 @@ final class OperationTests: AcceptanceTestCase {
             let members: Set = [
                 "node", "cluster", "role", "state", "term", "leader", "lastIndex", "lastTerm", "commitIndex",
                 "appliedIndex", "firstId", "lastId", "messages", "idempotencyKeys", "degraded", "members", "clock",
-                "storage",
-                "problems", "security",
+                "storage", "problems", "security", "consumers",
             ]
             XCTAssertEqual(Set(status.keys), members)
             XCTAssertTrue(["primary", "backup", "witness"].contains(status["role"] as? String ?? ""))
