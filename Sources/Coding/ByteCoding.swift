@@ -59,9 +59,14 @@ extension [UInt8] {
     }
 
     @inlinable package mutating func text(length: Int) throws(ByteCodingError) -> String {
-        let bytes = try take(length)
-        if let text = bytes.withUnsafeBufferPointer({ String(utf8: $0) }) { return text }
-        throw ByteCodingError("the text at byte \(bytes.startIndex) is not UTF-8")
+        let start = try skip(length)
+        let offset = start - bytes.startIndex
+        let text = bytes.withUnsafeBufferPointer { bytes -> String? in
+            let field = UnsafeBufferPointer(start: bytes.baseAddress?.advanced(by: offset), count: length)
+            return String(utf8: field)
+        }
+        guard let text else { throw ByteCodingError("the text at byte \(start) is not UTF-8") }
+        return text
     }
 
     /// Skips a length-prefixed field, and returns the range of its value.

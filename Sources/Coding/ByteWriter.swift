@@ -53,14 +53,6 @@
 }
 
 extension [UInt8] {
-    @inlinable @inline(__always) package init(capacity: Int, _ fill: (inout ByteWriter) -> Void) {
-        self.init(unsafeUninitializedCapacity: capacity) { buffer, count in
-            var writer = ByteWriter(buffer)
-            fill(&writer)
-            count = writer.count
-        }
-    }
-
     /// Appends several short values in one step.
     @inlinable @inline(__always) package mutating func append(atMost capacity: Int, _ fill: (inout ByteWriter) -> Void)
     {

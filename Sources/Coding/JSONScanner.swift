@@ -92,6 +92,20 @@ package struct JSONScanner {
         return true
     }
 
+    /// Skips `source` if the text continues with exactly these bytes.
+    @inline(__always) package mutating func take(source: StaticString) -> Bool {
+        let wanted = UnsafeBufferPointer(start: source.utf8Start, count: source.utf8CodeUnitCount)
+        let start = position
+        guard wanted.count <= bytes.count - start else { return false }
+        let isNext = bytes.withUnsafeBufferPointer {
+            wanted.hasSameBytes(
+                as: UnsafeBufferPointer(start: $0.baseAddress?.advanced(by: start), count: wanted.count)
+            )
+        }
+        if isNext { position += wanted.count }
+        return isNext
+    }
+
     /// Reads the next value. The contents of an array or object are checked, but not decoded.
     package mutating func value() throws(JSONSyntaxError) -> JSONDocument.Value {
         skipWhitespace()
@@ -127,9 +141,17 @@ package struct JSONScanner {
     package mutating func object(_ member: (inout JSONScanner, String) throws(JSONSyntaxError) -> Void)
         throws(JSONSyntaxError)
     {
+        try object(knownName: { _ in nil }, member)
+    }
+
+    /// - Parameter knownName: may `take` a frequent name and return it, which is cheaper than decoding it.
+    package mutating func object(
+        knownName: (inout JSONScanner) -> String?,
+        _ member: (inout JSONScanner, String) throws(JSONSyntaxError) -> Void
+    ) throws(JSONSyntaxError) {
         try list(from: "{", to: "}") { scanner throws(JSONSyntaxError) in
             guard scanner.next == UInt8(ascii: "\"") else { throw scanner.expected("a name in double quotes") }
-            let name = try scanner.string()
+            let name = if let known = knownName(&scanner) { known } else { try scanner.string() }
             scanner.skipWhitespace()
             guard scanner.take(UInt8(ascii: ":")) else { throw scanner.expected("':'") }
             try member(&scanner, name)

@@ -70,3 +70,13 @@ extension [UInt8] {
         for digit in [code >> 4, code & 0xF] { append(digit + (digit < 10 ? 0x30 : 0x57)) }
     }
 }
+
+extension ByteWriter {
+    /// Writes UTF-8 as the inside of a JSON string, which takes up to six times as many bytes.
+    package mutating func write(escaping text: UnsafeBufferPointer<UInt8>) {
+        if text.endOfPlainJSON(from: 0) == text.count { return write(bytes: UnsafeRawBufferPointer(text)) }
+        var escaped: [UInt8] = []
+        escaped.append(escaping: text)
+        escaped.withUnsafeBytes { write(bytes: $0) }
+    }
+}

@@ -27,6 +27,23 @@ extension String {
 }
 
 extension UnsafeBufferPointer<UInt8> {
+    /// Like `elementsEqual`, but compares eight bytes at a time.
+    @inlinable @inline(__always) package func hasSameBytes(as other: Self) -> Bool {
+        guard count == other.count else { return false }
+        let (left, right) = (UnsafeRawBufferPointer(self), UnsafeRawBufferPointer(other))
+        var position = 0
+        while position &+ 8 <= count {
+            let word = left.loadUnaligned(fromByteOffset: position, as: UInt64.self)
+            guard word == right.loadUnaligned(fromByteOffset: position, as: UInt64.self) else { return false }
+            position &+= 8
+        }
+        while position < count {
+            guard self[position] == other[position] else { return false }
+            position &+= 1
+        }
+        return true
+    }
+
     /// The position of the first quote, backslash, control character or non-ASCII byte from `start` on, or the end.
     @inline(__always) func endOfPlainJSON(from start: Int) -> Int {
         let ones: UInt64 = 0x0101_0101_0101_0101

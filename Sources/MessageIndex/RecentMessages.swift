@@ -17,8 +17,7 @@ struct RecentMessages: Sendable {
     let start: IndexPosition
     /// How far the index has come with these.
     private(set) var position: IndexPosition
-    private(set) var names: [ExactText] = []
-    private var places: [ExactText: Int32] = [:]
+    private var table = NameTable()
     private var messages: [Message] = []
 
     init(after start: IndexPosition) {
@@ -27,28 +26,21 @@ struct RecentMessages: Sendable {
     }
 
     var count: Int { messages.count }
+    var names: [ExactText] { table.names }
 
     /// Adds messages in order. Those that the index has already are left out.
     mutating func append(_ records: [IndexedMessage], through end: IndexPosition) {
         for record in records where record.id > position.index.rawValue {
-            let (sender, recipient) = (place(of: record.sender), place(of: record.recipient))
+            let (sender, recipient) = (table.insert(record.sender), table.insert(record.recipient))
             let expires = record.expires.map { Int64(clamping: $0.millisecondsSinceEpoch) } ?? Posting.never
             messages.append(Message(id: record.id, expires: expires, sender: sender, recipient: recipient))
         }
         position = end
     }
 
-    private mutating func place(of name: ExactText) -> Int32 {
-        let next = Int32(names.count)
-        // Modifying access inserts the default, so that a new name is hashed only once.
-        let place = { (place: inout Int32) in place }(&places[name, default: next])
-        if place == next { names.append(name) }
-        return place
-    }
-
     func ids(_ query: IndexQuery) -> [UInt64] {
         let (sender, recipient) = (
-            query.sender.map { places[ExactText($0)] }, query.recipient.map { places[ExactText($0)] }
+            query.sender.map { table.place(of: ExactText($0)) }, query.recipient.map { table.place(of: ExactText($0)) }
         )
         // A name that none of these messages has.
         guard sender != .some(nil), recipient != .some(nil) else { return [] }

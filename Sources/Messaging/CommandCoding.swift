@@ -108,14 +108,17 @@ extension Command {
 
     /// The payload of a message before it is stamped: its clock reading is zero.
     package static func unstampedPayload(of draft: Draft) -> [UInt8] {
-        let size = 17 + draft.sender.utf8.count + draft.recipient.utf8.count + draft.content.utf8.count
-        var payload = [UInt8](capacity: size) { bytes in
+        let contentStart = 17 + draft.sender.utf8.count + draft.recipient.utf8.count
+        var payload: [UInt8] = []
+        payload.reserveCapacity(contentStart + draft.content.utf8.count)
+        payload.append(atMost: contentStart) { bytes in
             bytes.write(littleEndian: messageKind)
             bytes.write(littleEndian: HybridTimestamp.zero.rawValue)
             bytes.write(draft.sender, length: UInt16.self)
             bytes.write(draft.recipient, length: UInt16.self)
-            bytes.write(draft.content, length: UInt32.self)
+            bytes.write(littleEndian: UInt32(draft.content.utf8.count))
         }
+        payload.append(draft.content)
         if let expiry = draft.expires {
             payload.append(expiryTag)
             payload.append(littleEndian: UInt64(Expiry.byteCount), bytes: 4)

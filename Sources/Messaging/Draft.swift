@@ -81,9 +81,9 @@ package struct Draft: Hashable, Sendable {
 
     /// Why `name` can't be a sender or recipient; nil if it can.
     package static func partyViolation(_ name: String) -> String? {
-        let bytes = name.utf8
-        if bytes.isEmpty { return "is empty; it must have 1 to \(partyBytesMax) bytes" }
-        if bytes.count > partyBytesMax { return "has \(bytes.count) bytes; at most \(partyBytesMax) are allowed" }
+        let count = name.utf8.count
+        if count == 0 { return "is empty; it must have 1 to \(partyBytesMax) bytes" }
+        if count > partyBytesMax { return "has \(count) bytes; at most \(partyBytesMax) are allowed" }
         if name.withBytes({ $0.allSatisfy { $0 >= 0x20 && $0 < 0x7F } }) { return nil }
         // Unicode's control characters, of which there will never be others.
         if name.unicodeScalars.contains(where: { $0.value < 0x20 || (0x7F...0x9F).contains($0.value) }) {

@@ -8,12 +8,8 @@ package struct ExactText: Hashable, Sendable {
     package init(_ text: String) { self.text = text }
 
     package static func == (left: ExactText, right: ExactText) -> Bool {
-        // For short names, the strings' own comparison is the fastest way to find a difference.
-        let count = left.text.utf8.count
-        guard count == right.text.utf8.count, count > 15 || left.text == right.text else { return false }
-        return left.text.withBytes { left in
-            right.text.withBytes { right in left.indices.allSatisfy { left[$0] == right[$0] } }
-        }
+        guard left.text.utf8.count == right.text.utf8.count else { return false }
+        return left.text.withBytes { left in right.text.withBytes { left.hasSameBytes(as: $0) } }
     }
 
     /// Not the string's own hash, which all spellings of a name would share.

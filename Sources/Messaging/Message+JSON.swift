@@ -30,15 +30,15 @@ extension [UInt8] {
         sender: UnsafeBufferPointer<UInt8>,
         recipient: UnsafeBufferPointer<UInt8>
     ) {
-        append(atMost: 64) { json in
+        append(atMost: 80 + 6 * (sender.count + recipient.count)) { json in
             json.write("{\"id\":")
             json.write(decimal: id)
             json.write(",\"sender\":\"")
+            json.write(escaping: sender)
+            json.write("\",\"recipient\":\"")
+            json.write(escaping: recipient)
+            json.write("\",\"content\":")
         }
-        append(escaping: sender)
-        append("\",\"recipient\":\"")
-        append(escaping: recipient)
-        append("\",\"content\":")
     }
 
     private mutating func appendEnd(timestamp: Timestamp, hlc: HybridTimestamp, expires: Timestamp?) {

@@ -47,7 +47,7 @@ package struct MessageFields: Equatable {
         guard json.isAt("{") else { return .failure(.notAnObject(kind: try json.value().kind)) }
         var fields = MessageFields()
         var invalid: Invalid?
-        try json.object { json, name throws(JSONSyntaxError) in
+        try json.object(knownName: requiredName) { json, name throws(JSONSyntaxError) in
             let value = try json.value()
             guard case .none = invalid else { return }
             do throws(Invalid) { try fields.set(name, to: value, isPartial: false) } catch { invalid = error }
@@ -59,6 +59,12 @@ package struct MessageFields: Equatable {
         } catch {
             return .failure(error)
         }
+    }
+
+    private static func requiredName(_ json: inout JSONScanner) -> String? {
+        if json.take(source: #""sender""#) { return "sender" }
+        if json.take(source: #""recipient""#) { return "recipient" }
+        return json.take(source: #""content""#) ? "content" : nil
     }
 
     private mutating func set(_ name: String, to value: JSONDocument.Value, isPartial: Bool) throws(Invalid) {

@@ -131,12 +131,12 @@ package final class ReplicaCore: ReplicaComponent {
         if now >= nodeDeadline { context.step(.deadline) }
         advance()
         if !applier.receivedSnapshots.isEmpty { applier.receivedSnapshots = [] }
-        disk.update(for: applier.state)
+        if applier.state.hasRecords { disk.update(for: applier.state) }
         if health.isIntact { keys.loadIfNeeded() }
         requests.hold(keys.checkLeadership())
         if clock.check() { drainReady() }
         if members.check() { drainReady() }
-        if retention.check(applier.state, isInstallingSnapshot: applier.isInstallingSnapshot) { drainReady() }
+        if retention.check(applier) { drainReady() }
         if requests.retryHeld() { advance() }
         if consumers.endTurn() { advance() }
         requests.endTurn()

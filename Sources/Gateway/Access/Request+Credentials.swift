@@ -54,12 +54,12 @@ extension Responder {
     /// - Parameter hasMessages: whether a successful response contains messages, which must not be changed.
     func showingHTTPS(hasMessages: Bool) -> any Responder {
         TransformingResponder(exchange: self) { [request] response in
-            if let url = response.headers[.primary] {
+            if let url = response.header(.primary) {
                 response.headers[.primary] = request.clientURL(url)
                 response.headers[.location] = response.headers[.location].map(request.clientURL)
             }
             guard !hasMessages || response.status.kind != .successful,
-                response.headers[.contentType]?.hasSuffix("json") == true
+                response.header(.contentType)?.hasSuffix("json") == true
             else { return }
             // Quotes inside JSON strings are escaped, so this matches only members named url.
             response.body.replace(#""url":"http://"#.utf8, with: #""url":"https://"#.utf8)

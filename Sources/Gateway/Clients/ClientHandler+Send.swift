@@ -43,7 +43,9 @@ extension ClientHandler {
         )
         if body.isScheduled { return try schedule(reply, key: key, for: call) }
         let write = PendingWrite(self, reply: reply, key: key, isRepetition: isRepetition, copies: copies)
-        var pending = PendingRequest(exchange, configuration: configuration) { write.propose(for: $0) }
+        var pending = PendingRequest(exchange, hold: configuration.hold, timeout: configuration.requestTimeout) {
+            write.propose(for: $0)
+        }
         if !format.isJSON || inflated != nil { pending.rewritten = rewrite(request, as: body) }
         guard !lifecycle.isStopping else { return relay.settle(pending, after: .stopping) }
         park(exchange)

@@ -61,20 +61,31 @@ struct MessageBody: Sendable {
     /// A syntax error is reported first, then too many messages, and then the first invalid message.
     private mutating func addJSON(_ body: [UInt8], _ limits: Limits) throws(Problem) {
         var (count, problems) = (0, [Problem]())
-        func addNext(_ json: inout JSONScanner) throws(JSONSyntaxError) {
-            count += 1
-            guard problems.isEmpty else { return _ = try json.value() }
-            let draft = try MessageFields.draft(from: &json)
-            do throws(Problem) { try add(draft, limits) } catch { problems.append(error) }
-        }
         try JSONDocument.read(body: body, example: MessageFields.example) { text throws(JSONSyntaxError) in
             var json = JSONScanner(text)
             isBatch = json.isAt("[")
-            if isBatch { try json.array(addNext) } else { try addNext(&json) }
+            if isBatch {
+                try json.array { json throws(JSONSyntaxError) in try addNext(&json, &count, &problems, limits) }
+            } else {
+                try addNext(&json, &count, &problems, limits)
+            }
             try json.end()
         }
         guard count <= limits.batchMax else { throw Self.tooMany(limits.batchMax) }
         guard problems.isEmpty else { throw problems[0] }
+    }
+
+    /// After the first problem, this only counts messages and checks their syntax.
+    private mutating func addNext(
+        _ json: inout JSONScanner,
+        _ count: inout Int,
+        _ problems: inout [Problem],
+        _ limits: Limits
+    ) throws(JSONSyntaxError) {
+        count += 1
+        guard problems.isEmpty else { return _ = try json.value() }
+        let draft = try MessageFields.draft(from: &json)
+        do throws(Problem) { try add(draft, limits) } catch { problems.append(error) }
     }
 
     private mutating func addFile(_ body: [UInt8], _ limits: Limits) throws(Problem) {

@@ -27,7 +27,7 @@ struct SendResponse: Sendable {
     private static let usualHeaders: [HTTPFields] = (0...7).map(headers)
 
     private static func headers(copies: Int) -> HTTPFields {
-        [.location: "", .contentType: MediaType.json, .durability: "fsync; copies=\(copies)"]
+        [.contentType: MediaType.json, .durability: "fsync; copies=\(copies)"]
     }
 
     private func location(of ids: ClosedRange<UInt64>) -> String {
@@ -43,7 +43,6 @@ struct SendResponse: Sendable {
     {
         let (first, last) = (ids.lowerBound, ids.upperBound)
         var headers = copies < Self.usualHeaders.count ? Self.usualHeaders[copies] : Self.headers(copies: copies)
-        headers[0] = HTTPField(name: .location, value: location(of: ids))
         if let preference { headers[.preferenceApplied] = "return=\(preference.rawValue)" }
         var text: [UInt8] = []
         if preference != .minimal {
@@ -61,6 +60,6 @@ struct SendResponse: Sendable {
             }
         }
         if body.isBatch { text.append("]") }
-        return Response(status: .created, headers: headers, body: text)
+        return Response(status: .created, location: location(of: ids), headers: headers, body: text)
     }
 }

@@ -30,14 +30,24 @@ struct PendingRequest: Sendable {
         wait: Duration = .zero,
         attempt: @escaping @Sendable (PendingRequest) -> Void
     ) {
+        self.init(exchange, hold: configuration.hold, timeout: configuration.requestTimeout + wait, attempt: attempt)
+    }
+
+    /// For writes, which are too frequent to copy the whole configuration.
+    init(
+        _ exchange: any Responder,
+        hold: Duration,
+        timeout: Duration,
+        attempt: @escaping @Sendable (PendingRequest) -> Void
+    ) {
         let now = ContinuousClock.now
         begun = now
         self.exchange = exchange
         self.attempt = attempt
         // A forwarded request is held by the node that forwarded it, so this node says at once that it is not the
         // primary.
-        holdUntil = exchange.request.isForwarded ? now : now + configuration.hold
-        answerBy = now + configuration.requestTimeout + wait
+        holdUntil = exchange.request.isForwarded ? now : now + hold
+        answerBy = now + timeout
     }
 
     var isRepeatable: Bool { isIdempotent ?? exchange.request.isRepeatable }

@@ -31,7 +31,7 @@ struct RequestLog: Sendable {
     ///
     /// The detail and the names of unknown message fields are omitted, because they can quote the content.
     private static func cause(of response: Response, path: String) -> Logger.Metadata {
-        guard response.headers[.contentType] == Problem.mediaType,
+        guard response.header(.contentType) == Problem.mediaType,
             case .object(let members)? = try? JSONScanner.document(response.body, membersMax: .max)
         else { return [:] }
         var metadata: Logger.Metadata = [:]

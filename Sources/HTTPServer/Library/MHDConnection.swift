@@ -89,7 +89,8 @@ struct MHDConnection {
         func add(_ name: String, _ value: String) {
             name.withCString { name in value.withCString { cmicrohttpd_add_header(reply, name, $0) } }
         }
-        for field in response.headers where !Response.isFraming(field.name) { add(field.name.rawName, field.value) }
+        if let location = response.location { add("Location", location) }
+        for field in response.fields where !Response.isFraming(field.name) { add(field.name.rawName, field.value) }
         if !serverName.isEmpty { add("Server", serverName) }
         if closes { add("Connection", "close") }
     }

@@ -48,7 +48,7 @@ struct HeaderBlock: Sendable {
         var (count, isEqual) = (0, false)
         forEachValue(of: name.canonicalName) { bytes in
             count += 1
-            isEqual = value.withBytes { $0.elementsEqual(bytes) }
+            isEqual = value.withBytes { $0.hasSameBytes(as: bytes) }
         }
         return count == 1 && isEqual
     }

@@ -4,7 +4,9 @@ package import HTTPTypes
 /// `headers`.
 package struct Response: Sendable {
     package var status: HTTPResponse.Status
-    package var headers: HTTPFields
+    /// The headers other than `location`.
+    private(set) var fields: HTTPFields
+    private(set) var location: String?
     /// Not sent for HEAD, 204 and 304. HEAD and 304 report its length.
     package var body: [UInt8]
     /// Whether the connection ends after this reply.
@@ -12,19 +14,35 @@ package struct Response: Sendable {
     /// The memory reserved for the body. Without it, the server charges a large body to the budget itself.
     package var reservation: MemoryReservation?
 
+    /// - Parameter location: a `Location` in printable ASCII. Passing it separately lets responses share `headers`.
     package init(
         status: HTTPResponse.Status,
+        location: String? = nil,
         headers: HTTPFields = [:],
         body: [UInt8] = [],
         closesConnection: Bool = false,
         reservation: MemoryReservation? = nil
     ) {
         self.status = status
-        self.headers = headers
+        self.location = location
+        fields = headers
         self.body = body
         self.closesConnection = closesConnection
         self.reservation = reservation
     }
+
+    package var headers: HTTPFields {
+        get {
+            guard let location else { return fields }
+            var all = fields
+            all[.location] = location
+            return all
+        }
+        set { (fields, location) = (newValue, nil) }
+    }
+
+    /// A header's value, without assembling all ``headers``.
+    package func header(_ name: HTTPField.Name) -> String? { name == .location ? headers[name] : fields[name] }
 
     /// RFC 9110 §6.4.1: 204 and 304 end with their headers.
     var mayHaveBody: Bool { status.code != 204 && status.code != 304 }

@@ -151,7 +151,11 @@ final class BackgroundIndexer: Sendable {
             var entries = offered.take(from: from, through: through)
             if entries.isEmpty { entries = try log.entries(from: from, through: through, bytesMax: Self.batchBytes) }
             guard let last = entries.last else { return }
-            let records = try entries.indices.compactMap { try Self.record(entries[$0]) }
+            var records: [IndexedMessage] = []
+            records.reserveCapacity(entries.count)
+            for index in entries.indices {
+                if let record = try Self.record(entries[index]) { records.append(record) }
+            }
             try view.feed(records, through: last.index, chain: last.chain)
         }
     }

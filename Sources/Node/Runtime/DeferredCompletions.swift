@@ -51,6 +51,8 @@ final class DeferredCompletions: Sendable {
     private func hold(_ completion: Completion, _ need: Need) {
         let isHeld = state.withLock { state in
             guard state.isTurn else { return false }
+            // Growing from one element would reallocate several times in a busy turn.
+            if state.held.isEmpty { state.held.reserveCapacity(12) }
             state.held.append(completion)
             if state.need != .everything { state.need = need }
             return true

@@ -37,7 +37,7 @@ final class PublishedRevocations: Sendable {
     func load(from core: ReplicaCore) throws {
         let (log, membership) = (core.context.directory.log, core.context.node.membership)
         var loaded = State(known: KnownRevocations(list: core.applier.broker.revocations))
-        var next = LogIndex(core.applier.broker.appliedIndex).next
+        var next = LogIndex(core.applier.appliedIndex).next
         while membership.format >= .third, next <= log.summary.last.index {
             for entry in try log.entries(from: next, through: log.summary.last.index, bytesMax: 1 << 20) {
                 if entry.kind == .directive, case .revoke(let revocation) = try Directive(payload: entry.payload) {
@@ -55,7 +55,7 @@ final class PublishedRevocations: Sendable {
 
     /// Called after each turn of the replica.
     func update(from core: ReplicaCore) {
-        let index = core.applier.broker.appliedIndex
+        let index = core.applier.appliedIndex
         let isRemoved = core.context.isRemoved
         if state.withLock({ $0.lastUnapplied == 0 && $0.known.isComplete && $0.known.isRemoved == isRemoved }) {
             return

@@ -53,13 +53,14 @@ extension ReplicaCore {
         published.lastIndex = status.last.index.rawValue
         published.lastTerm = status.last.term.rawValue
         published.commitIndex = status.commit.rawValue
-        published.appliedIndex = applier.broker.appliedIndex
-        published.firstID = applier.broker.firstID
-        published.lastID = applier.broker.lastID
-        published.forgottenThrough = applier.broker.forgottenThrough
-        published.retention = applier.broker.retention ?? RetentionPolicy()
+        let broker = applier.broker
+        published.appliedIndex = broker.appliedIndex
+        published.firstID = broker.firstID
+        published.lastID = broker.lastID
+        published.forgottenThrough = broker.forgottenThrough
+        published.retention = broker.retention ?? RetentionPolicy()
         // A witness counts messages, but has none.
-        published.messageCount = context.isWitness ? 0 : applier.broker.messageCount
+        published.messageCount = context.isWitness ? 0 : broker.messageCount
         published.keyCount = keys.writes.count
         published.isReady = isReady(status)
         published.hlc = clock.state.latest
@@ -93,7 +94,7 @@ extension ReplicaCore {
             status.leader.map { leader in
                 // Under load, the latest commits are always still on their way to this node's disk.
                 let goal = receiver.primaryProgress.goal(under: leader)
-                return applier.broker.appliedIndex >= (goal > .zero ? goal : status.commit).rawValue
+                return applier.appliedIndex >= (goal > .zero ? goal : status.commit).rawValue
             } ?? false
         case .preCandidate, .candidate: false
         }

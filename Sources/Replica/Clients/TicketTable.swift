@@ -6,40 +6,47 @@ struct TicketTable<Value> {
     private struct Slot {
         let ticket: UInt64
         let expiry: Instant
-        /// Nil once the value is removed.
-        var value: Value?
+        var isEmpty = false
     }
 
     private var slots: Deque<Slot> = []
+    /// The value of each slot. They are stored separately so that reading a slot does not copy its value.
+    private var contents: Deque<Value?> = []
     private var lastTicket: UInt64 = 0
     private(set) var count = 0
 
-    var values: [Value] { slots.compactMap(\.value) }
+    var values: [Value] { contents.compactMap { $0 } }
 
     /// - Parameter expiry: no earlier than that of the previous value.
     mutating func add(_ value: consuming Value, expiry: Instant) -> Ticket {
         lastTicket += 1
         count += 1
-        slots.append(Slot(ticket: lastTicket, expiry: expiry, value: value))
+        slots.append(Slot(ticket: lastTicket, expiry: expiry))
+        contents.append(.some(value))
         return Ticket(lastTicket)
     }
 
-    func contains(_ ticket: Ticket) -> Bool { position(of: ticket).map { slots[$0].value != nil } ?? false }
+    func contains(_ ticket: Ticket) -> Bool { position(of: ticket).map { !slots[$0].isEmpty } ?? false }
 
     mutating func remove(_ ticket: Ticket) -> Value? {
-        guard let position = position(of: ticket), let value = slots[position].value.take() else { return nil }
+        guard let position = position(of: ticket), !slots[position].isEmpty else { return nil }
         count -= 1
-        return value
+        slots[position].isEmpty = true
+        return contents[position].take()
     }
 
     /// Drops the values that have expired, and frees empty slots.
     mutating func prune(now: Instant) {
-        while let first = slots.first, first.value == nil || first.expiry <= now {
-            if first.value != nil { count -= 1 }
+        while let first = slots.first, first.isEmpty || first.expiry <= now {
+            if !first.isEmpty { count -= 1 }
             slots.removeFirst()
+            contents.removeFirst()
         }
         // Empty slots would accumulate behind a request that waits for a long time.
-        if slots.count > 2 * count + 1024 { slots.removeAll { $0.value == nil } }
+        if slots.count > 2 * count + 1024 {
+            slots.removeAll { $0.isEmpty }
+            contents.removeAll { $0 == nil }
+        }
     }
 
     private func position(of ticket: Ticket) -> Int? {

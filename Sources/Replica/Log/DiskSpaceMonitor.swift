@@ -36,7 +36,6 @@ package final class DiskSpaceMonitor: ReplicaComponent {
     }
 
     func update(for state: ReplicatedState) {
-        guard state.hasRecords else { return }
         recordHeadroom = state.consumers.hasKeepingConsumer ? Self.keepHeadroom : 0
         guard state.consumerBytes > max(reservedStateBytes, Self.smallStateBytes) else { return }
         reservedStateBytes = state.consumerBytes / 4 * 5

@@ -33,8 +33,10 @@ package final class LogApplier: ReplicaComponent {
 
     package var broker: Broker { @inline(__always) _read { yield state.broker } }
     package var consumers: ConsumerState { @inline(__always) _read { yield state.consumers } }
+    /// Unlike `broker.appliedIndex`, this does not copy the broker.
+    package var appliedIndex: UInt64 { state.broker.appliedIndex }
     package var isInstallingSnapshot: Bool { installing != nil }
-    var hasBacklog: Bool { installing == nil && !awaitsRepair && broker.appliedIndex < applicable.rawValue }
+    var hasBacklog: Bool { installing == nil && !awaitsRepair && appliedIndex < applicable.rawValue }
 
     func commit(through index: LogIndex) { applicable = index }
 
@@ -54,7 +56,7 @@ package final class LogApplier: ReplicaComponent {
             // A node that catches up may apply a message and its deletion in one turn.
             if !deleted.isEmpty { messages?.removeAll { deleted.contains($0.id) } }
         }
-        shell.advance(to: broker.appliedIndex, messages)
+        shell.advance(to: appliedIndex, messages)
     }
 
     /// Applies one turn's share, and reports writes that waited for an applied key. Returns false on a fatal error.
@@ -68,7 +70,7 @@ package final class LogApplier: ReplicaComponent {
             return true
         }
         lastAppliedAt = now
-        let first = LogIndex(broker.appliedIndex + 1)
+        let first = LogIndex(appliedIndex + 1)
         let last = min(applicable, first.advanced(by: settings.tuning.appliedPerTurnMax - 1))
         var news: [Message]? = shell.wantsMessages ? [] : nil
         do {

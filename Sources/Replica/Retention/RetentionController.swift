@@ -25,18 +25,20 @@ final class RetentionController: ReplicaComponent {
     }
 
     /// Starts a retention check or a trim if one is due. Returns whether it proposed a policy.
-    func check(_ state: ReplicatedState, isInstallingSnapshot: Bool) -> Bool {
-        let broker = state.broker
+    func check(_ applier: LogApplier) -> Bool {
         // Entries of earlier terms may change the policy or add a consumer with `keep`.
-        let mayPropose = node.leadingSince?.rawValue ?? .max <= broker.appliedIndex && node.membership.format >= .second
+        let mayPropose =
+            node.leadingSince?.rawValue ?? .max <= applier.appliedIndex && node.membership.format >= .second
         let isDue = schedule.isDue(
             now: now,
             pause: settings.tuning.retentionCheck,
             isLeading: mayPropose,
-            bytesMax: broker.retention?.maxBytes,
+            bytesMax: applier.state.broker.retention?.maxBytes,
             storedBytes: { log.storedBytes }
         )
-        if isDue || schedule.mayTrim, !isInstallingSnapshot { trimLog(state) }
+        guard isDue || schedule.mayTrim else { return false }
+        let (state, broker) = (applier.state, applier.broker)
+        if !applier.isInstallingSnapshot { trimLog(state) }
         if isDue { warnIfOptionsDiffer(broker) }
         guard isDue, mayPropose else { return false }
         if broker.retention == nil, maySetPolicy(broker), let policy = settings.retention {

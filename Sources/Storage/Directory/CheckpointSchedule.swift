@@ -31,7 +31,7 @@ package struct CheckpointSchedule: Sendable {
     }
 
     /// How long a node must be idle before it saves a checkpoint: `usual` for each MiB.
-    package func idleTime(usual: Duration) -> Duration { usual * max(1, stateBytes >> 20) }
+    package func idleTime(usual: Duration) -> Duration { stateBytes < 2 << 20 ? usual : usual * (stateBytes >> 20) }
 
     /// Whether anything was applied since the last checkpoint.
     package var hasNews: Bool { entries > 0 }

@@ -158,7 +158,7 @@ package final class SegmentedLog: Sendable {
     private func encode(_ step: LogStep, into encoder: inout BatchEncoder) throws(StorageError) {
         switch step {
         case .append(let entries):
-            for entry in entries { encoder.encode(entry) }
+            encoder.encode(entries)
         case .truncate(let index):
             let (id, chain) = if let known = encoder.identity(at: index) { known } else { try identity(at: index) }
             encoder.encodeTruncation(to: id, chain)

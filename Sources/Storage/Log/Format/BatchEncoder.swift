@@ -37,6 +37,11 @@ struct BatchEncoder {
     /// The size of a record that gives the state of the log and the number of its batch.
     static let baseRecordSize = RecordHeader.size(payloadLength: 8)
 
+    mutating func encode(_ entries: [Entry]) {
+        if changes.isEmpty { changes.reserveCapacity(entries.count) }
+        for index in entries.indices { encode(entries[index]) }
+    }
+
     @inline(__always) mutating func encode(_ entry: Entry) {
         precondition(
             entry.index == tip.id.index.next && entry.term >= tip.id.term,

@@ -1,0 +1,20 @@
+import Messaging
+import XCTest
+
+@testable import MessageIndex
+
+final class NameTableTests: XCTestCase {
+    func testNamesKeepTheirPlacesWhileTheTableGrows() {
+        let names = (["Zo\u{EB}", "Zoe\u{308}"] + (0..<1000).map { "recipient-\($0)" }).map { ExactText($0) }
+        var table = NameTable()
+        for (place, name) in names.enumerated() {
+            XCTAssertNil(table.place(of: name))
+            XCTAssertEqual(table.insert(name), Int32(place))
+        }
+        for (place, name) in names.enumerated() {
+            XCTAssertEqual(table.place(of: name), Int32(place))
+            XCTAssertEqual(table.insert(name), Int32(place))
+        }
+        XCTAssertEqual(table.names, names)
+    }
+}
