@@ -35,7 +35,7 @@ package struct Response: Sendable {
         get {
             guard let location else { return fields }
             var all = fields
-            all[.location] = location
+            all.insert(HTTPField(name: .location, value: location), at: 0)
             return all
         }
         set { (fields, location) = (newValue, nil) }

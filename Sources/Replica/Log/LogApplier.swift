@@ -33,7 +33,6 @@ package final class LogApplier: ReplicaComponent {
 
     package var broker: Broker { @inline(__always) _read { yield state.broker } }
     package var consumers: ConsumerState { @inline(__always) _read { yield state.consumers } }
-    /// Unlike `broker.appliedIndex`, this does not copy the broker.
     package var appliedIndex: UInt64 { state.broker.appliedIndex }
     package var isInstallingSnapshot: Bool { installing != nil }
     var hasBacklog: Bool { installing == nil && !awaitsRepair && appliedIndex < applicable.rawValue }
