@@ -106,7 +106,7 @@ public struct TandemConsumer: Sendable {
         return try await ack(Body(leases: deliveries.map(\.lease)), sending: results)
     }
 
-    /// Reports failed attempts. `reason` is cut to 256 bytes, `delay` replaces the backoff, and `dead` ends the retries.
+    /// Reports failed attempts. `reason` is cut to 256 bytes, `delay` replaces the backoff, and `dead` ends retries.
     public func nack(
         _ deliveries: [Delivery],
         reason: String? = nil,

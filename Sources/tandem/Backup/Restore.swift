@@ -11,9 +11,9 @@ struct Restore: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Create a new cluster's data directory from a backup.",
         discussion: """
-            Messages keep their ids and timestamps. Idempotency keys, consumers, schedules and revocations are restored \
-            too. Retention limits are removed, and push consumers are paused. Start the restored node with tandem \
-            serve, then add other nodes with --join.
+            Messages keep their ids and timestamps. Idempotency keys, consumers, schedules and revocations are \
+            restored too. Retention limits are removed, and push consumers are paused. Start the restored node with \
+            tandem serve, then add other nodes with --join.
             """
     )
 
