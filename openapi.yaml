@@ -1992,7 +1992,7 @@ components:
       name: access_token
       in: query
       description: The token, for clients that can't set `Authorization`. Proxies may log URLs, so prefer the header.
-      schema: { type: string }
+      schema: { type: string, pattern: '^[^\u0000]*$' }
     copies:
       name: copies
       in: query
@@ -2020,7 +2020,7 @@ components:
       name: deliver
       in: query
       description: The `deliver` field for a raw body.
-      schema: { type: string }
+      schema: { type: string, pattern: '^[^\u0000]*$' }
     textAttribute:
       name: attribute
       in: query
@@ -2158,7 +2158,7 @@ components:
       in: path
       required: true
       description: The file's name.
-      schema: { type: string }
+      schema: { type: string, pattern: '^[^\u0000]*$' }
       example: main.js
     name:
       name: name
@@ -2189,7 +2189,7 @@ components:
       name: prefix
       in: query
       description: Return only names that start with this text.
-      schema: { type: string }
+      schema: { type: string, pattern: '^[^\u0000]*$' }
     afterName:
       name: after
       in: query
