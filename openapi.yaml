@@ -2340,6 +2340,7 @@ components:
         recipient: { $ref: '#/components/schemas/Party' }
         content:
           type: [string, object, array, number, boolean]
+          items: {}
           description: |
             Any UTF-8 text or JSON value, up to `--max-message` (default 1 MiB) and 56 levels of nesting. A JSON value
             is stored without white space, and is otherwise unchanged.
@@ -2413,7 +2414,7 @@ components:
         id: { type: integer, format: int64, minimum: 1 }
         sender: { $ref: '#/components/schemas/Party' }
         recipient: { $ref: '#/components/schemas/Party' }
-        content: { type: [string, object, array, number, boolean] }
+        content: { type: [string, object, array, number, boolean], items: {} }
         contentType: { type: string }
         attributes: { type: object, additionalProperties: { type: string } }
         scheduled: { type: integer, format: int64 }
