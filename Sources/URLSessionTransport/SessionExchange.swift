@@ -14,7 +14,7 @@ final class SessionExchange: StreamSource {
         var task: URLSessionTask?
         var watchdog: Task<Void, Never>?
         var lastProgress = ContinuousClock.now
-        /// The response so far. For a stream, only what its buffer had no room for.
+        /// The response so far. For a stream, only the bytes that did not fit in its buffer.
         var body: [UInt8] = []
         var isStream = false
         var sentBytes: Int64 = 0
