@@ -25,6 +25,13 @@ def traced(folder, name, arguments):
 
 
 class TracedTandem(Tandem):
+    def start(self) -> None:
+        # Debian 12's valgrind can't read the DWARF 5 that clang writes.
+        stripped = self.folder / "tandem"
+        subprocess.run(["strip", "--strip-debug", "-o", stripped, str(Tandem.binary)], check=True, timeout=60)
+        self.binary = stripped
+        super().start()
+
     def run(self, name, *arguments):
         super().run(name, *traced(self.folder, name, arguments), *TIMEOUTS)
 
