@@ -1,4 +1,5 @@
 import HTTPTypes
+import Threads
 
 /// The loop of a client's thread: takes requests from the inbox, lets libcurl transfer them, and calls completions.
 struct ClientLoop {
@@ -11,6 +12,7 @@ struct ClientLoop {
     /// then.
     private var nextSweep: ContinuousClock.Instant?
     private var commands: [JobInbox.Command] = []
+    private let wakes = WakeBatch(runsReceivers: true)
 
     init(inbox: JobInbox, engine: CurlEngine, connectionsPerHostMax: Int, tls: (any HTTPClientTLSSource)?) {
         dialer = tls.map(TLSDialer.init)
@@ -27,7 +29,8 @@ struct ClientLoop {
             settleFinished()
             sweepIfDue()
             engine.wait(inbox.prepareToSleep() ? untilNextSweep : .zero)
-            settleFinished()
+            inbox.didWake()
+            wakes.collect { settleFinished() }
         }
         processCommands()
         // Waiting requests come first, so that none of them gets a connection that becomes free.

@@ -121,6 +121,9 @@ final class JobInbox: Sendable, Wakeable {
         }
     }
 
+    /// Saves the system call that would wake this thread for the requests that its own completions make.
+    func didWake() { state.withLock { $0.isAsleep = false } }
+
     /// Returns false if a command came in the meantime, so that the thread must not sleep.
     func prepareToSleep() -> Bool {
         state.withLock { state in

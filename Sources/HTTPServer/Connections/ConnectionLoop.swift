@@ -41,11 +41,13 @@ final class ConnectionLoop {
     var headerScratch: [UInt8]
     /// Connections that the library has been given but has not opened yet, by the descriptor it got.
     var arriving: [Int32: (incoming: IncomingConnection, tunnel: Tunnel?)] = [:]
-    private let wakes = WakeBatch()
+    private let wakes: WakeBatch
     private var messages: [LoopMessage] = []
 
     init(_ environment: Environment) throws(HTTPServerError) {
         self.environment = environment
+        // Clients' loops run nothing else, so that /status responds even while the node is stuck.
+        wakes = WakeBatch(runsReceivers: environment.kind == .peers)
         watcher = try Watcher()
         tunnels = TunnelSet(
             watcher: watcher,

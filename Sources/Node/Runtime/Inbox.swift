@@ -2,19 +2,26 @@ import Raft
 import Synchronization
 import Threads
 
-/// Hands things from any thread to a single one. Senders never wait, and the receiver takes everything at once.
+/// Passes elements from any thread to one receiver. Senders never wait, and the receiver takes everything at once.
 ///
 /// It holds no more than its senders have outstanding: a client connection has one request at a time, a peer two.
 final class Inbox<Element: Sendable>: Sendable, Wakeable {
+    /// Takes and handles the elements on a sender's thread. Returns whether the receiver's thread may stay asleep.
+    typealias Substitute = @Sendable () -> Bool
+
     private struct State {
         var elements: [Element] = []
         var receiverSleeps = false
+        var substitute: Substitute?
+        var isSubstituteRunning = false
+        /// Ends the receiver's current or next wait, even without elements.
+        var isInterrupted = false
     }
 
     private let state = Mutex(State())
     private let wakeUp = Semaphore()
 
-    /// Adds one thing and wakes the receiver if it sleeps.
+    /// Adds one element and wakes the receiver if it sleeps.
     func send(_ element: Element) {
         let receiverSleeps = state.withLock { state in
             state.elements.append(element)
@@ -25,35 +32,56 @@ final class Inbox<Element: Sendable>: Sendable, Wakeable {
 
     func wakeReceiver() {
         let mustWake = state.withLock { state in
-            defer { state.receiverSleeps = false }
-            return state.receiverSleeps
+            // A running substitute checks for new elements when it returns.
+            guard state.receiverSleeps, !state.isSubstituteRunning, state.isInterrupted || !state.elements.isEmpty
+            else { return false }
+            state.receiverSleeps = false
+            return true
         }
         if mustWake { wakeUp.signal() }
     }
 
-    /// Takes everything there is into `elements`, which must be empty. If there is nothing, waits for the first thing
-    /// until `deadline`; nil: for ever.
+    func setSubstitute(_ substitute: Substitute?) { state.withLock { $0.substitute = substitute } }
+
+    func runReceiver() {
+        let substitute = state.withLock { state -> Substitute? in
+            guard state.receiverSleeps, !state.isSubstituteRunning, !state.elements.isEmpty else { return nil }
+            state.isSubstituteRunning = state.substitute != nil
+            return state.substitute
+        }
+        if let substitute {
+            let maySleep = substitute()
+            state.withLock { state in
+                state.isSubstituteRunning = false
+                if !maySleep { state.isInterrupted = true }
+            }
+        }
+        wakeReceiver()
+    }
+
+    /// Moves all elements into `elements`, which must be empty. If there are none, waits for one until `deadline`.
     func receive(into elements: inout [Element], until deadline: Instant?) {
-        if take(into: &elements) { return }
-        if let deadline {
-            guard deadline > Clocks.monotonic() else { return wakeNoMore() }
-            if !wakeUp.wait(until: deadline.nanoseconds) { wakeNoMore() }
-        } else {
-            wakeUp.wait()
-        }
-        _ = take(into: &elements, thenSleep: false)
+        wait(until: deadline)
+        take(into: &elements)
     }
 
-    private func take(into elements: inout [Element], thenSleep: Bool = true) -> Bool {
-        state.withLock { state in
-            swap(&state.elements, &elements)
-            state.receiverSleeps = thenSleep && elements.isEmpty
-            return !elements.isEmpty
+    /// Moves all elements into `elements`, which must be empty.
+    func take(into elements: inout [Element]) { state.withLock { swap(&$0.elements, &elements) } }
+
+    /// Returns once there are elements, or at `deadline`. Without one, it waits indefinitely.
+    func wait(until deadline: Instant?) {
+        let sleeps = state.withLock { state in
+            state.receiverSleeps = state.elements.isEmpty && !state.isInterrupted
+            state.isInterrupted = false
+            return state.receiverSleeps
         }
+        guard sleeps else { return }
+        guard let deadline else { return wakeUp.wait() }
+        if deadline <= Clocks.monotonic() || !wakeUp.wait(until: deadline.nanoseconds) { stopSleeping() }
     }
 
-    /// After a timeout, takes back the request to be woken, or the signal that a sender has already given.
-    private func wakeNoMore() {
+    /// After a timeout, withdraws the request to be woken, or consumes the signal that a sender has already given.
+    private func stopSleeping() {
         let signalled = state.withLock { state in
             defer { state.receiverSleeps = false }
             return !state.receiverSleeps

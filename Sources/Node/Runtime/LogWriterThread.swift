@@ -33,8 +33,9 @@ final class LogWriterThread: ReplicaReporter, Sendable {
         var writer = LogWriter(directory: directory)
         var received: [Persist?] = []
         var isStopping = false
+        let wakes = WakeBatch(runsReceivers: true)
         while true {
-            let deadline = try writer.step(self)
+            let deadline = try wakes.collect { Result { () throws(StorageError) in try writer.step(self) } }.get()
             if isStopping { return }
             writes.receive(into: &received, until: deadline)
             for persist in received {

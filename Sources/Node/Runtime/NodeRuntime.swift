@@ -151,8 +151,7 @@ package final class NodeRuntime: Sendable {
                 }
             }
             do {
-                var loop = try makeLoop(cluster)
-                if let failure = loop.run(early: early.takeHeld()) { onFailure(failure) }
+                if let failure = ReplicaLoop.run(try makeLoop(cluster), early: early.takeHeld()) { onFailure(failure) }
                 return
             } catch let error as StorageError where error.isCorruption && directory.lostFrom == nil {
                 // The start may read entries that nothing has read before.
@@ -163,7 +162,7 @@ package final class NodeRuntime: Sendable {
         }
     }
 
-    private func makeLoop(_ formed: FormedCluster) throws -> ReplicaLoop {
+    private func makeLoop(_ formed: FormedCluster) throws -> sending ReplicaLoop {
         let shell = ServerShell(
             directory: directory,
             transport: PeerTransport(

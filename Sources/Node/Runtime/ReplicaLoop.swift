@@ -2,10 +2,14 @@ import Logging
 import Raft
 import Replica
 import Storage
+import Synchronization
 import Threads
 
-/// The loop of the replica's thread: hands the replica its inputs and the time, and publishes its status.
-struct ReplicaLoop {
+/// Runs the replica's turns: gives it its inputs and the time, and publishes its status.
+///
+/// While the replica's thread sleeps, the log writer and the peers' HTTP threads run the turn for their own inputs. That
+/// saves two context switches per RPC or sync. A lock keeps turns apart.
+final class ReplicaLoop {
     private let core: ReplicaCore
     private let shell: ServerShell
     private let published: PublishedStatus
@@ -21,6 +25,10 @@ struct ReplicaLoop {
     private var epoch: UInt64 = 0
     /// Whether turns have ended since.
     private var isStatusOld = false
+    private var inputs: [ThreadInput] = []
+    private var isOver = false
+    /// When the replica's thread wakes by itself.
+    private var sleepsUntil = Instant.zero
 
     /// Making a status takes as long as the rest of a short turn, so a busy node makes one this often.
     private let publicationInterval: Duration
@@ -43,46 +51,78 @@ struct ReplicaLoop {
         publicationInterval = core.context.settings.raft.heartbeatInterval / 5
     }
 
-    /// Runs until it is told to stop, or until the node can't go on.
+    /// The body of the replica's thread. Returns when the replica is told to stop, or fails.
     ///
     /// - Parameter early: inputs that arrived before.
-    /// - Returns: why the node can't go on; nil if it was told to stop.
-    mutating func run(early: [ThreadInput]) -> String? {
-        shell.start()
-        var inputs = early
-        while true {
-            answers.beginTurn()
-            let (now, wall) = Clocks.now()
-            core.beginTurn(now: now, wall: wall)
-            var mustStop = false
-            for input in inputs {
-                switch input {
-                case .replica(let input): core.handle(input)
-                case .stop: mustStop = true
-                case .formed, .bootstrapProblems: break
-                }
-            }
-            inputs.removeAll(keepingCapacity: true)
-            wakes.collect { [core] in core.endTurn() }
-            published.revocations.update(from: core)
-            shell.reader.classifyRemovals(in: core.applier.broker)
-            turns.add(Clocks.monotonic().since(now))
-            recordLeaderContact()
-            let isOver = mustStop || core.context.failure != nil
-            isStatusOld = !isOver && publishProgress()
-            if !isStatusOld { publish() }
-            wakes.collect { [answers] in answers.endTurn() }
-            if isOver {
-                core.shutDown()
-                if core.context.failure == nil { shell.stop() }
-                return core.context.failure
-            }
-            if core.requests.waiting.submittedCount >= Self.writesToYieldFor { WorkerThread.yield() }
-            inbox.receive(into: &inputs, until: nextDeadline)
+    /// - Returns: the reason for a failure; nil if it was told to stop.
+    static func run(_ loop: consuming sending ReplicaLoop, early: [ThreadInput]) -> String? {
+        let inbox = loop.inbox
+        loop.shell.start()
+        let shared = Shared(loop)
+        shared.loop.withLock { $0.turn(after: early) }
+        inbox.setSubstitute { shared.loop.withLock { $0.substitute() } }
+        defer { inbox.setSubstitute(nil) }
+        while let (deadline, isBusy) = shared.loop.withLock({ $0.turnBeforeSleep() }) {
+            if isBusy { WorkerThread.yield() }
+            inbox.wait(until: deadline)
         }
+        let (failure, stop) = shared.loop.withLock { loop in
+            loop.core.shutDown()
+            return (loop.core.context.failure, loop.shell.finish)
+        }
+        // Outside the lock, because the log writer may be waiting for it.
+        if failure == nil { stop() }
+        return failure
     }
 
-    private mutating func recordLeaderContact() {
+    private final class Shared: Sendable {
+        let loop: Mutex<ReplicaLoop>
+
+        init(_ loop: consuming sending ReplicaLoop) { self.loop = Mutex(loop) }
+    }
+
+    /// Returns nil once the replica has stopped or failed.
+    private func turnBeforeSleep() -> (deadline: Instant, isBusy: Bool)? {
+        turn()
+        guard !isOver else { return nil }
+        sleepsUntil = nextDeadline
+        return (sleepsUntil, core.requests.waiting.submittedCount >= Self.writesToYieldFor)
+    }
+
+    /// Runs a turn on another thread. A backlog is left to the replica's thread, because it may be read from disk.
+    private func substitute() -> Bool {
+        guard !core.applier.hasBacklog else { return false }
+        turn()
+        return !isOver && nextDeadline >= sleepsUntil
+    }
+
+    private func turn(after early: [ThreadInput] = []) {
+        guard !isOver else { return }
+        inbox.take(into: &inputs)
+        if !early.isEmpty { inputs = early + inputs }
+        answers.beginTurn()
+        let (now, wall) = Clocks.now()
+        core.beginTurn(now: now, wall: wall)
+        for input in inputs {
+            switch input {
+            case .replica(let input): core.handle(input)
+            case .stop: isOver = true
+            case .formed, .bootstrapProblems: break
+            }
+        }
+        inputs.removeAll(keepingCapacity: true)
+        wakes.collect { core.endTurn() }
+        published.revocations.update(from: core)
+        shell.reader.classifyRemovals(in: core.applier.broker)
+        turns.add(Clocks.monotonic().since(now))
+        recordLeaderContact()
+        if core.context.failure != nil { isOver = true }
+        isStatusOld = !isOver && publishProgress()
+        if !isStatusOld { publish() }
+        wakes.collect { answers.endTurn() }
+    }
+
+    private func recordLeaderContact() {
         guard let heard = core.receiver.leaderHeardAt, heard != leaderContact?.turn else { return }
         leaderContact = (heard, Clocks.sinceBoot())
     }
@@ -113,7 +153,7 @@ struct ReplicaLoop {
         return min(core.nextDeadline, publication.at + patience)
     }
 
-    private mutating func publish() {
+    private func publish() {
         let contact = leaderContact?.sinceBoot
         var status = core.report(leaderContact: contact)
         status.turns = turns

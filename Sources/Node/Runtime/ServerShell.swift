@@ -60,11 +60,12 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
         for queue in queues { queue.start() }
     }
 
-    /// Waits for the work under way. Not called after a failure: a disk that hangs would keep the thread, and the
-    /// process ends anyway.
-    func stop() {
-        for queue in queues { queue.stop() }
-        writer.stop()
+    /// A function that waits for the work in progress. It is not called after a failure, because the disk may hang.
+    var finish: @Sendable () -> Void {
+        { [queues, writer] in
+            for queue in queues { queue.stop() }
+            writer.stop()
+        }
     }
 
     func send(_ message: OutboundRPC) { transport.send(message) }

@@ -35,7 +35,7 @@ package final class LogApplier: ReplicaComponent {
     package var consumers: ConsumerState { @inline(__always) _read { yield state.consumers } }
     package var appliedIndex: UInt64 { state.broker.appliedIndex }
     package var isInstallingSnapshot: Bool { installing != nil }
-    var hasBacklog: Bool { installing == nil && !awaitsRepair && appliedIndex < applicable.rawValue }
+    package var hasBacklog: Bool { installing == nil && !awaitsRepair && appliedIndex < applicable.rawValue }
 
     func commit(through index: LogIndex) { applicable = index }
 
