@@ -44,6 +44,7 @@ let package = Package(
         .target(name: "Raft", dependencies: ["CChecksum", "Coding", collections], swiftSettings: rules),
         .target(name: "Messaging", dependencies: ["Coding"], swiftSettings: rules),
         .target(name: "Consumers", dependencies: ["Coding", "Messaging", collections], swiftSettings: rules),
+        .target(name: "MessageQueries", dependencies: ["Messaging"], swiftSettings: rules),
         .target(name: "Coding", swiftSettings: rules),
 
         // Threads of our own, for work that waits.
@@ -90,9 +91,8 @@ let package = Package(
         .target(
             name: "Node",
             dependencies: [
-                "CClock", "Coding", "Consumers", "HTTPClient", "MessageIndex", "Messaging", "Raft", "Replica",
-                "Security", "Storage",
-                "Threads", collections, httpTypes, logging,
+                "CClock", "Coding", "Consumers", "HTTPClient", "MessageIndex", "MessageQueries", "Messaging", "Raft",
+                "Replica", "Security", "Storage", "Threads", collections, httpTypes, logging,
             ],
             swiftSettings: rules
         ),
@@ -102,10 +102,9 @@ let package = Package(
         .target(
             name: "Gateway",
             dependencies: [
-                "CConsole", "COpenAPI", "CZlib", "Coding", "Consumers", "HTTPClient", "HTTPServer", "Messaging", "Node",
-                "Raft",
-                "Replica",
-                "Security", "Storage", "TandemAPI", httpTypes, logging,
+                "CConsole", "COpenAPI", "CZlib", "Coding", "Consumers", "HTTPClient", "HTTPServer", "MessageQueries",
+                "Messaging", "Node", "Raft", "Replica", "Security", "Storage", "TandemAPI", "Threads", httpTypes,
+                logging,
             ],
             swiftSettings: rules
         ),
@@ -172,7 +171,7 @@ let package = Package(
         .systemLibrary(name: "CGnuTLSClient", path: "Tests/Support/CGnuTLSClient"),
         .testTarget(
             name: "HTTPServerTests",
-            dependencies: ["CGnuTLSClient", "HTTPClient", "HTTPServer", "Security", httpTypes, logging],
+            dependencies: ["CGnuTLSClient", "HTTPClient", "HTTPServer", "Security", "Threads", httpTypes, logging],
             swiftSettings: rules
         ),
         .target(name: "SocketTestSupport", path: "Tests/Support/SocketTestSupport", swiftSettings: rules),
@@ -211,8 +210,7 @@ let package = Package(
             name: "NodeTests",
             dependencies: [
                 "Consumers", "HTTPClient", "HTTPServer", "MessageIndex", "Messaging", "Node", "Raft", "Replica",
-                "SimulatedDisk",
-                "Storage", httpTypes, logging,
+                "SimulatedDisk", "Storage", "Threads", httpTypes, logging,
             ],
             swiftSettings: rules
         ),
@@ -299,7 +297,7 @@ let package = Package(
 // Dynamic exclusivity checks cost an optimized server about 5% of its instructions. Debug builds, which the tests use,
 // keep them.
 let serverModules: Set<String> = [
-    "Gateway", "HTTPClient", "HTTPServer", "Node", "Raft", "Replica", "Storage", "Threads",
+    "Gateway", "HTTPClient", "HTTPServer", "MessageQueries", "Node", "Raft", "Replica", "Storage", "Threads",
 ]
 for target in package.targets where serverModules.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)))

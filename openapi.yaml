@@ -34,6 +34,11 @@ info:
     **Subscribing.** `GET /messages` lists stored messages. Add `wait=20s` for a long poll, `follow=true` for an NDJSON
     stream, or `Accept: text/event-stream` for server-sent events (SSE).
 
+    **Gateways.** `tandem-gateway` serves `POST /messages`, `GET /messages`, `GET /messages/{id}`, the documents and the
+    operation endpoints from NATS JetStream. Lists and streams need `recipient`. It rejects all other operations,
+    batches, `deliver`, `copies`, `consumer`, `min_id`, `order=desc` and `consistency=linearizable` with 422
+    `not-on-this-engine`. Its `/status` returns `GatewayStatus`.
+
     **Authentication.** A node with `--secret` requires TLS and a token: a JWT in `Authorization: Bearer`, as the
     password of `Basic`, or in the `access_token` parameter of `/messages`. Each operation names its scope; `admin`
     includes all others. When a token expires or is revoked, its long polls get 401, and its streams end with the event
@@ -1593,6 +1598,7 @@ paths:
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Status' }
+              x-gateway-schema: { $ref: '#/components/schemas/GatewayStatus' }
               example:
                 node:
                   id: a
@@ -2270,7 +2276,9 @@ components:
       schema: { type: string }
       example: /messages/1042
     Durability:
-      description: The number of voters that have synced the write to disk.
+      description: |
+        The number of voters that have synced the write to disk. A gateway reports `replicated`: a majority of the
+        partition's NATS servers has the write, but not necessarily on disk.
       schema: { type: string }
       example: fsync; copies=2
     Preference-Applied:
@@ -2289,7 +2297,7 @@ components:
       description: |
         The consistency of the read. Lists and single messages are `linearizable` or `stale`. `stale` includes the
         node's applied index and the milliseconds since it last heard from a primary. Streams are `prefix`: they deliver
-        committed messages in order, as this node receives them.
+        committed messages in order, as this node receives them. All reads from a gateway are `prefix`.
       schema: { type: string }
       example: stale; applied=1042; age=12
     Cache-Control:
@@ -2945,6 +2953,32 @@ components:
             - secret-differs
             - state-full
         detail: { type: string }
+    GatewayStatus:
+      type: object
+      description: The status of `tandem-gateway`. It is refreshed every two seconds.
+      additionalProperties: false
+      required: [engine, version, uptimeSeconds, connected, partitions, problems]
+      properties:
+        engine: { type: string, enum: [jetstream] }
+        version: { type: string }
+        uptimeSeconds: { type: integer, minimum: 0 }
+        connected: { type: boolean, description: Whether the gateway is connected to NATS. }
+        partitions:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [stream, available]
+            properties:
+              stream: { type: string }
+              available: { type: boolean, description: 'Whether its leader responds. If not, no more fields follow.' }
+              messages: { type: integer, format: int64, minimum: 0 }
+              bytes: { type: integer, format: int64, minimum: 0 }
+              keyWindowSeconds: { type: integer, format: int64, description: How long idempotency keys are remembered. }
+              leader: { type: string }
+              replicas: { type: array, items: { type: string }, description: 'Its NATS servers, including the leader.' }
+              lagging: { type: array, items: { type: string }, description: The replicas that are offline or behind. }
+        problems: { type: array, items: { type: string }, description: What is wrong and what to do. }
     Version:
       type: object
       additionalProperties: false
@@ -3100,6 +3134,8 @@ components:
         - /problems/position-differs
         - /problems/lease-lost
         - /problems/state-full
+        - /problems/not-on-this-engine
+        - /problems/engine-unavailable
 
   # Each response lists its problem types in x-problems.
   responses:
@@ -3224,7 +3260,7 @@ components:
       description: |
         A field is missing, invalid, unknown or read-only; see `field` and, for a batch, `position`. This status is also
         returned if `copies` is too high, parameters conflict, or the idempotency key was used for a different request.
-      x-problems: [invalid-body, invalid-field, key-reused, too-many-copies, conflicting-parameters]
+      x-problems: [invalid-body, invalid-field, key-reused, too-many-copies, conflicting-parameters, not-on-this-engine]
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -3237,8 +3273,8 @@ components:
             outcome: not-accepted
             field: timestamp
     ConflictingParameters:
-      description: The parameters named in `detail` cannot be combined.
-      x-problems: [conflicting-parameters]
+      description: The parameters named in `detail` cannot be combined, or a gateway does not support them.
+      x-problems: [conflicting-parameters, not-on-this-engine]
       content: *problem
     InvalidFields:
       description: The field named in `field` is missing, invalid or unknown.
@@ -3299,7 +3335,7 @@ components:
       description: The cluster cannot accept the write at the moment. Nothing was stored, so a retry is safe.
       x-problems:
         [no-primary, not-a-member, no-quorum, too-few-copies, forming, repairing, overwritten, overloaded, stopping,
-          too-many-connections]
+          too-many-connections, engine-unavailable]
       headers:
         Retry-After: { $ref: '#/components/headers/Retry-After' }
       content:
@@ -3338,7 +3374,7 @@ components:
       description: The node cannot serve the read at the moment. Retry later or on another node.
       x-problems:
         [no-primary, not-a-member, no-quorum, forming, repairing, indexing, history-differs, overloaded, stopping,
-          not-caught-up, too-many-connections]
+          not-caught-up, too-many-connections, engine-unavailable]
       headers:
         Retry-After: { $ref: '#/components/headers/Retry-After' }
       content: *problem

@@ -42,13 +42,14 @@ static bool is_token(const char *text, size_t bytes) {
   return bytes > 0;
 }
 
+/* Without branches, so that the compiler checks a long value, such as a token, 16 bytes at a time. */
 static bool is_field_value(const char *text, size_t bytes) {
+  unsigned char has_control = 0;
   for (size_t i = 0; i < bytes; i++) {
     unsigned char byte = (unsigned char)text[i];
-    if (__builtin_expect((unsigned char)(byte - 0x20) < 0x5f, 1)) continue;
-    if (byte < 0x80 && byte != '\t') return false;
+    has_control |= ((byte < 0x20) & (byte != '\t')) | (byte == 0x7f);
   }
-  return true;
+  return !has_control;
 }
 
 static bool equals(const char *text, size_t bytes, const char *word) {

@@ -27,10 +27,13 @@
     /// Writes length-prefixed UTF-8.
     @inlinable @inline(__always)
     package mutating func write<Length: FixedWidthInteger>(_ text: String, length: Length.Type) {
-        text.withBytes {
-            write(littleEndian: Length($0.count))
-            write(bytes: UnsafeRawBufferPointer($0))
-        }
+        text.withBytes { write($0, length: length) }
+    }
+
+    @inlinable @inline(__always)
+    package mutating func write<Length: FixedWidthInteger>(_ bytes: UnsafeBufferPointer<UInt8>, length: Length.Type) {
+        write(littleEndian: Length(bytes.count))
+        write(bytes: UnsafeRawBufferPointer(bytes))
     }
 
     /// Writes up to 20 digits.

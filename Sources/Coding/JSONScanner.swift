@@ -3,7 +3,7 @@
 /// Foundation's decoder is not used for clients' requests: it accepts trailing commas and UTF-16, silently drops one of
 /// two equal names, and does not say where it stopped.
 package struct JSONScanner {
-    private let bytes: [UInt8]
+    package let bytes: [UInt8]
     private var position = 0
     private var depth = 0
 
@@ -141,21 +141,35 @@ package struct JSONScanner {
     package mutating func object(_ member: (inout JSONScanner, String) throws(JSONSyntaxError) -> Void)
         throws(JSONSyntaxError)
     {
-        try object(knownName: { _ in nil }, member)
-    }
-
-    /// - Parameter knownName: may `take` a frequent name and return it, which is cheaper than decoding it.
-    package mutating func object(
-        knownName: (inout JSONScanner) -> String?,
-        _ member: (inout JSONScanner, String) throws(JSONSyntaxError) -> Void
-    ) throws(JSONSyntaxError) {
-        try list(from: "{", to: "}") { scanner throws(JSONSyntaxError) in
-            guard scanner.next == UInt8(ascii: "\"") else { throw scanner.expected("a name in double quotes") }
-            let name = if let known = knownName(&scanner) { known } else { try scanner.string() }
-            scanner.skipWhitespace()
-            guard scanner.take(UInt8(ascii: ":")) else { throw scanner.expected("':'") }
+        try members { scanner throws(JSONSyntaxError) in
+            let name = try scanner.memberName()
             try member(&scanner, name)
         }
+    }
+
+    /// Reads an object. `member` must read a name, its colon and a value.
+    package mutating func members(_ member: (inout JSONScanner) throws(JSONSyntaxError) -> Void) throws(JSONSyntaxError)
+    {
+        try list(from: "{", to: "}", member)
+    }
+
+    /// Reads a name and its colon.
+    package mutating func memberName() throws(JSONSyntaxError) -> String {
+        guard next == UInt8(ascii: "\"") else { throw expected("a name in double quotes") }
+        let name = try string()
+        skipWhitespace()
+        guard take(UInt8(ascii: ":")) else { throw expected("':'") }
+        return name
+    }
+
+    /// If the next value is a string of ASCII without escapes, skips it and returns the range of its text in `bytes`.
+    package mutating func plainString() -> Range<Int>? {
+        guard isAt("\"") else { return nil }
+        let start = position + 1
+        let end = bytes.withUnsafeBufferPointer { $0.endOfPlainJSON(from: start) }
+        guard end < bytes.count, bytes[end] == UInt8(ascii: "\"") else { return nil }
+        position = end + 1
+        return start..<end
     }
 
     /// Reads an array. `element` must read one value each time it is called.

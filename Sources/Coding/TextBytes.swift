@@ -28,20 +28,23 @@ extension String {
 
 extension UnsafeBufferPointer<UInt8> {
     /// Like `elementsEqual`, but compares eight bytes at a time.
-    @inlinable @inline(__always) package func hasSameBytes(as other: Self) -> Bool {
+    ///
+    /// - Parameter ignored: bits that may differ in each byte.
+    @inlinable @inline(__always) package func hasSameBytes(as other: Self, ignoring ignored: UInt8 = 0) -> Bool {
         guard count == other.count else { return false }
+        guard count >= 8 else { return (0..<count).allSatisfy { (self[$0] ^ other[$0]) & ~ignored == 0 } }
         let (left, right) = (UnsafeRawBufferPointer(self), UnsafeRawBufferPointer(other))
+        let mask = ~(UInt64(ignored) &* 0x0101_0101_0101_0101)
         var position = 0
-        while position &+ 8 <= count {
+        while true {
             let word = left.loadUnaligned(fromByteOffset: position, as: UInt64.self)
-            guard word == right.loadUnaligned(fromByteOffset: position, as: UInt64.self) else { return false }
-            position &+= 8
+            guard (word ^ right.loadUnaligned(fromByteOffset: position, as: UInt64.self)) & mask == 0 else {
+                return false
+            }
+            if position == count &- 8 { return true }
+            // The last word may overlap the one before.
+            position = Swift.min(position &+ 8, count &- 8)
         }
-        while position < count {
-            guard self[position] == other[position] else { return false }
-            position &+= 1
-        }
-        return true
     }
 
     /// The position of the first quote, backslash, control character or non-ASCII byte from `start` on, or the end.

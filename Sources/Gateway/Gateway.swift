@@ -121,7 +121,7 @@ package final class Gateway: Sendable {
     ) -> Router {
         let relay = Relay(configuration, replica: replica, sender: sender, waitingSender: waitingSender)
         let origins = OriginPolicy(allowed: configuration.corsOrigins, replica: replica)
-        let authorizer = Authorizer(configuration: configuration, replica: replica)
+        let authorizer = Authorizer(configuration: configuration, authority: replica)
         let health = HealthHandler(replica: replica, lifecycle: lifecycle)
         let consumers = ConsumerReport(replica: replica, activity: activity, pushOrigins: configuration.pushOrigins)
         let clients = ClientHandler(

@@ -6,11 +6,9 @@ package import Raft
 package import Replica
 
 /// What the gateway needs from a node's replica. `NodeRuntime` documents each of these.
-package protocol ReplicaService: ConsumerService {
+package protocol ReplicaService: MessageSource, ConsumerService, TokenAuthority {
     var status: ReplicaStatus { get }
     func measuredStatus() -> ReplicaStatus
-    /// The time by most members' clocks.
-    var time: Timestamp { get }
     func propose(
         _ payloads: [[UInt8]],
         key: IdempotencyKey?,
@@ -39,17 +37,6 @@ package protocol ReplicaService: ConsumerService {
     )
     func connectionEnded(with peer: NodeID)
     func connectionRefused(by peer: NodeID)
-    func message(id: UInt64, completion: @escaping @Sendable (Result<Message?, ReadFailure>) -> Void)
-    func subscribe(
-        to filter: MessageFilter,
-        _ receive: @escaping @Sendable (FeedEvent) -> Void
-    ) -> MessageSubscription
-    func place(
-        before moment: Timestamp,
-        through index: UInt64,
-        completion: @escaping @Sendable (Result<UInt64, ReadFailure>) -> Void
-    )
-    func page(_ query: MessageQuery, completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void)
     /// Counts the messages of a query, up to its limit.
     func count(_ query: MessageQuery, completion: @escaping @Sendable (Result<Int, ReadFailure>) -> Void)
     /// Like `consumers(completion:)`, but completes on a thread that may take its time.

@@ -11,6 +11,8 @@ package struct Broker: Hashable, Sendable {
     private(set) var kept: RetainedMessages
     /// The policies, oldest first, from the one that counts at the log's first entry on.
     private(set) var retentions: [Retention]
+    /// Everything up to here has been applied. It is stored, because other modules copy the broker to call a getter.
+    package private(set) var appliedIndex: UInt64
     /// The greatest id that a message ever had; nil if there was none.
     package private(set) var lastID: UInt64?
     /// The clock reading of the last message or record: every later one is greater.
@@ -29,14 +31,12 @@ package struct Broker: Hashable, Sendable {
         revocations: RevocationList = RevocationList()
     ) {
         self.revocations = revocations
-        self.kept = kept
+        (self.kept, appliedIndex) = (kept, kept.end)
         self.retentions = retentions
         self.lastID = lastID
         latestStamp = stamp
     }
 
-    /// Everything up to here has been applied.
-    package var appliedIndex: UInt64 { kept.end }
     /// How many messages are kept.
     package var messageCount: UInt64 { kept.count }
     /// The least id of a message that is kept, nil while there is none.
@@ -97,6 +97,7 @@ package struct Broker: Hashable, Sendable {
     private mutating func take(_ index: UInt64, isMessage: Bool) {
         precondition(index == appliedIndex + 1, "entry \(index) applied after \(appliedIndex)")
         kept.add(isMessage: isMessage)
+        appliedIndex = index
     }
 
     // MARK: Removing messages

@@ -107,18 +107,20 @@ extension Command {
     }
 
     /// The payload of a message before it is stamped: its clock reading is zero.
-    package static func unstampedPayload(of draft: Draft) -> [UInt8] {
-        let contentStart = 17 + draft.sender.utf8.count + draft.recipient.utf8.count
+    package static func unstampedPayload(of draft: Draft) -> [UInt8] { draft.withBytes(unstampedPayload(ofBytes:)) }
+
+    package static func unstampedPayload(ofBytes draft: DraftBytes) -> [UInt8] {
+        let contentStart = 17 + draft.sender.count + draft.recipient.count
         var payload: [UInt8] = []
-        payload.reserveCapacity(contentStart + draft.content.utf8.count)
+        payload.reserveCapacity(contentStart + draft.content.count)
         payload.append(atMost: contentStart) { bytes in
             bytes.write(littleEndian: messageKind)
             bytes.write(littleEndian: HybridTimestamp.zero.rawValue)
             bytes.write(draft.sender, length: UInt16.self)
             bytes.write(draft.recipient, length: UInt16.self)
-            bytes.write(littleEndian: UInt32(draft.content.utf8.count))
+            bytes.write(littleEndian: UInt32(draft.content.count))
         }
-        payload.append(draft.content)
+        payload.append(bytes: draft.content)
         if let expiry = draft.expires {
             payload.append(expiryTag)
             payload.append(littleEndian: UInt64(Expiry.byteCount), bytes: 4)
@@ -160,9 +162,16 @@ extension Command {
     /// Sets the clock reading in place, without decoding.
     package static func stamp(_ payload: inout [UInt8], with hlc: HybridTimestamp) {
         precondition(payload.count >= stampRange.upperBound, "a payload of \(payload.count) bytes has no stamp")
-        for offset in 0..<8 {
-            payload[stampRange.lowerBound + offset] = UInt8(truncatingIfNeeded: hlc.rawValue >> (8 * UInt64(offset)))
+        payload.withUnsafeMutableBytes {
+            $0.storeBytes(of: hlc.rawValue.littleEndian, toByteOffset: stampRange.lowerBound, as: UInt64.self)
         }
+    }
+
+    package static func stamped(_ payload: [UInt8], with hlc: HybridTimestamp) -> [UInt8] {
+        // This is cheaper than the copy that a mutation makes.
+        var copy = payload.withUnsafeBufferPointer { Array($0) }
+        stamp(&copy, with: hlc)
+        return copy
     }
 
     /// The clock reading, read without decoding the rest; nil if the payload is too short.

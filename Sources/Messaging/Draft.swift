@@ -63,33 +63,22 @@ package struct Draft: Hashable, Sendable {
     ///
     /// - Parameter contentBytesMax: the most bytes of UTF-8 in `content`.
     package func violation(contentBytesMax: Int) -> Violation? {
-        if let rule = Self.partyViolation(sender) { return Violation(field: "sender", rule: rule) }
-        if let rule = Self.partyViolation(recipient) { return Violation(field: "recipient", rule: rule) }
-        if content.utf8.count > contentBytesMax {
-            return Violation(field: "content", rule: "is longer than \(contentBytesMax) bytes")
-        }
-        return extras.isEmpty ? nil : attributeViolation.map { Violation(field: "attributes", rule: $0) }
-    }
-
-    private var attributeViolation: String? {
-        if attributes.count > Self.attributesMax { return "has more than \(Self.attributesMax) entries" }
-        if extras.attributeBytes > Self.attributeBytesMax {
-            return "is larger than \(Self.attributeBytesMax) bytes; move large values into the content"
-        }
-        return extras.sortedAttributes.compactMap { Self.partyViolation($0.key) }.first.map { "has a name that \($0)" }
+        withBytes { $0.violation(contentBytesMax: contentBytesMax) }
     }
 
     /// Why `name` can't be a sender or recipient; nil if it can.
-    package static func partyViolation(_ name: String) -> String? {
-        let count = name.utf8.count
-        if count == 0 { return "is empty; it must have 1 to \(partyBytesMax) bytes" }
-        if count > partyBytesMax { return "has \(count) bytes; at most \(partyBytesMax) are allowed" }
-        if name.withBytes({ $0.allSatisfy { $0 >= 0x20 && $0 < 0x7F } }) { return nil }
-        // Unicode's control characters, of which there will never be others.
-        if name.unicodeScalars.contains(where: { $0.value < 0x20 || (0x7F...0x9F).contains($0.value) }) {
-            return "contains a control character"
+    package static func partyViolation(_ name: String) -> String? { name.withBytes(DraftBytes.partyViolation) }
+
+    package func withBytes<Result>(_ body: (DraftBytes) -> Result) -> Result {
+        sender.withBytes { sender in
+            recipient.withBytes { recipient in
+                content.withBytes {
+                    body(
+                        DraftBytes(sender: sender, recipient: recipient, content: $0, expires: expires, extras: extras)
+                    )
+                }
+            }
         }
-        return nil
     }
 
     package struct Violation: Hashable, Sendable {

@@ -2,16 +2,39 @@ package import Coding
 
 /// The fields of one message as a sender wrote them: in JSON, a form or a URL.
 package struct MessageFields: Equatable {
-    package var sender: String?
-    package var recipient: String?
-    package var content: String?
+    private enum Text: Equatable {
+        /// A range of `source`, which saves creating a string.
+        case plain(Range<Int>)
+        case decoded(String)
+    }
+
+    private var source: [UInt8] = []
+    private var senderText: Text?
+    private var recipientText: Text?
+    private var contentText: Text?
     package var expires: Expiry?
     private var extras = MessageExtras()
     private var contentType: String?
     /// A bit for each field that has been set.
     private var seen: UInt8 = 0
+    private var invalid: Invalid?
     /// The names of all other fields, in their order.
     package private(set) var others: [String] = []
+
+    package var sender: String? {
+        get { string(senderText) }
+        set { senderText = newValue.map(Text.decoded) }
+    }
+
+    package var recipient: String? {
+        get { string(recipientText) }
+        set { recipientText = newValue.map(Text.decoded) }
+    }
+
+    package var content: String? {
+        get { string(contentText) }
+        set { contentText = newValue.map(Text.decoded) }
+    }
 
     package static let names = ["sender", "recipient", "content", "contentType", "attributes", "expires", "deliver"]
     /// The additional fields of a stored message.
@@ -19,7 +42,7 @@ package struct MessageFields: Equatable {
     package static let jsonType = "application/json"
     package static let example = #"{"sender":"alice","recipient":"bob","content":"hello"}"#
 
-    package enum Invalid: Error, Equatable, CustomStringConvertible {
+    package indirect enum Invalid: Error, Equatable, CustomStringConvertible {
         case notAnObject(kind: String)
         /// `rule` completes a sentence that starts with the field's name.
         case field(String, rule: String)
@@ -40,31 +63,42 @@ package struct MessageFields: Equatable {
         try parseContent()
     }
 
-    private init() {}
+    package init() {}
 
-    /// Reads the next value as a message, without building a document. It reads all of the value even if it is invalid.
-    package static func draft(from json: inout JSONScanner) throws(JSONSyntaxError) -> Result<Draft, Invalid> {
-        guard json.isAt("{") else { return .failure(.notAnObject(kind: try json.value().kind)) }
-        var fields = MessageFields()
-        var invalid: Invalid?
-        try json.object(knownName: requiredName) { json, name throws(JSONSyntaxError) in
-            let value = try json.value()
-            guard case .none = invalid else { return }
-            do throws(Invalid) { try fields.set(name, to: value, isPartial: false) } catch { invalid = error }
+    /// Reads the next value as a message, without building a document. It reads all of the value even if it is invalid,
+    /// and `withDraft` then reports that.
+    package mutating func read(from json: inout JSONScanner) throws(JSONSyntaxError) {
+        guard json.isAt("{") else { return invalid = .notAnObject(kind: try json.value().kind) }
+        source = json.bytes
+        try json.members { json throws(JSONSyntaxError) in
+            if json.take(source: #""sender":"#) {
+                if let text = plainText(in: &json, bit: 1) { senderText = text } else { try read("sender", &json) }
+            } else if json.take(source: #""recipient":"#) {
+                if let text = plainText(in: &json, bit: 2) {
+                    recipientText = text
+                } else {
+                    try read("recipient", &json)
+                }
+            } else if json.take(source: #""content":"#) {
+                if let text = plainText(in: &json, bit: 4) { contentText = text } else { try read("content", &json) }
+            } else {
+                try read(json.memberName(), &json)
+            }
         }
-        if let invalid { return .failure(invalid) }
-        do throws(Invalid) {
-            try fields.parseContent()
-            return .success(try fields.draft())
-        } catch {
-            return .failure(error)
-        }
+        guard case .none = invalid, contentType != nil else { return }
+        do throws(Invalid) { try parseContent() } catch { invalid = error }
     }
 
-    private static func requiredName(_ json: inout JSONScanner) -> String? {
-        if json.take(source: #""sender""#) { return "sender" }
-        if json.take(source: #""recipient""#) { return "recipient" }
-        return json.take(source: #""content""#) ? "content" : nil
+    private mutating func plainText(in json: inout JSONScanner, bit: UInt8) -> Text? {
+        guard seen & bit == 0, let range = json.plainString() else { return nil }
+        seen |= bit
+        return .plain(range)
+    }
+
+    private mutating func read(_ name: String, _ json: inout JSONScanner) throws(JSONSyntaxError) {
+        let value = try json.value()
+        guard case .none = invalid else { return }
+        do throws(Invalid) { try set(name, to: value, isPartial: false) } catch { invalid = error }
     }
 
     private mutating func set(_ name: String, to value: JSONDocument.Value, isPartial: Bool) throws(Invalid) {
@@ -127,15 +161,43 @@ package struct MessageFields: Equatable {
         try setContent(value)
     }
 
-    /// - Throws: if a required field is missing.
-    @inline(__always) package func draft() throws(Invalid) -> Draft {
-        guard let sender, let recipient, let content else {
-            let name = sender == nil ? "sender" : recipient == nil ? "recipient" : "content"
+    /// - Throws: if a field is invalid or missing.
+    package func draft() throws(Invalid) -> Draft {
+        try withDraft { bytes in
+            let (sender, recipient) = (String(repairing: bytes.sender), String(repairing: bytes.recipient))
+            var draft = Draft(sender: sender, recipient: recipient, content: String(repairing: bytes.content))
+            (draft.expires, draft.extras) = (expires, extras)
+            return draft
+        }
+    }
+
+    /// Like `draft()`, but creates no strings.
+    @inline(__always) package func withDraft<Result>(_ body: (DraftBytes) -> Result) throws(Invalid) -> Result {
+        if let invalid { throw invalid }
+        guard let senderText, let recipientText, let contentText else {
+            let name = senderText == nil ? "sender" : recipientText == nil ? "recipient" : "content"
             throw .field(name, rule: "is missing; it must be a string")
         }
-        var draft = Draft(sender: sender, recipient: recipient, content: content, expires: expires)
-        draft.extras = extras
-        return draft
+        return withBytes(senderText) { sender in
+            withBytes(recipientText) { recipient in
+                withBytes(contentText) {
+                    body(
+                        DraftBytes(sender: sender, recipient: recipient, content: $0, expires: expires, extras: extras)
+                    )
+                }
+            }
+        }
+    }
+
+    private func string(_ text: Text?) -> String? { text.map { withBytes($0) { String(repairing: $0) } } }
+
+    @inline(__always) private func withBytes<Result>(_ text: Text, _ body: (UnsafeBufferPointer<UInt8>) -> Result)
+        -> Result
+    {
+        switch text {
+        case .plain(let range): source.withUnsafeBufferPointer { body($0.extracting(range)) }
+        case .decoded(let string): string.withBytes(body)
+        }
     }
 
     package static func expiry(_ text: String) throws(Invalid) -> Expiry {

@@ -99,7 +99,8 @@ package final class ReplicaCore: ReplicaComponent {
 
     package func handle(_ input: ReplicaInput) {
         switch input {
-        case .write(let write): requests.propose(write)
+        // A proposal never changes the leader.
+        case .write(let write): return requests.propose(write)
         case .read(let read): requests.ask(read)
         case .whenApplied(let waiter): requests.add(waiter)
         case .awaitPrimary(let waiter): requests.add(waiter)

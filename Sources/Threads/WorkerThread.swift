@@ -8,9 +8,6 @@ import Synchronization
 /// A dispatch queue with an endless block would not do: Dispatch counts such blocks as busy workers and, with a few
 /// dozen of them in one process, starts no others.
 package final class WorkerThread: Sendable {
-    /// Lets threads that wait for this processor run first. Returns at once if there are none.
-    package static func yield() { sched_yield() }
-
     private let name: String
     private let finished = DispatchGroup()
     private let handle = Mutex<pthread_t?>(nil)

@@ -12,6 +12,7 @@ import shutil
 import socket
 import subprocess
 
+from security import Secured
 from servers import Failure, Floor, Tandem
 
 ALLOCATOR = re.compile(r"(malloc|calloc|realloc|posix_memalign|aligned_alloc|memalign)('\d+)?")
@@ -39,14 +40,19 @@ class TracedTandem(Tandem):
         return "a" if super().find_primary() == "a" else None
 
 
+class TracedSecured(TracedTandem, Secured):
+    pass
+
+
 class TracedFloor(Floor):
     def run(self, name, *arguments):
         super().run(name, *traced(self.folder, name, arguments))
 
 
-def send(connections, rounds, batch):
+def send(connections, rounds, batch, token):
     """Sends one request on each connection in each round, and returns the number of messages."""
     head = "POST /messages HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n"
+    head += f"Authorization: Bearer {token}\r\n" if token else ""
     sent = 0
     for _ in range(rounds):
         for connection in connections:
@@ -107,9 +113,13 @@ def measure(servers, clients, batch):
     with servers, contextlib.ExitStack() as stack:
         address = ("127.0.0.1", int(servers.url.rsplit(":", 1)[1]))
         connections = [stack.enter_context(socket.create_connection(address, 60)) for _ in range(clients)]
-        send(connections, 5, batch)
+        token = ""
+        if isinstance(servers, Secured):
+            token, wrap = servers.token, servers.context.wrap_socket
+            connections = [stack.enter_context(wrap(plain, server_hostname=address[0])) for plain in connections]
+        send(connections, 5, batch, token)
         control("--zero")
-        messages = send(connections, min(500, 6400 // (clients * batch)), batch)
+        messages = send(connections, min(500, 6400 // (clients * batch)), batch, token)
         control("--dump")
         return Profile(servers.folder / "out.1"), messages
 
@@ -121,6 +131,7 @@ def counts(programs, wanted, top):
     rows = {
         "floor, 1 node, 64 clients": (lambda: TracedFloor(programs.compiled("floor"), 1), 64, 1),
         "1 node, 64 clients": (lambda: TracedTandem(1), 64, 1),
+        "1 node, TLS and tokens": (lambda: TracedSecured(1), 64, 1),
         "1 node, batches of 100": (lambda: TracedTandem(1), 1, 100),
         "3 nodes, 1 client": (lambda: TracedTandem(3), 1, 1),
     }

@@ -73,7 +73,7 @@ class Servers:
 class Tandem(Servers):
     """A cluster of so many voters."""
 
-    binary = None
+    binary: pathlib.Path
 
     def __init__(self, voters=3):
         super().__init__()

@@ -7,13 +7,13 @@ class AdmissionTests: XCTestCase {
         try ServerUnderTest(self) {
             $0.admit = { request in
                 switch request.path {
-                case "/allowed": .accept("bob")
-                case "/public": .acceptWithoutBody("anonymous")
+                case "/allowed": .accept(User("bob"))
+                case "/public": .acceptWithoutBody(User("anonymous"))
                 default: .refuse(.text("no", status: .unauthorized))
                 }
             }
         } handler: {
-            $0.respond(.text("\($0.request.attachment as? String ?? "") \($0.request.body.count)"))
+            $0.respond(.text("\(($0.request.attachment as? User)?.name ?? "") \($0.request.body.count)"))
         }
     }
 
@@ -50,4 +50,10 @@ class AdmissionTests: XCTestCase {
         XCTAssertEqual(try client.reply().status, 401)
         XCTAssertEqual(server.handled.all, [])
     }
+}
+
+private final class User: Sendable {
+    let name: String
+
+    init(_ name: String) { self.name = name }
 }

@@ -1,11 +1,12 @@
+import Threads
 import XCTest
 
 @testable import HTTPServer
 
 final class DeadlineHeapTests: XCTestCase {
-    private let start = ContinuousClock.now
+    private let start = MonotonicInstant.now
 
-    private func at(_ seconds: Int) -> ContinuousClock.Instant { start + .seconds(seconds) }
+    private func at(_ seconds: Int) -> MonotonicInstant { start + .seconds(seconds) }
 
     func testPopsInOrderAndNotBeforeTime() {
         var heap = DeadlineHeap()

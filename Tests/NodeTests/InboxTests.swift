@@ -1,5 +1,7 @@
 import Dispatch
 import Raft
+import Synchronization
+import Threads
 import XCTest
 
 @testable import Node
@@ -22,6 +24,42 @@ final class InboxTests: XCTestCase {
         XCTAssertGreaterThanOrEqual(Clocks.monotonic().since(start), .milliseconds(5))
         inbox.receive(into: &taken, until: start)
         XCTAssertEqual(taken, [])
+    }
+
+    /// Records what the receiver and its substitute take, under one lock, as `ReplicaLoop` does.
+    private final class Receiver: InboxSubstitute {
+        let inbox = Inbox<Int>()
+        let taken = Mutex([Int]())
+
+        func take() -> Int {
+            taken.withLock { taken in
+                var elements: [Int] = []
+                inbox.take(into: &elements)
+                taken += elements
+                return taken.count
+            }
+        }
+
+        func handleElements() -> Bool { take() < Self.total }
+
+        static let total = 20_000
+    }
+
+    func testASubstituteKeepsTheOrderAndWakesTheReceiverOnRequest() {
+        let receiver = Receiver()
+        receiver.inbox.setSubstitute(receiver)
+        defer { receiver.inbox.setSubstitute(nil) }
+        let done = expectation(description: "the receiver has seen every element")
+        WorkerThread(name: "receiver").start {
+            while receiver.take() < Receiver.total { receiver.inbox.wait(until: nil) }
+            done.fulfill()
+        }
+        let (lending, plain) = (WakeBatch(runsReceivers: true), WakeBatch())
+        for number in 0..<Receiver.total {
+            (number % 100 == 50 ? plain : lending).collect { receiver.inbox.send(number) }
+        }
+        wait(for: [done], timeout: 60)
+        XCTAssertEqual(receiver.taken.withLock { $0 }, Array(0..<Receiver.total))
     }
 
     func testNothingIsLostOrStuckBetweenManySendersAndShortDeadlines() {

@@ -316,7 +316,7 @@ final class NodeRuntimeTests: XCTestCase {
         guard case .committed(_, let after, _) = try cluster.send("two", to: cluster.primary()) else {
             return XCTFail("not committed")
         }
-        XCTAssertGreaterThan(after[0], before[0])
+        XCTAssertGreaterThan(after, before)
     }
 
     func testAWaiterIsCalledOnceTheEntryIsApplied() throws {

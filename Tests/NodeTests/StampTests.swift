@@ -47,7 +47,7 @@ final class StampTests: XCTestCase {
         in cluster: LocalCluster
     ) throws -> HybridTimestamp {
         let outcome = try cluster.send(content, to: node, copies: cluster.nodes.count)
-        guard case .committed(_, let stamps, _) = outcome, let stamp = stamps.first else {
+        guard case .committed(_, let stamp, _) = outcome else {
             throw LocalCluster.TimedOut(description: "\(outcome)")
         }
         return stamp

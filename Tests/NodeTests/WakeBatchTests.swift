@@ -3,9 +3,19 @@ import XCTest
 
 final class WakeBatchTests: XCTestCase {
     private final class Queue: Wakeable {
-        var wakeUps = 0
+        var (wakeUps, runs) = (0, 0)
 
         func wakeReceiver() { wakeUps += 1 }
+        func runReceiver() { runs += 1 }
+    }
+
+    func testOnlyABatchThatAllowsItRunsReceivers() {
+        let queue = Queue()
+        WakeBatch().collect { WakeBatch.wake(queue) }
+        WakeBatch.wake(queue)
+        XCTAssertEqual([queue.wakeUps, queue.runs], [2, 0])
+        WakeBatch(runsReceivers: true).collect { WakeBatch.wake(queue) }
+        XCTAssertEqual([queue.wakeUps, queue.runs], [2, 1])
     }
 
     func testEachReceiverWakesOnceAtTheEndOfABatch() {

@@ -31,9 +31,9 @@ final class ReplicaCoreTests: XCTestCase {
         replica.turn(write(replica, told))
         XCTAssertTrue(told.all.isEmpty)
         try replica.writeAll()
-        guard case .committed(let ids, let stamps, 1)? = told.all.first else { return XCTFail("\(told.all)") }
+        guard case .committed(let ids, let stamp, 1)? = told.all.first else { return XCTFail("\(told.all)") }
         XCTAssertEqual(ids.count, 1)
-        XCTAssertEqual(stamps.count, 1)
+        XCTAssertEqual(stamp, replica.core.applier.broker.latestStamp)
         XCTAssertEqual(replica.core.applier.broker.messageCount, 1)
     }
 

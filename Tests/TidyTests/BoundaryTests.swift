@@ -25,6 +25,15 @@ final class BoundaryTests: XCTestCase {
         }
     }
 
+    func testTheMessageHandlersKnowNothingOfTheCluster() throws {
+        let files = try SourceTree.swiftSources().filter { $0.path.contains("Gateway/Messages/") }
+        XCTAssertFalse(files.isEmpty)
+        for file in files {
+            let cluster: Set = ["Consumers", "Node", "Raft", "Replica", "Storage"]
+            XCTAssertEqual(imports(of: file, onLinux: true).intersection(cluster), [], file.path)
+        }
+    }
+
     private static let pure = ["Coding", "Consumers", "Raft", "Messaging", "Replica", "Simulation"]
 
     func testThePureCoreReadsNoClockAndDrawsNoRandomNumbers() throws {

@@ -1,11 +1,17 @@
 import Dispatch
 import HTTPServer
 import HTTPTypes
-import Messaging
-import Node
+package import Messaging
+package import Node
 import Replica
 import Security
 import Synchronization
+
+/// Knows which tokens are still valid.
+package protocol TokenAuthority: Sendable {
+    var time: Timestamp { get }
+    var revocations: KnownRevocations { get }
+}
 
 /// Authenticates requests, and enforces their routes' requirements and the limits. A node without a secret has none.
 final class Authorizer: Sendable {
@@ -14,7 +20,7 @@ final class Authorizer: Sendable {
     let insecureRequests = Atomic(0)
     let rateRejections = Atomic(0)
     let streamRejections = Atomic(0)
-    private let replica: any ReplicaService
+    private let authority: any TokenAuthority
     private let verifier: TokenVerifier
     private let allowsInsecure: Bool
     private let limits: SubjectLimits
@@ -22,10 +28,10 @@ final class Authorizer: Sendable {
     private let limiter = Mutex(RateLimiter())
     private let startedAt = ContinuousClock.now
 
-    init?(configuration: GatewayConfiguration, replica: any ReplicaService) {
+    init?(configuration: GatewayConfiguration, authority: any TokenAuthority) {
         let credentials = configuration.server.credentials
         guard credentials.mode != .off else { return nil }
-        (self.replica, limits, hold) = (replica, configuration.subjectLimits, configuration.hold)
+        (self.authority, limits, hold) = (authority, configuration.subjectLimits, configuration.hold)
         allowsInsecure = credentials.mode == .mixed
         verifier = TokenVerifier { credentials.secret }
     }
@@ -84,18 +90,18 @@ final class Authorizer: Sendable {
             )
         }
         let token: VerifiedToken
-        do { token = try verifier.verify(text, now: replica.time.seconds) } catch { throw Problem(error) }
+        do { token = try verifier.verify(text, now: authority.time.seconds) } catch { throw Problem(error) }
         if let problem = revocation(of: token) { throw problem }
         return .token(token)
     }
 
     private func denial(of token: VerifiedToken) -> Problem? {
-        do { try verifier.recheck(token, now: replica.time.seconds) } catch { return Problem(error) }
+        do { try verifier.recheck(token, now: authority.time.seconds) } catch { return Problem(error) }
         return revocation(of: token)
     }
 
     private func revocation(of token: VerifiedToken) -> Problem? {
-        let (known, claims) = (replica.revocations, token.claims)
+        let (known, claims) = (authority.revocations, token.claims)
         guard known.revokes(issuer: claims.issuer, subject: claims.subject, issuedAt: claims.issuedAt) else {
             return nil
         }
@@ -104,7 +110,7 @@ final class Authorizer: Sendable {
 
     /// A removed node can't tell which tokens are revoked. A node that forwarded to it must look for the new primary.
     private func removal(for request: Request) -> Problem? {
-        guard replica.revocations.isRemoved else { return nil }
+        guard authority.revocations.isRemoved else { return nil }
         let problem = Problem(NotAccepted.removed)
         return request.isForwarded ? Problem(.notPrimary, problem.detail) : problem
     }
@@ -112,8 +118,9 @@ final class Authorizer: Sendable {
     /// Whether the request must wait, because this node can't tell yet if its token is revoked. Monitoring is exempt:
     /// operators need it to find out why a node does not start.
     func mustWait(_ caller: Caller, for requirement: Requirement) -> Bool {
-        let known = replica.revocations
-        return caller.token != nil && (!known.isComplete || known.isRemoved)
+        guard caller.token != nil else { return false }
+        let known = authority.revocations
+        return (!known.isComplete || known.isRemoved)
             && ![.nothing, .scope(.status), .peerOr(.status)].contains(requirement)
     }
 
@@ -124,7 +131,7 @@ final class Authorizer: Sendable {
         retry: @escaping @Sendable () -> Void
     ) {
         let removal = removal(for: exchange.request)
-        if removal == nil, replica.revocations.isComplete { return retry() }
+        if removal == nil, authority.revocations.isComplete { return retry() }
         guard removal != nil || ContinuousClock.now >= start + hold else {
             return DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(50)) { [self] in
                 awaitRevocations(for: exchange, since: start, retry: retry)

@@ -52,7 +52,7 @@ package enum Caller: Sendable {
     }
 
     func requireSend(_ body: MessageBody) throws(Problem) {
-        if case .unrestricted = self { return }
+        if has(.send(nil)), token?.claims.recipients == nil { return }
         for (offset, payload) in body.payloads.enumerated() {
             guard let names = try? Command.parties(of: payload) else { preconditionFailure("invalid own payload") }
             let draft = Draft(sender: names.sender, recipient: names.recipient, content: "")

@@ -8,6 +8,10 @@ extension Request {
 
     /// The token in `Authorization` (Bearer, or the password of Basic) or in the URL.
     func token() throws(Problem) -> String? {
+        // A shortcut for the usual spelling.
+        if query.isEmpty, let token = header(.authorization, after: "Bearer "), token.utf8.first != UInt8(ascii: " ") {
+            return token
+        }
         let (field, parameters) = (header(.authorization), query.filter { $0.name == Self.tokenParameter })
         guard parameters.count + (field == nil ? 0 : 1) <= 1 else {
             throw Problem(
@@ -49,11 +53,13 @@ extension Request {
 }
 
 extension Responder {
-    /// Shows the URLs of nodes as `https://`. This also covers responses that come from the primary.
+    /// Shows the URLs of nodes as `https://` to a client that uses it, also in responses from the primary.
     ///
     /// - Parameter hasMessages: whether a successful response contains messages, which must not be changed.
-    func showingHTTPS(hasMessages: Bool) -> any Responder {
-        TransformingResponder(exchange: self) { [request] response in
+    func showingHTTPS(hasMessages: @autoclosure () -> Bool) -> any Responder {
+        guard request.usesHTTPS else { return self }
+        let hasMessages = hasMessages()
+        return TransformingResponder(exchange: self) { [request] response in
             if let url = response.header(.primary) {
                 response.headers[.primary] = request.clientURL(url)
                 response.headers[.location] = response.headers[.location].map(request.clientURL)

@@ -2,6 +2,7 @@ import HTTPServer
 import Node
 import Raft
 import Replica
+import Threads
 
 /// `POST /leader`: a planned change of the primary.
 extension AdministrationHandler {

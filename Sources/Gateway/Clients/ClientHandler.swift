@@ -2,21 +2,19 @@ import HTTPServer
 import HTTPTypes
 import Logging
 import Node
+import Raft
 
-/// Clients' requests: messages that they send and read. It is a class because every request keeps it until it is
-/// answered.
+/// Clients' requests to a node. `MessageHandler` serves messages; this adds what needs a cluster: consumers, schedules,
+/// backups and a witness's streams. It is a class because requests keep it until their response.
 final class ClientHandler: Sendable {
     let configuration: GatewayConfiguration
-    let bodyLimits: MessageBody.Limits
     let replica: any ReplicaService
     let relay: Relay
     let lifecycle: Lifecycle
-    let origins: OriginPolicy
     let authorizer: Authorizer?
     let activity: ConsumerActivity
-    let logger: Logger
-    /// Admits 8 MiB of large writes to the replica at a time. Copying more in one turn would delay its heartbeats.
-    let proposalWindow = MemoryBudget(limit: 16 << 20)
+    let log: ReplicaLog
+    let messages: MessageHandler
 
     init(
         configuration: GatewayConfiguration,
@@ -29,21 +27,42 @@ final class ClientHandler: Sendable {
         logger: Logger
     ) {
         self.configuration = configuration
-        bodyLimits = configuration.bodyLimits
         self.replica = replica
         self.relay = relay
         self.lifecycle = lifecycle
-        self.origins = origins
         self.authorizer = authorizer
         self.activity = activity
-        self.logger = logger
+        log = ReplicaLog(configuration: configuration, replica: replica, relay: relay, lifecycle: lifecycle)
+        messages = MessageHandler(
+            configuration: configuration,
+            log: log,
+            origins: origins,
+            authorizer: authorizer,
+            logger: logger
+        )
     }
 
-    /// Answers 504 if nothing else has answered in time.
-    ///
-    /// - Parameter wait: how long the client itself wants to wait, in addition to the usual time.
-    func park(_ exchange: any Responder, longer wait: Duration = .zero) {
-        let request = exchange.request
-        exchange.park(until: configuration.requestTimeout + wait) { Problem.timedOut.response(to: request) }
+    func send(_ call: RoutedRequest) throws(Problem) { try messages.send(call, scheduler: self) }
+
+    func receive(_ call: RoutedRequest) throws(Problem) {
+        let request = call.exchange.request
+        // A witness of an earlier release can only relay a page.
+        var read = try messages.parse(call, mayStream: !request.isForwarded || request.header(.acceptsChunks) != nil)
+        if let name = try MessageFilter.party("consumer", call.query) { return try receive(read, of: name, for: call) }
+        try messages.authorize(&read, of: call)
+        guard let format = read.format, replica.status.kind == .witness else { return serve(read) }
+        guard !replica.status.historyDiffers else { return read.exchange.refuse(.historyDiffers) }
+        forwardChunks(after: read.resumed, as: format, to: read.exchange)
+    }
+
+    func serve(_ read: MessageRead) {
+        guard let format = read.format, read.exchange.request.isForwarded else { return messages.serve(read) }
+        messages.findStart(of: read, as: format) { [self] in sendChunk(of: read, as: format, from: $0) }
+    }
+
+    func requireSameHistory() throws(Problem) { if replica.status.historyDiffers { throw .historyDiffers } }
+
+    func refuse(_ exchange: any Responder, _ failure: ReadFailure) {
+        messages.refuse(exchange, failure, firstID: replica.status.firstID)
     }
 }

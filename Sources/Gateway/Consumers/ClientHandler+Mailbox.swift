@@ -9,27 +9,25 @@ import Replica
 
 /// `GET /messages?consumer=NAME`: an ordinary read with the consumer's filter, starting at its position.
 extension ClientHandler {
-    func receive(_ selection: MessageSelection, of name: String, as stream: StreamFormat?, for call: RoutedRequest)
-        throws(Problem)
-    {
+    func receive(_ read: MessageRead, of name: String, for call: RoutedRequest) throws(Problem) {
         if let other = ["recipient", "sender", "after", "since"].first(where: { !call.query.all($0).isEmpty }) {
             let detail = "The consumer sets the filter and the starting point. Remove \(other)."
             throw Problem(.conflictingParameters, detail, .init(parameter: other))
         }
-        let (resumed, wait) = (try lastEventID(call), selection.effectiveWait ?? .zero)
-        let exchange = try authorizer?.guardRead(call, staysOpen: stream != nil || wait > .zero) ?? call.exchange
+        let (stream, resumed, wait) = (read.format, read.resumed, read.wait)
+        let exchange = try authorizer?.guardRead(call, staysOpen: read.staysOpen) ?? call.exchange
         let pending = PendingRequest(exchange, configuration: configuration, wait: wait) { [self] pending in
             let step = ConsumerAttempt(handler: self, pending: pending, caller: call.caller, copies: 1, wait: wait)
             let start: @Sendable (ConsumerSnapshot) throws -> Void = { [self] snapshot in
                 let consumer = try call.caller.consumer(ExactText(name), in: snapshot)
-                var selection = selection
-                (selection.filter, selection.isOfConsumer) = (consumer.settings.messageFilter, true)
+                var read = read
+                read.exchange = exchange
+                (read.selection.filter, read.selection.isOfConsumer) = (consumer.settings.messageFilter, true)
                 let position = max(consumer.after, replica.status.forgottenThrough)
-                selection.start = .after(min(position, (selection.before ?? .max) - 1))
-                guard let stream else { return list(selection, for: pending) }
-                follow(selection, after: resumed, as: stream, for: exchange)
+                read.selection.start = .after(min(position, (read.selection.before ?? .max) - 1))
+                serve(read)
             }
-            if selection.consistency == .stale, replica.status.kind != .witness { return step.readStale(start) }
+            if read.selection.consistency == .stale, replica.status.kind != .witness { return step.readStale(start) }
             guard let stream, !exchange.request.isForwarded else { return step.read(start) }
             replica.read(hold: pending.hold) { [self] outcome in
                 switch outcome {
@@ -40,7 +38,7 @@ extension ClientHandler {
                 }
             }
         }
-        park(exchange, longer: wait)
+        messages.park(exchange, longer: wait)
         pending.attempt(pending)
     }
 

@@ -6,11 +6,11 @@ import Node
 import Security
 
 /// Scheduled delivery, and the deletion of scheduled and stored messages.
-extension ClientHandler {
-    /// Handles a `POST /messages` whose messages have `deliver`.
-    func schedule(_ reply: SendResponse, key: IdempotencyKey?, for call: RoutedRequest) throws(Problem) {
-        let now = replica.time
-        let drafts = reply.body.drafts()
+extension ClientHandler: MessageScheduler {
+    func schedule(_ write: MessageWrite, of call: RoutedRequest) throws(Problem) {
+        let (reply, key, drafts, now) = (write.reply, write.key, write.drafts, replica.time)
+        var call = call
+        call.exchange = call.exchange.showingHTTPS(hasMessages: true)
         for draft in drafts {
             guard case .at(let end) = draft.expires, let deliver = draft.deliver else { continue }
             // A retry must still be replayed, although its delay would now end later.

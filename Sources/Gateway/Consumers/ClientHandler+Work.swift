@@ -44,7 +44,7 @@ extension ClientHandler {
         }
         let body: MessageBody
         do throws(Problem) {
-            body = try MessageBody(Array(source), format: .json, bodyLimits)
+            body = try MessageBody(Array(source), format: .json, messages.bodyLimits)
         } catch {
             // An ack can't have a raw body.
             throw Problem(error.type, error.detail.replacing(" \(BodyFormat.advice)", with: ""), error.members)
@@ -78,8 +78,8 @@ extension ClientHandler {
                     admission?.correct(to: 0)
                     switch result {
                     case .sent(let ids, let stamps):
-                        step.respond { reply.response(ids: ids, stamps: stamps, copies: copies) }
-                    case .repeated(let ids): repeatReply(reply, ids: ids, copies: copies, to: call.exchange)
+                        step.respond { reply.response(ids: ids, .synced(copies: copies)) { stamps[$0] } }
+                    case .repeated(let ids): log.replay(reply, ids: ids, copies: copies, to: call.exchange)
                     default: preconditionFailure("an ack with messages is new or repeated")
                     }
                 }
@@ -133,7 +133,7 @@ extension ClientHandler {
             [MediaType.form, MediaType.text].contains(MediaType(header)?.name)
         {
             // Browsers send these types without a preflight request.
-            try origins.requireOwnPage(request)
+            try messages.origins.requireOwnPage(request)
         } else {
             try MediaType.requireJSON(request)
         }

@@ -6,6 +6,7 @@ import Node
 import Raft
 import Replica
 import Security
+import Threads
 
 /// The steps that move messages, and so must respect the memory limits.
 extension ConsumerAttempt {
@@ -115,7 +116,7 @@ extension ConsumerAttempt {
 
     /// Waits until large messages fit into the primary's window for proposals.
     func admit(bytes: Int, then next: @escaping @Sendable (MemoryReservation?) -> Void) {
-        handler.admit(bytes: bytes, of: pending) { next($1) }
+        handler.log.admit(bytes: bytes, of: pending, then: next)
     }
 
     func reserve(

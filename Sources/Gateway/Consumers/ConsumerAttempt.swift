@@ -166,7 +166,7 @@ extension ClientHandler {
         attempt: @escaping @Sendable (ConsumerAttempt) throws -> Void
     ) throws(Problem) {
         let isRead = [.get, .head].contains(call.exchange.request.method)
-        let copies = isRead ? 1 : try copies(call.query)
+        let copies = isRead ? 1 : try log.copies(call.query)
         let wait = min(
             try call.query.duration("wait", atMost: MessageSelection.waitMax) ?? .zero,
             MessageSelection.effectiveWaitMax
@@ -178,7 +178,7 @@ extension ClientHandler {
         }
         (pending.isIdempotent, pending.alwaysForwards) = (isRead || isRepeatable, alwaysForwards)
         guard isRead || !lifecycle.isStopping else { return relay.settle(pending, after: .stopping) }
-        park(pending.exchange, longer: wait)
+        messages.park(pending.exchange, longer: wait)
         pending.attempt(pending)
     }
 }

@@ -1,15 +1,16 @@
 import HTTPClient
 package import HTTPServer
 import HTTPTypes
+import Threads
 
 /// A client's request that only the primary can answer.
 struct PendingRequest: Sendable {
     let exchange: any Responder
-    let begun: ContinuousClock.Instant
+    let begun: MonotonicInstant
     /// Until when the request may wait for a primary.
-    var holdUntil: ContinuousClock.Instant
+    var holdUntil: MonotonicInstant
     /// When the request must be answered.
-    let answerBy: ContinuousClock.Instant
+    let answerBy: MonotonicInstant
     /// Whether the request was forwarded once, and may have been carried out.
     var isInDoubt = false
     /// Whether the request is safe to repeat, if its handler knows better than its method and headers.
@@ -28,26 +29,16 @@ struct PendingRequest: Sendable {
         _ exchange: any Responder,
         configuration: GatewayConfiguration,
         wait: Duration = .zero,
+        begun: MonotonicInstant = .now,
         attempt: @escaping @Sendable (PendingRequest) -> Void
     ) {
-        self.init(exchange, hold: configuration.hold, timeout: configuration.requestTimeout + wait, attempt: attempt)
-    }
-
-    /// For writes, which are too frequent to copy the whole configuration.
-    init(
-        _ exchange: any Responder,
-        hold: Duration,
-        timeout: Duration,
-        attempt: @escaping @Sendable (PendingRequest) -> Void
-    ) {
-        let now = ContinuousClock.now
-        begun = now
+        self.begun = begun
         self.exchange = exchange
         self.attempt = attempt
         // A forwarded request is held by the node that forwarded it, so this node says at once that it is not the
         // primary.
-        holdUntil = exchange.request.isForwarded ? now : now + hold
-        answerBy = now + timeout
+        holdUntil = exchange.request.isForwarded ? begun : begun + configuration.hold
+        answerBy = begun + configuration.requestTimeout + wait
     }
 
     var isRepeatable: Bool { isIdempotent ?? exchange.request.isRepeatable }

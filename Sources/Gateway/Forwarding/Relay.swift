@@ -5,6 +5,7 @@ import Node
 import Raft
 import Replica
 import Security
+import Threads
 
 /// Handles requests that this node's replica did not take.
 struct Relay: Sendable {

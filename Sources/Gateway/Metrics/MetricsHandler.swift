@@ -100,7 +100,7 @@ struct MetricsHandler: Sendable {
             .filter { !$0.2.answers.isEmpty }
         metrics.begin("http_requests_total", .counter, "HTTP responses to requests that matched a route.")
         for (method, path, values) in measured {
-            for (status, count) in values.answers.sorted(by: { $0.key < $1.key }) {
+            for (status, count) in values.answers.sorted(by: { $0.status < $1.status }) {
                 let labels: KeyValuePairs = ["method": method, "path": path, "status": "\(status)"]
                 metrics.add("http_requests_total", labels, Double(count))
             }

@@ -5,7 +5,8 @@ import Synchronization
 /// Counts a route's responses by status and latency. Thread-safe.
 package final class RouteMetrics: Sendable {
     struct Values: Sendable {
-        var answers: [Int: UInt64] = [:]
+        /// A route has few statuses, so searching is cheaper than hashing.
+        var answers: [(status: Int, count: UInt64)] = []
         var times = LatencyHistogram()
         var longPollTimes = LatencyHistogram()
     }
@@ -16,7 +17,11 @@ package final class RouteMetrics: Sendable {
 
     func count(status: Int, after time: Duration, isLongPoll: Bool) {
         counted.withLock { values in
-            values.answers[status, default: 0] += 1
+            if let index = values.answers.firstIndex(where: { $0.status == status }) {
+                values.answers[index].count += 1
+            } else {
+                values.answers.append((status, 1))
+            }
             if isLongPoll { values.longPollTimes.add(time) } else { values.times.add(time) }
         }
     }

@@ -53,6 +53,8 @@ package struct ProblemType: CaseIterable, Sendable {
         .rateLimited,
         // Consumers.
         .noSuchConsumer, .consumerDiffers, .positionDiffers, .leaseLost, .stateFull,
+        // Gateways.
+        .notOnThisEngine, .engineUnavailable,
     ]
 
     private static let byName = Dictionary(uniqueKeysWithValues: allCases.map { ($0.rawValue, $0) })

@@ -17,13 +17,16 @@ package final class HostPolicy: Sendable {
     /// TLS needs no check: a browser rejects the node's certificate for an attacker's name.
     func check(_ request: Request) throws(Problem) {
         guard request.transport == .plain || request.transport == .proxy else { return }
+        if request.targetAuthority == nil, lastAllowed.withLock({ request.hasHeader(.hostField, equalTo: $0) }) {
+            return
+        }
         try check(request.targetAuthority ?? request.header(.hostField))
     }
 
     /// - Parameter host: the header field; nil or empty if the client has no name for the node. A browser always sends
     ///   one.
     func check(_ host: String?) throws(Problem) {
-        guard let host, !host.isEmpty, lastAllowed.withLock({ $0 != host }) else { return }
+        guard let host, !host.isEmpty else { return }
         let name = Self.name(ofAuthority: host)
         guard names.contains(name) || names.contains("*") || Self.isAddress(name) else {
             throw Problem(

@@ -7,17 +7,20 @@ import Security
 
 /// Logs each answered request, for nodes with `--log-level debug`.
 struct RequestLog: Sendable {
-    let logger: Logger
+    private let logger: Logger
+    private let isEnabled: Bool
+
+    init(logger: Logger) { (self.logger, isEnabled) = (logger, logger.logLevel <= .debug) }
 
     /// - Returns: the exchange that the handler answers.
     func follow(_ exchange: any Responder) -> any Responder {
-        guard logger.logLevel <= .debug else { return exchange }
+        guard isEnabled else { return exchange }
         let begun = ContinuousClock.now
         return TransformingResponder(exchange: exchange) { record($0, to: exchange.request, after: .now - begun) }
     }
 
     func record(_ response: Response, to request: Request, after duration: Duration) {
-        guard logger.logLevel <= .debug else { return }
+        guard isEnabled else { return }
         var metadata = Self.cause(of: response, path: request.path)
         metadata["method"] = "\(request.method)"
         // In a mistyped URL, access_token=... can be part of the path.

@@ -23,6 +23,8 @@ package final class Route: Sendable {
     let lastingParameters: [String]
     let requirement: Requirement
     package let audience: Audience
+    /// Whether a response may contain the URL of a node. `POST /messages` attends to that itself, when it needs to.
+    let namesNodes: Bool
     let handler: Handler
     let metrics = RouteMetrics()
     let observer: RouteMetrics.Observer
@@ -43,6 +45,7 @@ package final class Route: Sendable {
         self.lastingParameters = lastingParameters
         self.requirement = requirement
         audience = requirement == .peer ? .peers : .clients
+        namesNodes = method != .post || path != "/messages"
         self.handler = handler
         observer = RouteMetrics.Observer(metrics, isLongPoll: false)
     }
@@ -107,7 +110,7 @@ package final class Route: Sendable {
 
 /// A request that has been matched to a route.
 package struct RoutedRequest: Sendable {
-    package let exchange: any Responder
+    package var exchange: any Responder
     /// The values of the names in the path template.
     package let pathValues: [String: String]
     package let query: Query

@@ -16,7 +16,8 @@ package struct Router: Sendable {
     private let clusters: ClusterCheck
     private let origins: OriginPolicy
     private let log: RequestLog
-    private let literals: [String: [Route]]
+    /// In the order of the table, which begins with the most frequent path. Searching it is cheaper than hashing.
+    private let literals: [(path: ExactText, routes: [Route])]
     private let templates: [(template: PathTemplate, routes: [Route])]
 
     /// - Parameter cluster: the id of the cluster that the node belongs to.
@@ -35,9 +36,8 @@ package struct Router: Sendable {
         log = RequestLog(logger: logger)
         clusters = ClusterCheck(cluster: cluster)
         let byPath = Dictionary(grouping: routes, by: \.path)
-        literals = Dictionary(
-            uniqueKeysWithValues: byPath.filter(\.key.isLiteral).map { ($0.key.description, $0.value) }
-        )
+        literals = routes.filter { route in route.path.isLiteral && byPath[route.path]?.first === route }
+            .map { (ExactText($0.path.description), byPath[$0.path] ?? []) }
         templates = byPath.filter { !$0.key.isLiteral }.map { (template: $0.key, routes: $0.value) }
     }
 
@@ -75,7 +75,7 @@ package struct Router: Sendable {
         let caller = try caller(of: request, route)
         var exchange = exchange
         if found?.routes.first?.audience != .peers {
-            if request.usesHTTPS { exchange = exchange.showingHTTPS(hasMessages: request.returnsUserData) }
+            if route?.namesNodes != false { exchange = exchange.showingHTTPS(hasMessages: request.returnsUserData) }
             try hosts.check(request)
             if !caller.isAnonymous { exchange = try clusters.check(exchange) }
         }
@@ -146,7 +146,8 @@ package struct Router: Sendable {
         do throws(Problem) {
             let caller = try caller(of: head, route)
             let readsBody = route != nil && method != .get && method != .options
-            return readsBody ? .accept(caller) : .acceptWithoutBody(caller)
+            let admitted = AdmittedCaller(caller)
+            return readsBody ? .accept(admitted) : .acceptWithoutBody(admitted)
         } catch {
             var response = error.response(to: head)
             origins.admit(&response, to: head)
@@ -158,7 +159,7 @@ package struct Router: Sendable {
 
     private func caller(of request: Request, _ route: Route?) throws(Problem) -> Caller {
         guard let authorizer else { return .unrestricted }
-        if let admitted = request.attachment as? Caller { return admitted }
+        if let admitted = request.attachment as? AdmittedCaller { return admitted.caller }
         return try authorizer.admit(request, for: route?.requirement ?? .nothing)
     }
 
@@ -177,7 +178,7 @@ package struct Router: Sendable {
     }
 
     private func find(_ request: Request) -> Match? {
-        if let routes = literals[request.path] { return (routes, [:]) }
+        if let routes = literal(request.path) { return (routes, [:]) }
         guard request.target.utf8.contains(UInt8(ascii: "%")) else { return find(request.path) }
         // A name can contain an encoded slash, so split the path before decoding it.
         return find(
@@ -187,7 +188,12 @@ package struct Router: Sendable {
         )
     }
 
-    private func find(_ path: String) -> Match? { literals[path].map { ($0, [:]) } ?? find(PathTemplate.split(path)) }
+    private func find(_ path: String) -> Match? { literal(path).map { ($0, [:]) } ?? find(PathTemplate.split(path)) }
+
+    private func literal(_ path: String) -> [Route]? {
+        let path = ExactText(path)
+        return literals.indices.first { literals[$0].path == path }.map { literals[$0].routes }
+    }
 
     private func find(_ segments: [Substring]) -> Match? {
         for (template, routes) in templates {
@@ -195,6 +201,13 @@ package struct Router: Sendable {
         }
         return nil
     }
+}
+
+/// Carries the result of `Router.admit` to the complete request. A cast to a class is cheap.
+private final class AdmittedCaller: Sendable {
+    let caller: Caller
+
+    init(_ caller: Caller) { self.caller = caller }
 }
 
 extension Request {

@@ -14,28 +14,7 @@ package enum Routes {
         metrics: MetricsHandler,
         peers: PeerHandler
     ) -> [Route] {
-        [
-            .post(
-                "/messages",
-                needs: .send,
-                query: ["copies"] + BodyFormat.parameters + [Request.tokenParameter],
-                clients.send
-            ),
-            .get(
-                "/messages",
-                needs: .receive,
-                query: MessageFilter.parameterNames
-                    + [
-                        "consumer", "after", "since", "before", "order", "limit", "consistency", "min_id", "wait",
-                        "follow",
-                        "positions", "lastEventId", "content", Request.tokenParameter,
-                    ],
-                later: ["cursor"],
-                mayLast: ["min_id", "wait", "follow"],
-                clients.receive
-            ),
-            .get("/messages/{id}", needs: .receive, query: ["consistency", "content"], clients.receiveOne),
-
+        messages(send: clients.send, receive: clients.receive, receiveOne: clients.messages.receiveOne) + [
             .get("/members", needs: .peerOr(.status), administration.listMembers),
             .post("/members", needs: .peerOr(.admin), administration.setMember),
             .delete("/members", needs: .peerOr(.admin), administration.removeMember),
@@ -67,6 +46,35 @@ package enum Routes {
             .post(PeerPath.repair, needs: .peer, peers.handle),
             .post(PeerPath.form, needs: .peer, peers.handle),
         ] + consumers(clients)
+    }
+
+    static func messages(
+        send: @escaping Route.Handler,
+        receive: @escaping Route.Handler,
+        receiveOne: @escaping Route.Handler
+    ) -> [Route] {
+        [
+            .post(
+                "/messages",
+                needs: .send,
+                query: ["copies"] + BodyFormat.parameters + [Request.tokenParameter],
+                send
+            ),
+            .get(
+                "/messages",
+                needs: .receive,
+                query: MessageFilter.parameterNames
+                    + [
+                        "consumer", "after", "since", "before", "order", "limit", "consistency", "min_id", "wait",
+                        "follow",
+                        "positions", "lastEventId", "content", Request.tokenParameter,
+                    ],
+                later: ["cursor"],
+                mayLast: ["min_id", "wait", "follow"],
+                receive
+            ),
+            .get("/messages/{id}", needs: .receive, query: ["consistency", "content"], receiveOne),
+        ]
     }
 
     private static func consumers(_ clients: ClientHandler) -> [Route] {

@@ -1,6 +1,7 @@
 import Logging
 import Security
 import Synchronization
+import Threads
 
 /// Accepts connections on one thread, and chooses their loop by their first request. The library can't do this: a
 /// connection never changes its daemon, and at its limit the library lets clients hang instead of telling them.
@@ -49,9 +50,9 @@ final class Acceptor {
     private var deadlines = DeadlineHeap()
     private var peekRoom: [UInt8]
     private var spare = SpareDescriptor()
-    private var pausedUntil: ContinuousClock.Instant?
-    private var lastPause: ContinuousClock.Instant?
-    private var now = ContinuousClock.now
+    private var pausedUntil: MonotonicInstant?
+    private var lastPause: MonotonicInstant?
+    private var now = MonotonicInstant.now
 
     private init(_ environment: Environment) throws(HTTPServerError) {
         self.environment = environment
@@ -260,7 +261,7 @@ final class Acceptor {
         }
     }
 
-    private func keep(_ entry: Pending, for interest: Watcher.Interest, until deadline: ContinuousClock.Instant) {
+    private func keep(_ entry: Pending, for interest: Watcher.Interest, until deadline: MonotonicInstant) {
         guard watcher.watch(entry.socket, for: interest, key: UInt64(entry.socket.descriptor)) else {
             entry.socket.close()
             if !entry.isLingering { dispatcher.forgetWaiting() }

@@ -1,3 +1,5 @@
+import Threads
+
 /// The place of a connection in its loop, distinct from earlier connections in the same place.
 struct ConnectionID: Equatable, Sendable {
     let slot: Int
@@ -45,8 +47,9 @@ final class Connection {
     var phase = Phase.idle
     /// Whether a refusal was sent without the library. Nothing more is sent then, and no handler sees the request.
     var hasLastWords = false
-    /// The request's target, or why it is refused.
-    var target: Result<RequestTarget, Refusal>?
+    /// The request's target, unless it is refused.
+    var target: RequestTarget?
+    var targetRefusal: Refusal?
     var (headerBuffer, bodyBuffer) = (ReusedBuffer(), ReusedBuffer())
     var head: RequestHead?
     var admission: Admission?
@@ -60,13 +63,13 @@ final class Connection {
     /// Whether the current reply has told the client that the connection ends after it.
     var endsAfterReply = false
     /// When the loop acts because the phase lasts too long.
-    var deadline: ContinuousClock.Instant
+    var deadline: MonotonicInstant
     /// While `idle`: when the next request must have begun.
-    var idleUntil: ContinuousClock.Instant
+    var idleUntil: MonotonicInstant
     /// While `awaitingHead` or `receiving`: when the request must be complete.
-    var receiveUntil: ContinuousClock.Instant
+    var receiveUntil: MonotonicInstant
     /// When the handler was called.
-    var handledAt: ContinuousClock.Instant
+    var handledAt: MonotonicInstant
     /// Whether the watcher waits for the client's hang-up. It does so until the descriptor is closed.
     var isWatched = false
     /// The memory of the body that is being received or sent.
@@ -82,7 +85,7 @@ final class Connection {
         library: MHDConnection,
         socket: Socket,
         loop: ConnectionLoop,
-        deadline: ContinuousClock.Instant
+        deadline: MonotonicInstant
     ) {
         self.id = id
         self.library = library

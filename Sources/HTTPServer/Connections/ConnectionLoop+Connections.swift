@@ -1,3 +1,5 @@
+import Threads
+
 extension ConnectionLoop {
     func connectionOpened(_ library: MHDConnection, _ socket: Socket) -> Connection {
         let connection = Connection(
@@ -45,7 +47,7 @@ extension ConnectionLoop {
         connection.head = nil
         connection.admission = nil
         connection.intake = nil
-        connection.target = nil
+        (connection.target, connection.targetRefusal) = (nil, nil)
         (connection.reservation, connection.unsent, connection.hasAwaitedMemory) = (nil, nil, false)
         connection.phase = .idle
         connection.idleUntil = now + environment.configuration.idleTimeout
@@ -61,7 +63,7 @@ extension ConnectionLoop {
         setDeadline(connection, min(connection.deadline, connection.idleUntil))
     }
 
-    func setDeadline(_ connection: Connection, _ time: ContinuousClock.Instant) {
+    func setDeadline(_ connection: Connection, _ time: MonotonicInstant) {
         connection.deadline = time
         deadlines.lower(connection.id.slot, to: time)
     }

@@ -1,3 +1,5 @@
+import Threads
+
 extension ConnectionLoop {
     /// Acts on every connection whose phase has lasted too long.
     func passDeadlines() {

@@ -1,3 +1,5 @@
+import Threads
+
 extension ConnectionLoop {
     func process(_ message: LoopMessage, _ daemon: MHDDaemon) {
         switch message {

@@ -1,4 +1,5 @@
 import HTTPTypes
+import Threads
 
 extension ConnectionLoop {
     /// With this many parameters, the library still has room for the longest URL and the largest headers.
@@ -8,10 +9,13 @@ extension ConnectionLoop {
         environment.counters.requests.add(1)
         connection.phase = .awaitingHead
         do throws(RequestTarget.Malformed) {
-            let fits = target.count <= environment.configuration.urlBytesMax
-            connection.target = fits ? .success(try RequestTarget(target)) : .failure(.urlTooLong)
+            if target.count <= environment.configuration.urlBytesMax {
+                connection.target = try RequestTarget(target)
+            } else {
+                connection.targetRefusal = .urlTooLong
+            }
         } catch {
-            connection.target = .failure(.badRequest(error.reason))
+            connection.targetRefusal = .badRequest(error.reason)
         }
         receive(on: connection, until: now + receiveTimeout)
         // The library is about to parse the parameters into its memory of 32 KiB, and gives no useful error if that is
@@ -29,7 +33,7 @@ extension ConnectionLoop {
 
     /// Looks once a second whether the client is still there: the library does not notice a hang-up that comes together
     /// with a part of the body.
-    func receive(on connection: Connection, until end: ContinuousClock.Instant) {
+    func receive(on connection: Connection, until end: MonotonicInstant) {
         connection.receiveUntil = end
         setDeadline(connection, min(end, now + .seconds(1)))
     }
@@ -97,7 +101,8 @@ extension ConnectionLoop {
         method: HTTPRequest.Method?,
         _ inspected: InspectedHead
     ) throws(Refusal) -> RequestHead {
-        guard let target = try connection.target?.get() else { preconditionFailure("headers without a request line") }
+        if let refusal = connection.targetRefusal { throw refusal }
+        guard let target = connection.target else { preconditionFailure("headers without a request line") }
         if let refusal = inspected.refusal { throw refusal }
         guard let method else { throw .badRequest("The method is not a valid HTTP token.") }
         return RequestHead(method: method, target: target, headers: HeaderBlock(packed: inspected.packed))
@@ -254,6 +259,6 @@ extension ConnectionLoop {
     var sendingTimeout: Duration {
         guard isDraining else { return environment.configuration.receiveTimeout }
         // A client that was answered late gets a moment as well.
-        return max(now.duration(to: repliesEnd), environment.configuration.drainReplyTimeout / 4)
+        return max(repliesEnd - now, environment.configuration.drainReplyTimeout / 4)
     }
 }

@@ -1,4 +1,5 @@
 import HTTPTypes
+import Threads
 
 extension ConnectionLoop {
     /// Sends the head of a stream's reply. The library then asks for its body.

@@ -26,11 +26,11 @@ final class ConnectionLoop {
     var slots = ConnectionSlots()
     var deadlines = DeadlineHeap()
     /// The time, read once for each turn, which takes well under a millisecond.
-    var now = ContinuousClock.now
+    var now = MonotonicInstant.now
     /// Whether every reply ends its connection.
     var isDraining = false
     /// While the server drains: when the current replies must have been taken.
-    var repliesEnd = ContinuousClock.now
+    var repliesEnd = MonotonicInstant.now
     /// While the server drains: how long a kept connection may still bring a request.
     var drainPatience = Duration.zero
     /// Whether connections may no longer be suspended.

@@ -1,14 +1,14 @@
+import Threads
+
 /// The deadlines of connections, at most one each, in a binary heap that knows the position of each. A later deadline
 /// costs nothing: the heap keeps the earlier one, and the loop checks again when it passes. So a busy connection costs
 /// a heap operation every few seconds, not one for each request.
 struct DeadlineHeap {
     private struct Entry {
-        /// Since `origin`. Unlike an instant, a duration has a layout that the compiler knows.
-        var time: Duration
+        var time: MonotonicInstant
         var slot: Int
     }
 
-    private let origin = ContinuousClock.now
     private var entries: [Entry] = []
     /// For each slot, its index in `entries`, or -1.
     private var positions: [Int] = []
@@ -16,11 +16,10 @@ struct DeadlineHeap {
     var count: Int { entries.count }
 
     /// The earliest time at which a connection must be checked.
-    var first: ContinuousClock.Instant? { entries.first.map { origin + $0.time } }
+    var first: MonotonicInstant? { entries.first?.time }
 
     /// Makes sure that `slot` is checked at `time` or earlier.
-    mutating func lower(_ slot: Int, to instant: ContinuousClock.Instant) {
-        let time = instant - origin
+    mutating func lower(_ slot: Int, to time: MonotonicInstant) {
         while positions.count <= slot { positions.append(-1) }
         let position = positions[slot]
         if position < 0 {
@@ -34,8 +33,8 @@ struct DeadlineHeap {
     }
 
     /// Removes and returns the slot with the earliest time, if that has come.
-    mutating func popDue(_ now: ContinuousClock.Instant) -> Int? {
-        guard let first = entries.first, first.time <= now - origin else { return nil }
+    mutating func popDue(_ now: MonotonicInstant) -> Int? {
+        guard let first = entries.first, first.time <= now else { return nil }
         remove(first.slot)
         return first.slot
     }

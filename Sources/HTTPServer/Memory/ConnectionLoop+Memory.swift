@@ -1,3 +1,5 @@
+import Threads
+
 // Applies the memory budget to connections: requests wait for memory, and stalled clients lose theirs.
 extension ConnectionLoop {
     /// Returns false if the memory for a request body of this size is not available now.
@@ -53,10 +55,10 @@ extension ConnectionLoop {
 struct TransferProgress {
     private static let stepBytes = 16 << 10
 
-    private(set) var lastAdvance: ContinuousClock.Instant
+    private(set) var lastAdvance: MonotonicInstant
     private var bytesSince = 0
 
-    init(at now: ContinuousClock.Instant) { lastAdvance = now }
+    init(at now: MonotonicInstant) { lastAdvance = now }
 
     mutating func add(_ bytes: Int) {
         bytesSince += bytes

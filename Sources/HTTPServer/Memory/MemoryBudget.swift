@@ -1,6 +1,7 @@
 import DequeModule
 import Dispatch
 import Synchronization
+import Threads
 
 /// Limits the memory that request bodies, responses and streams hold.
 ///
@@ -21,7 +22,7 @@ package final class MemoryBudget: Sendable {
     private struct Waiter {
         let use: Use
         let bytes: Int
-        let deadline: ContinuousClock.Instant
+        let deadline: MonotonicInstant
         let completion: @Sendable (MemoryReservation?) -> Void
     }
 
@@ -130,7 +131,7 @@ package final class MemoryBudget: Sendable {
     }
 
     private func reportPressure() {
-        let now = ContinuousClock.now
+        let now = MonotonicInstant.now
         var expired: [Waiter] = []
         update { state in
             state.isPressureScheduled = false

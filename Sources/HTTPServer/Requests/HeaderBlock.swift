@@ -10,11 +10,7 @@ struct HeaderBlock: Sendable {
 
     init(packed: [UInt8]) {
         self.packed = packed
-        var next = 0
-        while let entry = entry(at: next) {
-            nameLengths |= 1 &<< UInt64(entry.name.count)
-            next = entry.value.upperBound
-        }
+        packed.withUnsafeBufferPointer { Self.forEachEntry(in: $0) { name, _ in nameLengths |= 1 &<< name.count } }
     }
 
     /// Packs headers in the same form as the C wall.
@@ -32,69 +28,66 @@ struct HeaderBlock: Sendable {
 
     /// The values of all lines with this name, as one list (RFC 9110 §5.3).
     @inline(__always) func value(_ name: HTTPField.Name) -> String? {
-        nameLengths & 1 &<< UInt64(name.canonicalName.utf8.count) == 0 ? nil : joinedValues(name.canonicalName)
+        nameLengths & 1 &<< name.canonicalName.utf8.count == 0 ? nil : joinedValues(name)
     }
 
-    @inline(never) private func joinedValues(_ name: String) -> String? {
+    @inline(never) private func joinedValues(_ name: HTTPField.Name) -> String? {
         var value: String?
-        forEachValue(of: name) { bytes in
-            let line = String(repairing: bytes)
-            value = value.map { "\($0), \(line)" } ?? line
-        }
+        forEachValue(of: name) { value = Self.appending($0, to: value) }
         return value
     }
 
-    func has(_ name: HTTPField.Name, equalTo value: String) -> Bool {
-        var (count, isEqual) = (0, false)
-        forEachValue(of: name.canonicalName) { bytes in
-            count += 1
-            isEqual = value.withBytes { $0.hasSameBytes(as: bytes) }
-        }
-        return count == 1 && isEqual
+    @inline(never) private static func appending(_ bytes: UnsafeBufferPointer<UInt8>, to list: String?) -> String {
+        guard let list else { return String(repairing: bytes) }
+        return "\(list), \(String(repairing: bytes))"
     }
 
-    @inline(__always) private func forEachValue(of name: String, _ body: (UnsafeBufferPointer<UInt8>) -> Void) {
-        name.withBytes { wanted in
+    /// Lends the value, if there is exactly one line with this name.
+    @inline(__always) func withValue<Result>(_ name: HTTPField.Name, _ body: (UnsafeBufferPointer<UInt8>) -> Result?)
+        -> Result?
+    {
+        var (count, result) = (0, Result?.none)
+        forEachValue(of: name) { bytes in
+            count &+= 1
+            result = body(bytes)
+        }
+        return count == 1 ? result : nil
+    }
+
+    var fields: HTTPFields {
+        var fields = HTTPFields()
+        packed.withUnsafeBufferPointer { bytes in
+            Self.forEachEntry(in: bytes) { name, value in
+                guard let name = HTTPField.Name(String(repairing: name)) else { return }
+                fields.append(HTTPField(name: name, value: String(repairing: value)))
+            }
+        }
+        return fields
+    }
+
+    @inline(__always) private func forEachValue(of name: HTTPField.Name, _ body: (UnsafeBufferPointer<UInt8>) -> Void) {
+        name.canonicalName.withBytes { wanted in
             packed.withUnsafeBufferPointer { bytes in
-                var next = 0
-                while let entry = entry(at: next) {
-                    if entry.name.count == wanted.count,
-                        wanted.indices.allSatisfy({ Self.lowercased(bytes[entry.name.lowerBound &+ $0]) == wanted[$0] })
-                    {
-                        body(bytes.extracting(entry.value))
-                    }
-                    next = entry.value.upperBound
+                Self.forEachEntry(in: bytes) { name, value in
+                    // In a token, this bit distinguishes only the case of letters, and ^ from ~.
+                    if name.hasSameBytes(as: wanted, ignoring: 0x20) { body(value) }
                 }
             }
         }
     }
 
-    var fields: HTTPFields {
-        var fields = HTTPFields()
-        var next = 0
-        while let entry = entry(at: next) {
-            let name = String(decoding: packed[entry.name], as: UTF8.self)
-            if let name = HTTPField.Name(name) {
-                fields.append(HTTPField(name: name, value: String(decoding: packed[entry.value], as: UTF8.self)))
-            }
-            next = entry.value.upperBound
+    @inline(__always) private static func forEachEntry(
+        in packed: UnsafeBufferPointer<UInt8>,
+        _ body: (_ name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>) -> Void
+    ) {
+        guard var next = packed.baseAddress else { return }
+        let end = next + packed.count
+        while next < end {
+            let name = UnsafeBufferPointer(start: next + 4, count: Int(next[0]) | Int(next[1]) << 8)
+            let value = UnsafeBufferPointer(start: next + 4 + name.count, count: Int(next[2]) | Int(next[3]) << 8)
+            next += 4 &+ name.count &+ value.count
+            precondition(next <= end, "a header block ends inside an entry")
+            body(name, value)
         }
-        return fields
-    }
-
-    private func entry(at offset: Int) -> (name: Range<Int>, value: Range<Int>)? {
-        guard offset < packed.count else { return nil }
-        let nameStart = offset + 4
-        let nameEnd = nameStart + Int(packed[offset]) + Int(packed[offset + 1]) << 8
-        let valueEnd = nameEnd + Int(packed[offset + 2]) + Int(packed[offset + 3]) << 8
-        precondition(
-            valueEnd <= packed.count,
-            "header block of \(packed.count) bytes ends inside the entry at \(offset)"
-        )
-        return (nameStart..<nameEnd, nameEnd..<valueEnd)
-    }
-
-    private static func lowercased(_ byte: UInt8) -> UInt8 {
-        byte >= UInt8(ascii: "A") && byte <= UInt8(ascii: "Z") ? byte | 0x20 : byte
     }
 }

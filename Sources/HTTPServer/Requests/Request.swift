@@ -1,3 +1,4 @@
+import Coding
 package import HTTPTypes
 
 /// One request, completely received. It is a class because many hands pass it on.
@@ -18,14 +19,14 @@ package final class Request: Sendable {
     package let reservation: MemoryReservation?
     package let transport: Transport
     /// The value that ``HTTPServerConfiguration/admit`` attached.
-    package let attachment: (any Sendable)?
+    package let attachment: (any AnyObject & Sendable)?
 
     init(
         head: RequestHead,
         body: [UInt8],
         reservation: MemoryReservation? = nil,
         transport: Transport = .plain,
-        attachment: (any Sendable)? = nil
+        attachment: (any AnyObject & Sendable)? = nil
     ) {
         self.transport = transport
         self.attachment = attachment
@@ -43,7 +44,7 @@ package final class Request: Sendable {
         headers: HTTPFields = [:],
         body: [UInt8] = [],
         transport: Transport = .plain,
-        attachment: (any Sendable)? = nil
+        attachment: (any AnyObject & Sendable)? = nil
     ) {
         self.transport = transport
         self.attachment = attachment
@@ -61,6 +62,18 @@ package final class Request: Sendable {
 
     /// Whether `header(name) == value`, for a value without commas. It allocates no string.
     package func hasHeader(_ name: HTTPField.Name, equalTo value: String) -> Bool {
-        head.headers.has(name, equalTo: value)
+        value.withBytes { value in head.headers.withValue(name) { $0.hasSameBytes(as: value) } } ?? false
+    }
+
+    /// The rest of a header's value after `prefix`. Nil unless there is exactly one such line.
+    package func header(_ name: HTTPField.Name, after prefix: String) -> String? {
+        prefix.withBytes { prefix in
+            head.headers.withValue(name) { value in
+                guard value.count >= prefix.count, value.extracting(..<prefix.count).hasSameBytes(as: prefix) else {
+                    return nil
+                }
+                return String(repairing: value.extracting(prefix.count...))
+            }
+        }
     }
 }

@@ -1,4 +1,5 @@
 import Synchronization
+import Threads
 
 /// Receives the outcome of a request, on its connection's thread.
 package protocol ResponseObserver: AnyObject, Sendable {
@@ -19,14 +20,14 @@ package final class Exchange: Sendable {
     enum Expiry {
         /// The exchange was answered or given up before.
         case settled
-        case later(ContinuousClock.Instant)
+        case later(MonotonicInstant)
         /// The exchange has its answer now: resume the connection.
         case answered
     }
 
     private struct Shared {
         var state = ExchangeState<Reply>()
-        var deadline: ContinuousClock.Instant
+        var deadline: MonotonicInstant
         var onDeadline: (@Sendable () -> Response)?
         var onHangUp: (@Sendable () -> Void)?
         var observer: (any ResponseObserver)?
@@ -55,7 +56,7 @@ package final class Exchange: Sendable {
         request: Request,
         connectionID: ConnectionID,
         tag: ConnectionTag,
-        deadline: ContinuousClock.Instant,
+        deadline: MonotonicInstant,
         inbox: LoopInbox,
         connectionClosed: @escaping @Sendable (String) -> Void
     ) {
@@ -89,7 +90,7 @@ package final class Exchange: Sendable {
     /// Sets this exchange's own deadline, from now. If it passes without an answer, `otherwise` is rendered on the
     /// loop's thread and sent.
     package func park(until duration: Duration, otherwise: @escaping @Sendable () -> Response) {
-        let deadline = ContinuousClock.now + duration
+        let deadline = MonotonicInstant.now + duration
         let (wasParked, replaced) = shared.withLock { shared -> (Bool, (@Sendable () -> Response)?) in
             // After the answer, nobody would ever drop the closure, and it may hold this exchange.
             guard shared.state.isOpen else { return (false, nil) }
@@ -136,7 +137,7 @@ package final class Exchange: Sendable {
     // MARK: - For the loop's thread only
 
     /// When the loop must check this exchange, if it is still parked then.
-    var deadline: ContinuousClock.Instant { shared.withLock { $0.deadline } }
+    var deadline: MonotonicInstant { shared.withLock { $0.deadline } }
 
     var observer: (any ResponseObserver)? { shared.withLock { $0.observer } }
 
@@ -151,7 +152,7 @@ package final class Exchange: Sendable {
     }
 
     /// If the deadline has passed, answers with `park`'s reply or with `fallback`.
-    func expire(at now: ContinuousClock.Instant, fallback: @escaping @Sendable () -> Response) -> Expiry {
+    func expire(at now: MonotonicInstant, fallback: @escaping @Sendable () -> Response) -> Expiry {
         let (expiry, unused): (Expiry, Callbacks) = shared.withLock { shared in
             guard shared.state.isParked else { return (.settled, Callbacks()) }
             guard shared.deadline <= now else { return (.later(shared.deadline), Callbacks()) }

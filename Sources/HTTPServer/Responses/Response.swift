@@ -1,4 +1,5 @@
 package import HTTPTypes
+import Threads
 
 /// A reply. The server itself sets `Date`, `Content-Length`, `Connection` and `Transfer-Encoding`, and ignores them in
 /// `headers`.

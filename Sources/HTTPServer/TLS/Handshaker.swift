@@ -1,4 +1,5 @@
 import Security
+import Threads
 
 /// Performs TLS handshakes on its own thread, decrypts the head of the first request, and passes the connection to a
 /// loop. Peers and clients have one each, so that handshakes delay neither replication nor established connections.

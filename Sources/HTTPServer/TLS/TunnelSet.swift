@@ -1,4 +1,5 @@
 import Security
+import Threads
 
 /// The TLS connections of one loop. A tunnel outlives its HTTP connection until the last response has been flushed, and
 /// counts as an open connection until then, so that a drain waits for it.
@@ -21,7 +22,7 @@ final class TunnelSet {
     }
 
     var isEmpty: Bool { tunnels.isEmpty }
-    var nextDeadline: ContinuousClock.Instant? { deadlines.first }
+    var nextDeadline: MonotonicInstant? { deadlines.first }
 
     /// Returns the tunnel and the socket for libmicrohttpd, or nil if the connection cannot be served.
     func open(_ incoming: IncomingConnection, _ session: TLSSession) -> (tunnel: Tunnel, library: Socket)? {
@@ -67,7 +68,7 @@ final class TunnelSet {
         for tunnel in tunnels.values where !tunnel.isAttached { limit(tunnel, to: timeout) }
     }
 
-    func closeExpired(at now: ContinuousClock.Instant) {
+    func closeExpired(at now: MonotonicInstant) {
         while let descriptor = deadlines.popDue(now) {
             if let tunnel = tunnels[Int32(descriptor)] { close(tunnel) }
         }

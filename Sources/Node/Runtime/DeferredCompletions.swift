@@ -3,7 +3,7 @@ import Synchronization
 
 /// Delays completions until their turn has ended and the status is published, so that a client's next request sees the
 /// effect of its last one.
-final class DeferredCompletions: Sendable {
+final class DeferredCompletions: WriteCompletionQueue {
     /// How much of the status must be current before the completions run.
     enum Need {
         case nothing
@@ -41,11 +41,9 @@ final class DeferredCompletions: Sendable {
         { outcome in self.hold(.other { answer(outcome) }, need) }
     }
 
-    func holding(write answer: @escaping @Sendable (WriteOutcome) -> Void) -> @Sendable (WriteOutcome) -> Void {
-        { outcome in
-            let need: Need = if case .committed = outcome { .progress } else { .everything }
-            self.hold(.write(answer, outcome), need)
-        }
+    func add(_ outcome: WriteOutcome, for handler: @escaping @Sendable (WriteOutcome) -> Void) {
+        let need: Need = if case .committed = outcome { .progress } else { .everything }
+        hold(.write(handler, outcome), need)
     }
 
     private func hold(_ completion: Completion, _ need: Need) {

@@ -2,17 +2,20 @@ import Raft
 import Synchronization
 import Threads
 
+/// Does the work of an inbox's receiver on a sender's thread.
+protocol InboxSubstitute: AnyObject, Sendable {
+    /// Takes and handles the elements. Returns whether the receiver's thread may stay asleep.
+    func handleElements() -> Bool
+}
+
 /// Passes elements from any thread to one receiver. Senders never wait, and the receiver takes everything at once.
 ///
 /// It holds no more than its senders have outstanding: a client connection has one request at a time, a peer two.
 final class Inbox<Element: Sendable>: Sendable, Wakeable {
-    /// Takes and handles the elements on a sender's thread. Returns whether the receiver's thread may stay asleep.
-    typealias Substitute = @Sendable () -> Bool
-
     private struct State {
         var elements: [Element] = []
         var receiverSleeps = false
-        var substitute: Substitute?
+        var substitute: (any InboxSubstitute)?
         var isSubstituteRunning = false
         /// Ends the receiver's current or next wait, even without elements.
         var isInterrupted = false
@@ -30,6 +33,7 @@ final class Inbox<Element: Sendable>: Sendable, Wakeable {
         if receiverSleeps { WakeBatch.wake(self) }
     }
 
+    @specialized(where Element == ThreadInput)
     func wakeReceiver() {
         let mustWake = state.withLock { state in
             // A running substitute checks for new elements when it returns.
@@ -41,16 +45,17 @@ final class Inbox<Element: Sendable>: Sendable, Wakeable {
         if mustWake { wakeUp.signal() }
     }
 
-    func setSubstitute(_ substitute: Substitute?) { state.withLock { $0.substitute = substitute } }
+    func setSubstitute(_ substitute: (any InboxSubstitute)?) { state.withLock { $0.substitute = substitute } }
 
+    @specialized(where Element == ThreadInput)
     func runReceiver() {
-        let substitute = state.withLock { state -> Substitute? in
+        let substitute = state.withLock { state -> (any InboxSubstitute)? in
             guard state.receiverSleeps, !state.isSubstituteRunning, !state.elements.isEmpty else { return nil }
             state.isSubstituteRunning = state.substitute != nil
             return state.substitute
         }
         if let substitute {
-            let maySleep = substitute()
+            let maySleep = substitute.handleElements()
             state.withLock { state in
                 state.isSubstituteRunning = false
                 if !maySleep { state.isInterrupted = true }

@@ -30,7 +30,8 @@ extension NodeRuntime {
             isRepetition: isRepetition,
             copies: copies,
             holdUntil: now + hold,
-            completion: answers.holding(write: completion)
+            queue: answers,
+            completion: completion
         )
         // Other nodes forward the write, and must not delay it a second time.
         if throttle.isActive(at: now), published.leader?.id == configuration.id {

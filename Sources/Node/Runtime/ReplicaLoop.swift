@@ -7,8 +7,8 @@ import Threads
 
 /// Runs the replica's turns: gives it its inputs and the time, and publishes its status.
 ///
-/// While the replica's thread sleeps, the log writer and the peers' HTTP threads run the turn for their own inputs. That
-/// saves two context switches per RPC or sync. A lock keeps turns apart.
+/// While the replica's thread sleeps, the log writer and the peers' HTTP threads run the turn for their own inputs.
+/// That saves two context switches per RPC or sync. A lock keeps turns apart.
 final class ReplicaLoop {
     private let core: ReplicaCore
     private let shell: ServerShell
@@ -26,15 +26,13 @@ final class ReplicaLoop {
     /// Whether turns have ended since.
     private var isStatusOld = false
     private var inputs: [ThreadInput] = []
+    private var gatherer = WriteGatherer()
     private var isOver = false
     /// When the replica's thread wakes by itself.
     private var sleepsUntil = Instant.zero
 
     /// Making a status takes as long as the rest of a short turn, so a busy node makes one this often.
     private let publicationInterval: Duration
-    /// With so many waiting writes, other threads run first and hand in more, because a turn costs little more with
-    /// more inputs. With fewer, that only takes time.
-    private static let writesToYieldFor = 100
 
     init(
         core: ReplicaCore,
@@ -59,13 +57,13 @@ final class ReplicaLoop {
         let inbox = loop.inbox
         loop.shell.start()
         let shared = Shared(loop)
-        shared.loop.withLock { $0.turn(after: early) }
-        inbox.setSubstitute { shared.loop.withLock { $0.substitute() } }
-        defer { inbox.setSubstitute(nil) }
-        while let (deadline, isBusy) = shared.loop.withLock({ $0.turnBeforeSleep() }) {
-            if isBusy { WorkerThread.yield() }
-            inbox.wait(until: deadline)
+        shared.loop.withLock {
+            $0.inputs = early
+            $0.turn()
         }
+        inbox.setSubstitute(shared)
+        defer { inbox.setSubstitute(nil) }
+        while let deadline = shared.loop.withLock({ $0.turnBeforeSleep() }) { inbox.wait(until: deadline) }
         let (failure, stop) = shared.loop.withLock { loop in
             loop.core.shutDown()
             return (loop.core.context.failure, loop.shell.finish)
@@ -75,42 +73,53 @@ final class ReplicaLoop {
         return failure
     }
 
-    private final class Shared: Sendable {
+    private final class Shared: InboxSubstitute {
         let loop: Mutex<ReplicaLoop>
 
         init(_ loop: consuming sending ReplicaLoop) { self.loop = Mutex(loop) }
+
+        func handleElements() -> Bool { loop.withLock { $0.substitute() } }
     }
 
-    /// Returns nil once the replica has stopped or failed.
-    private func turnBeforeSleep() -> (deadline: Instant, isBusy: Bool)? {
-        turn()
+    /// Returns when to wake, or nil once the replica has stopped or failed.
+    private func turnBeforeSleep() -> Instant? {
         guard !isOver else { return nil }
-        sleepsUntil = nextDeadline
-        return (sleepsUntil, core.requests.waiting.submittedCount >= Self.writesToYieldFor)
+        inbox.take(into: &inputs)
+        let now = Clocks.monotonic()
+        // The thread may have woken only because a substitute has moved the deadline.
+        if !inputs.isEmpty || now >= nextDeadline { turn() }
+        guard !isOver else { return nil }
+        // Under load, an early deadline comes and goes with each write. Keeping it saves waking this thread each time.
+        sleepsUntil = sleepsUntil > now ? min(sleepsUntil, nextDeadline) : nextDeadline
+        return sleepsUntil
     }
 
     /// Runs a turn on another thread. A backlog is left to the replica's thread, because it may be read from disk.
     private func substitute() -> Bool {
-        guard !core.applier.hasBacklog else { return false }
+        guard !core.applier.hasBacklog, !isOver else { return false }
+        inbox.take(into: &inputs)
         turn()
         return !isOver && nextDeadline >= sleepsUntil
     }
 
-    private func turn(after early: [ThreadInput] = []) {
-        guard !isOver else { return }
-        inbox.take(into: &inputs)
-        if !early.isEmpty { inputs = early + inputs }
+    private func turn() {
         answers.beginTurn()
         let (now, wall) = Clocks.now()
         core.beginTurn(now: now, wall: wall)
         for input in inputs {
             switch input {
-            case .replica(let input): core.handle(input)
+            case .replica(.write(let write)): gatherer.add(write, now: now)
+            case .replica(let input):
+                if !input.mayOvertakeWrites { releaseWrites(proposed: nil) }
+                core.handle(input)
             case .stop: isOver = true
             case .formed, .bootstrapProblems: break
             }
         }
         inputs.removeAll(keepingCapacity: true)
+        releaseWrites(
+            proposed: isOver || core.context.node.role != .leader ? nil : core.requests.waiting.submittedCount
+        )
         wakes.collect { core.endTurn() }
         published.revocations.update(from: core)
         shell.reader.classifyRemovals(in: core.applier.broker)
@@ -120,6 +129,10 @@ final class ReplicaLoop {
         isStatusOld = !isOver && publishProgress()
         if !isStatusOld { publish() }
         wakes.collect { answers.endTurn() }
+    }
+
+    private func releaseWrites(proposed: Int?) {
+        gatherer.release(proposed: proposed, now: core.context.now) { [core] in core.handle(.write($0)) }
     }
 
     private func recordLeaderContact() {
@@ -148,9 +161,10 @@ final class ReplicaLoop {
     /// An old status is replaced after a while, also where no further turn is due. Heartbeats come earlier, so this
     /// wakes no idle node.
     private var nextDeadline: Instant {
-        guard isStatusOld, let publication else { return core.nextDeadline }
+        let deadline = min(core.nextDeadline, gatherer.deadline ?? Instant(nanoseconds: .max))
+        guard isStatusOld, let publication else { return deadline }
         let patience = core.context.settings.raft.heartbeatInterval + publicationInterval
-        return min(core.nextDeadline, publication.at + patience)
+        return min(deadline, publication.at + patience)
     }
 
     private func publish() {
@@ -161,5 +175,15 @@ final class ReplicaLoop {
         publication = (core.context.now, core.outline(core.context.node.status))
         if status.epoch != epoch { shell.restartStreams() }
         epoch = status.epoch
+    }
+}
+
+extension ReplicaInput {
+    /// Whether this input is frequent, and its order relative to new writes does not matter.
+    fileprivate var mayOvertakeWrites: Bool {
+        switch self {
+        case .rpcCompletion, .persisted, .inboundRPC, .read: true
+        default: false
+        }
     }
 }

@@ -6,18 +6,39 @@ import Synchronization
 
 /// The revocations that a node enforces.
 package struct KnownRevocations: Sendable {
-    package var list = RevocationList()
-    /// Revocations that were in the log at startup. Without a primary, the node can't tell which of them are
-    /// committed, so it enforces all of them until it has applied their indexes.
-    var unapplied = RevocationList()
+    /// One reference, because each request with a token copies this value.
+    private final class Lists: Sendable {
+        let applied: RevocationList
+        let unapplied: RevocationList
+
+        init(applied: RevocationList, unapplied: RevocationList) {
+            (self.applied, self.unapplied) = (applied, unapplied)
+        }
+    }
+
+    private var lists = Lists(applied: RevocationList(), unapplied: RevocationList())
     /// False until the node has read its log, and on a joining node until it has applied the entry that added it.
-    package var isComplete = false
+    package var isComplete: Bool
     /// A removed node learns of no further revocations.
     package var isRemoved = false
 
+    package init(isComplete: Bool = false) { self.isComplete = isComplete }
+
+    package var list: RevocationList {
+        get { lists.applied }
+        set { lists = Lists(applied: newValue, unapplied: lists.unapplied) }
+    }
+
+    /// Revocations that were in the log at startup. Without a primary, the node can't tell which of them are
+    /// committed, so it enforces all of them until it has applied their indexes.
+    var unapplied: RevocationList {
+        get { lists.unapplied }
+        set { lists = Lists(applied: lists.applied, unapplied: newValue) }
+    }
+
     package func revokes(issuer: String, subject: String, issuedAt: UInt64) -> Bool {
-        list.revokes(issuer: issuer, subject: subject, issuedAt: issuedAt)
-            || unapplied.revokes(issuer: issuer, subject: subject, issuedAt: issuedAt)
+        lists.applied.revokes(issuer: issuer, subject: subject, issuedAt: issuedAt)
+            || lists.unapplied.revokes(issuer: issuer, subject: subject, issuedAt: issuedAt)
     }
 }
 
@@ -36,17 +57,18 @@ final class PublishedRevocations: Sendable {
     /// Reads the entries after the last checkpoint.
     func load(from core: ReplicaCore) throws {
         let (log, membership) = (core.context.directory.log, core.context.node.membership)
-        var loaded = State(known: KnownRevocations(list: core.applier.broker.revocations))
+        var (loaded, unapplied) = (State(), RevocationList())
         var next = LogIndex(core.applier.appliedIndex).next
         while membership.format >= .third, next <= log.summary.last.index {
             for entry in try log.entries(from: next, through: log.summary.last.index, bytesMax: 1 << 20) {
                 if entry.kind == .directive, case .revoke(let revocation) = try Directive(payload: entry.payload) {
-                    loaded.known.unapplied.add(revocation)
+                    unapplied.add(revocation)
                     loaded.lastUnapplied = entry.index.rawValue
                 }
                 next = entry.index.next
             }
         }
+        (loaded.known.list, loaded.known.unapplied) = (core.applier.broker.revocations, unapplied)
         loaded.known.isComplete = membership.recognises(core.context.identity)
         state.withLock { [loaded] in $0 = loaded }
     }

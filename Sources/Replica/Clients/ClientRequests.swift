@@ -1,19 +1,25 @@
 package import Messaging
 package import Raft
 
-/// A client's write on its way to a primary.
-package struct ClientWrite: Sendable {
-    package var payloads: [[UInt8]]
+/// Decides when the outcome of a write is delivered. Unlike a wrapping closure, it costs no allocation per write.
+package protocol WriteCompletionQueue: AnyObject, Sendable {
+    func add(_ outcome: WriteOutcome, for handler: @escaping @Sendable (WriteOutcome) -> Void)
+}
+
+/// A client's write on its way to a primary. It is a class because it passes through several queues.
+package final class ClientWrite: Sendable {
+    package let payloads: [[UInt8]]
     /// The idempotency key, which the first payload has too.
-    package var key: IdempotencyKey?
+    package let key: IdempotencyKey?
     /// Whether nothing is to be stored: the messages have expired, and only what is stored under the key counts.
-    package var isRepetition: Bool
-    package var copies: Int
+    package let isRepetition: Bool
+    package let copies: Int
     /// When to refuse the write if no primary is known by then.
-    package var holdUntil: Instant
-    /// Whether the write is held because the disks have no room for it.
-    var awaitsSpace = false
-    package var completion: @Sendable (WriteOutcome) -> Void
+    package let holdUntil: Instant
+    /// Whether the write is held because the disks have no space for it.
+    let awaitsSpace: Bool
+    private let queue: (any WriteCompletionQueue)?
+    private let handler: @Sendable (WriteOutcome) -> Void
 
     package init(
         payloads: [[UInt8]],
@@ -21,6 +27,8 @@ package struct ClientWrite: Sendable {
         isRepetition: Bool = false,
         copies: Int,
         holdUntil: Instant,
+        awaitsSpace: Bool = false,
+        queue: (any WriteCompletionQueue)? = nil,
         completion: @escaping @Sendable (WriteOutcome) -> Void
     ) {
         self.payloads = payloads
@@ -28,7 +36,26 @@ package struct ClientWrite: Sendable {
         self.isRepetition = isRepetition
         self.copies = copies
         self.holdUntil = holdUntil
-        self.completion = completion
+        self.awaitsSpace = awaitsSpace
+        self.queue = queue
+        handler = completion
+    }
+
+    package func completion(_ outcome: WriteOutcome) {
+        if let queue { queue.add(outcome, for: handler) } else { handler(outcome) }
+    }
+
+    var awaitingSpace: ClientWrite {
+        ClientWrite(
+            payloads: payloads,
+            key: key,
+            isRepetition: isRepetition,
+            copies: copies,
+            holdUntil: holdUntil,
+            awaitsSpace: true,
+            queue: queue,
+            completion: handler
+        )
     }
 
     var hasExpiry: Bool { payloads.contains { (try? Command.expires($0)) == true } }

@@ -55,15 +55,12 @@ package final class RequestCoordinator: ReplicaComponent {
             return refuse(write, .notKnownToAll("A message with JSON content or attributes"))
         }
         guard disk.hasSpace(for: write) else { return waitForSpace(write) }
-        var stamped = write.payloads
-        var stamps: [HybridTimestamp] = []
-        stamps.reserveCapacity(stamped.count)
-        for position in stamped.indices {
-            let stamp = clock.stamp()
-            Command.stamp(&stamped[position], with: stamp)
-            stamps.append(stamp)
+        // The clock's readings within one turn are consecutive.
+        let firstStamp = clock.stamp()
+        let stamped = write.payloads.indices.map {
+            Command.stamped(write.payloads[$0], with: $0 == 0 ? firstStamp : clock.stamp())
         }
-        let ticket = register(.write(write, stamps: stamps, proposedAt: now))
+        let ticket = register(.write(write, firstStamp: firstStamp, proposedAt: now))
         context.step(.propose(Proposal(ticket: ticket, payloads: stamped, copies: write.copies)))
     }
 
@@ -97,9 +94,7 @@ package final class RequestCoordinator: ReplicaComponent {
         }
         // Its key is free again until the write is proposed.
         hold(keys.release(write))
-        var write = write
-        write.awaitsSpace = true
-        waiting.heldWrites.append(write)
+        waiting.heldWrites.append(write.awaitingSpace)
     }
 
     /// Returns the reason to give the client, and transfers leadership if another voter has the space.
@@ -155,7 +150,7 @@ package final class RequestCoordinator: ReplicaComponent {
 
     private func isDecided(_ requestResult: RequestResult) -> Bool {
         switch requestResult {
-        case .committed(_, let indexes, _): indexes.upperBound.rawValue <= applier.state.broker.appliedIndex
+        case .committed(_, let indexes, _): indexes.upperBound.rawValue <= applier.appliedIndex
         case .readable(_, let index): isDecided(readableFrom: index)
         case .rejected, .overwritten, .transferred: true
         }
@@ -166,10 +161,10 @@ package final class RequestCoordinator: ReplicaComponent {
         switch requestResult {
         case .committed(let ticket, let indexes, let copies):
             switch waiting.take(ticket) {
-            case .write(let write, let stamps, let proposedAt):
+            case .write(let write, let firstStamp, let proposedAt):
                 commitTimes.add(now.since(proposedAt))
                 let ids = indexes.lowerBound.rawValue...indexes.upperBound.rawValue
-                write.completion(.committed(ids: ids, stamps: stamps, copies: copies))
+                write.completion(.committed(ids: ids, firstStamp: firstStamp, copies: copies))
             case .repeated(let write):
                 let ids = indexes.lowerBound.rawValue...indexes.upperBound.rawValue
                 write.completion(.repeated(ids: ids, copies: copies))

@@ -5,7 +5,7 @@ import Raft
 package struct WaitingClients {
     /// A request that was submitted to the Raft node.
     enum Submitted {
-        case write(ClientWrite, stamps: [HybridTimestamp], proposedAt: Instant)
+        case write(ClientWrite, firstStamp: HybridTimestamp, proposedAt: Instant)
         /// The messages are stored already, under the same key.
         case repeated(ClientWrite)
         case read(ClientRead)

@@ -5,7 +5,8 @@ package import Raft
 package enum WriteOutcome: Sendable {
     /// The messages are committed and applied on this node, and `copies` voters have them on disk. There is one id and
     /// one clock reading for each message, in the order proposed.
-    case committed(ids: ClosedRange<UInt64>, stamps: [HybridTimestamp], copies: Int)
+    /// - Parameter firstStamp: the clock readings of the other messages follow it without gaps.
+    case committed(ids: ClosedRange<UInt64>, firstStamp: HybridTimestamp, copies: Int)
     /// Nothing was stored now: messages with these ids were stored before, under the same key. The caller must check
     /// whether they are the same messages.
     case repeated(ids: ClosedRange<UInt64>, copies: Int)

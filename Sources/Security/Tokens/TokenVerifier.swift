@@ -1,3 +1,4 @@
+import Coding
 import Synchronization
 
 /// A token with a valid signature.
@@ -18,7 +19,8 @@ package final class VerifiedToken: Sendable {
 /// Verifies tokens, and caches the results so that most requests cost one lookup.
 package final class TokenVerifier: Sendable {
     private struct Cache {
-        var tokens: [String: VerifiedToken] = [:]
+        /// By the end of the signature, which is cheaper to hash than the whole text.
+        var tokens: [UInt64: (text: String, token: VerifiedToken)] = [:]
         var bytes = 0
     }
 
@@ -35,17 +37,30 @@ package final class TokenVerifier: Sendable {
 
     /// - Parameter now: seconds since 1970.
     package func verify(_ text: String, now: UInt64) throws(TokenError) -> VerifiedToken {
-        let cached = cache.withLock { $0.tokens[text] }
+        let key = text.withBytes { $0.suffix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) } }
+        let cached = cache.withLock { $0.tokens[key] }.flatMap { Self.isSame($0.text, text) ? $0.token : nil }
         let token = if let cached { cached } else { try JWT.verify(text, secret: secret()) }
         try recheck(token, now: now)
         guard cached == nil else { return token }
         cache.withLock { cache in
             // Tokens that are still in use return with their next request.
             if cache.bytes + text.utf8.count > cacheBytesMax { cache = Cache() }
-            cache.tokens[text] = token
+            cache.tokens[key] = (text, token)
             cache.bytes += text.utf8.count
         }
         return token
+    }
+
+    /// Has no early exit, so its duration does not reveal how much of a cached token was guessed.
+    private static func isSame(_ known: String, _ text: String) -> Bool {
+        known.withBytes { known in
+            text.withBytes { text in
+                guard known.count == text.count else { return false }
+                var difference: UInt8 = 0
+                for index in 0..<known.count { difference |= known[index] ^ text[index] }
+                return difference == 0
+            }
+        }
     }
 
     /// Checks what can change after a token is verified: the time and the trusted generations.

@@ -33,7 +33,8 @@ extension SimulatedReplica {
 
     func answer(to call: ClientCall, _ outcome: WriteOutcome) {
         switch outcome {
-        case .committed(let ids, let stamps, let copies):
+        case .committed(let ids, let first, let copies):
+            let stamps = ids.map { HybridTimestamp(rawValue: first.rawValue + ($0 - ids.lowerBound)) }
             oracle.acknowledging(ids, copies: copies, call, by: self)
             answer(call, .acknowledged(ids: ids, stamps: stamps, copies: copies))
         case .repeated(let ids, let copies):

@@ -161,10 +161,10 @@ package final class FakeReplica: ReplicaService {
             guard case .message(let draft, _)? = try? Command(payload: payload) else {
                 preconditionFailure("proposed was \(payload)")
             }
-            state.messages.append(Message(draft, id: id, hlc: stamp(of: id)))
+            state.messages.append(Message(draft, id: id, hlc: .init(rawValue: stamp(of: first).rawValue + id - first)))
         }
         state.status.appliedIndex = last
-        return .committed(ids: first...last, stamps: (first...last).map(stamp), copies: 2)
+        return .committed(ids: first...last, firstStamp: stamp(of: first), copies: 2)
     }
 
     package func backup(hold: Duration, completion: @escaping @Sendable (BackupOutcome) -> Void) {

@@ -13,7 +13,7 @@ package struct MessageFilter: Hashable, Sendable {
     }
 
     /// Whether the filter names a recipient or a sender, so that the index can serve it.
-    var namesParty: Bool { recipient != nil || sender != nil }
+    package var namesParty: Bool { recipient != nil || sender != nil }
 
     package func fits(_ message: Message) -> Bool {
         (recipient == nil || recipient == ExactText(message.recipient))
@@ -22,7 +22,7 @@ package struct MessageFilter: Hashable, Sendable {
     }
 
     /// The filters without `since` that a message fits.
-    static func fitting(_ message: Message) -> [MessageFilter] {
+    package static func fitting(_ message: Message) -> [MessageFilter] {
         [
             MessageFilter(),
             MessageFilter(recipient: message.recipient),

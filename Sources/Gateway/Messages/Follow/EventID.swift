@@ -1,5 +1,3 @@
-import Node
-
 /// The id of an event in a stream: a message's id, and the epoch unless it is the first. After an operator has let a
 /// node go on alone, ids may be used again.
 struct EventID: Hashable, Sendable, LosslessStringConvertible {
@@ -20,10 +18,10 @@ struct EventID: Hashable, Sendable, LosslessStringConvertible {
 
     var description: String { epoch == 0 ? "\(message)" : "\(message).\(epoch)" }
 
-    /// Where to continue on a node with this status. Messages after the fork of a later epoch were lost, and others
+    /// Where to continue in this log. Messages after the fork of a later epoch were lost, and others
     /// have their ids. Lines don't show an epoch, so the id of a line counts as one of the current epoch.
-    func place(in form: StreamFormat, on status: ReplicaStatus) -> UInt64 {
-        guard epoch < status.epoch, form == .events || epoch > 0 else { return message }
-        return min(message, status.fork)
+    func place(in form: StreamFormat, of view: LogView) -> UInt64 {
+        guard epoch < view.epoch, form == .events || epoch > 0 else { return message }
+        return min(message, view.fork)
     }
 }

@@ -1,32 +1,32 @@
-import Messaging
+package import Messaging
 
 /// Collects one page of messages.
-struct PageBuilder {
-    let query: MessageQuery
-    let now: Timestamp
-    var isDeleted: @Sendable (UInt64) -> Bool = { _ in false }
-    private(set) var messages: [Message] = []
+package struct PageBuilder {
+    package let query: MessageQuery
+    package let now: Timestamp
+    package var isDeleted: @Sendable (UInt64) -> Bool = { _ in false }
+    package private(set) var messages: [Message] = []
     /// The ids that are not checked yet; nil once all are.
-    private(set) var remaining: ClosedRange<UInt64>?
+    package private(set) var remaining: ClosedRange<UInt64>?
     /// Whether nothing more fits.
-    private(set) var isFull = false
+    package private(set) var isFull = false
     /// Whether a message that matches did not fit.
-    private(set) var isDone = false
+    package private(set) var isDone = false
     private var bytes = 0
     private var forgottenThrough: UInt64?
 
-    init(query: MessageQuery, now: Timestamp = Timestamp(millisecondsSinceEpoch: 0)) {
+    package init(query: MessageQuery, now: Timestamp = Timestamp(millisecondsSinceEpoch: 0)) {
         self.query = query
         self.now = now
         remaining = query.after < query.through ? query.after + 1...query.through : nil
     }
 
-    func wants(_ message: Message) -> Bool {
+    package func wants(_ message: Message) -> Bool {
         query.filter.fits(message) && (query.withExpired || !message.hasExpired(at: now)) && !isDeleted(message.id)
     }
 
     /// Adds a message that matches. If the page is full, it is done, and there is more.
-    mutating func take(_ message: Message) {
+    package mutating func take(_ message: Message) {
         precondition(!isDone && remaining?.contains(message.id) == true, "message \(message.id) is out of order")
         guard !isFull else {
             isDone = true
@@ -39,7 +39,7 @@ struct PageBuilder {
     }
 
     /// Notes that nothing else up to `id`, in the order of the page, matches.
-    mutating func skip(to id: UInt64) {
+    package mutating func skip(to id: UInt64) {
         guard let range = remaining else { return }
         switch query.order {
         case .ascending:
@@ -50,7 +50,7 @@ struct PageBuilder {
     }
 
     /// Notes that entries up to `index` are no longer kept; the last message among them was `id`.
-    mutating func forget(through index: UInt64, lastMessage id: UInt64) {
+    package mutating func forget(through index: UInt64, lastMessage id: UInt64) {
         guard let range = remaining, index >= range.lowerBound else { return }
         if id >= range.lowerBound {
             forgottenThrough = id
@@ -60,7 +60,7 @@ struct PageBuilder {
         remaining = index < range.upperBound ? index + 1...range.upperBound : nil
     }
 
-    var page: QueryResult {
+    package var page: QueryResult {
         let scannedThrough =
             switch query.order {
             case .ascending: remaining.map { $0.lowerBound - 1 } ?? max(query.after, query.through)

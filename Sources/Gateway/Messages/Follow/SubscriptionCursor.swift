@@ -1,7 +1,7 @@
 import Dispatch
 import HTTPServer
+import MessageQueries
 import Messaging
-import Node
 import Synchronization
 
 /// Delivers the messages that match a filter, each once and in order: first pages of the log, then new messages as they
@@ -65,7 +65,7 @@ final class SubscriptionCursor: Sendable {
         case over
     }
 
-    private let replica: any ReplicaService
+    private let source: any MessageSource
     private let memory: MemoryBudget
     private let filter: MessageFilter
     private let pageLimit: Int
@@ -81,14 +81,14 @@ final class SubscriptionCursor: Sendable {
     ///   - position: only messages with greater ids are delivered.
     ///   - receive: called on any thread, so it must not block. Only `.ended` can overlap with another event.
     init(
-        replica: any ReplicaService,
+        source: any MessageSource,
         memory: MemoryBudget,
         filter: MessageFilter,
         after position: UInt64,
         pageLimit: Int,
         receive: @escaping @Sendable (SubscriptionCursor, Event) -> Reply
     ) {
-        self.replica = replica
+        self.source = source
         self.memory = memory
         self.filter = filter
         self.pageLimit = pageLimit
@@ -97,7 +97,7 @@ final class SubscriptionCursor: Sendable {
     }
 
     func start() {
-        let subscription = replica.subscribe(to: filter) { [weak self] in self?.handle($0) }
+        let subscription = source.subscribe(to: filter) { [weak self] in self?.handle($0) }
         let isOver = state.withLock { state in
             if case .over = state.phase { return true }
             state.subscription = subscription
@@ -225,7 +225,7 @@ final class SubscriptionCursor: Sendable {
             bytesMax: Self.pageBytesMax
         )
         query.isForFollower = true
-        replica.page(query) { [self] in deliver($0) }
+        source.page(query) { [self] in deliver($0) }
     }
 
     private func deliver(_ result: Result<QueryResult, ReadFailure>) {
@@ -241,7 +241,7 @@ final class SubscriptionCursor: Sendable {
             }
         case .failure(.overloaded), .failure(.indexing):
             DispatchQueue.global().asyncAfter(deadline: .now() + Self.retryPause) { [self] in resume() }
-        case .failure(.repairing), .failure(.expired), .failure(.storage): offer(.ended)
+        case .failure(.repairing), .failure(.expired), .failure(.unavailable), .failure(.storage): offer(.ended)
         }
     }
 }

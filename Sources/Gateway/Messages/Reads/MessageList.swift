@@ -1,7 +1,7 @@
 import HTTPServer
 import HTTPTypes
+import MessageQueries
 import Messaging
-import Node
 
 /// One page of messages as an answer.
 struct MessageList: Sendable {
@@ -24,7 +24,8 @@ struct MessageList: Sendable {
     func response(_ consistency: ConsistencyReport, body: [UInt8]? = nil, holding reservation: MemoryReservation? = nil)
         -> Response
     {
-        let back = previous.map { ", <\($0)>; rel=\"prev\"" } ?? ""
+        // An engine that offers only prefixes can't read backwards.
+        let back = previous.flatMap { consistency == .prefix ? nil : ", <\($0)>; rel=\"prev\"" } ?? ""
         return Response(
             status: .ok,
             headers: [

@@ -74,6 +74,8 @@ package enum ReadFailure: Error, Sendable {
     case indexing
     /// The message has expired or was deleted.
     case expired(sender: String, recipient: String)
+    /// An external store can't be reached. The text says why.
+    case unavailable(String)
     /// The reason that the storage gave.
     case storage(String)
 }

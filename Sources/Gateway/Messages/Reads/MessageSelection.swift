@@ -1,10 +1,10 @@
 import HTTPClient
-import Messaging
-import Node
+package import MessageQueries
+package import Messaging
 
 /// Which messages a client wants: the query of `GET /messages`.
-struct MessageSelection: Hashable, Sendable {
-    enum Start: Hashable, Sendable {
+package struct MessageSelection: Hashable, Sendable {
+    package enum Start: Hashable, Sendable {
         /// Only messages with greater ids.
         case after(UInt64)
         /// Only messages that are stored from now on.
@@ -13,8 +13,8 @@ struct MessageSelection: Hashable, Sendable {
         case since(Timestamp)
     }
 
-    var filter: MessageFilter
-    var start: Start
+    package var filter: MessageFilter
+    package var start: Start
     /// Only messages with smaller ids.
     var before: UInt64?
     /// The client's choice; nil leaves it to the server.

@@ -1,7 +1,5 @@
-import Node
-
 /// What a client demands of a read.
-enum Consistency: String, CaseIterable, Sendable {
+package enum Consistency: String, CaseIterable, Sendable {
     /// The read includes everything acknowledged before it began.
     case linearizable
     /// The read has what the node asked has applied, at once, with or without a primary.
@@ -9,18 +7,19 @@ enum Consistency: String, CaseIterable, Sendable {
 }
 
 /// What a read was in fact: the header field `Consistency`.
-enum ConsistencyReport: Hashable, Sendable {
+package enum ConsistencyReport: Hashable, Sendable {
     case linearizable
     /// - Parameter age: milliseconds since the node last heard from a primary; nil if it never has.
     case stale(applied: UInt64, age: Int?)
+    /// The read has messages in order and without gaps, but may lack the latest ones.
+    case prefix
 
-    static func stale(_ status: ReplicaStatus) -> ConsistencyReport {
-        .stale(applied: status.appliedIndex, age: status.sinceLeaderContactMilliseconds)
-    }
+    var isStale: Bool { if case .stale = self { true } else { false } }
 
     var fieldValue: String {
         switch self {
         case .linearizable: "linearizable"
+        case .prefix: "prefix"
         case .stale(let applied, let age): "stale; applied=\(applied)" + (age.map { "; age=\($0)" } ?? "")
         }
     }

@@ -1,15 +1,16 @@
 import HTTPServer
+import MessageQueries
 import Messaging
-import Node
+import Threads
 
 /// Long polls: `GET /messages?wait=20s` gives an empty page once the time is over, or the node can no longer know what
 /// is new.
-extension ClientHandler {
+extension MessageHandler {
     func wait(
         _ selection: MessageSelection,
         after page: QueryResult,
         _ consistency: ConsistencyReport,
-        until deadline: ContinuousClock.Instant,
+        until deadline: MonotonicInstant,
         for exchange: any Responder
     ) {
         let limit = selection.limit ?? configuration.listLimit
@@ -19,7 +20,7 @@ extension ClientHandler {
             )
         }
         let follower = SubscriptionCursor(
-            replica: replica,
+            source: log,
             memory: configuration.server.memory,
             filter: selection.filter,
             after: page.scannedThrough,

@@ -14,6 +14,8 @@ struct MessageBody: Sendable {
     /// Whether the messages have `deliver`. Either all of them do, or none.
     var isScheduled: Bool { times.first?.deliver != nil }
 
+    var hasTimes: Bool { !times.isEmpty }
+
     /// Decodes the messages, which a plain write never needs.
     func drafts() -> [Draft] {
         var drafts = payloads.map(Command.draft(ofOwn:))
@@ -58,6 +60,8 @@ struct MessageBody: Sendable {
         return locate(.invalidField("expires", "is in the past"), at: index)
     }
 
+    func expiryProblem(at now: Timestamp) -> Problem { overdue(at: now) ?? .invalidField("expires", "is in the past") }
+
     /// A syntax error is reported first, then too many messages, and then the first invalid message.
     private mutating func addJSON(_ body: [UInt8], _ limits: Limits) throws(Problem) {
         var (count, problems) = (0, [Problem]())
@@ -84,8 +88,9 @@ struct MessageBody: Sendable {
     ) throws(JSONSyntaxError) {
         count += 1
         guard problems.isEmpty else { return _ = try json.value() }
-        let draft = try MessageFields.draft(from: &json)
-        do throws(Problem) { try add(draft, limits) } catch { problems.append(error) }
+        var fields = MessageFields()
+        try fields.read(from: &json)
+        do throws(Problem) { try add(fields, limits) } catch { problems.append(error) }
     }
 
     private mutating func addFile(_ body: [UInt8], _ limits: Limits) throws(Problem) {
@@ -120,20 +125,23 @@ struct MessageBody: Sendable {
             for element in elements { try add(element, limits) }
             return
         }
-        try add(Result { () throws(MessageFields.Invalid) in try MessageFields(document).draft() }, limits)
+        let fields: MessageFields
+        do { fields = try MessageFields(document) } catch { throw problem(error) }
+        try add(fields, limits)
     }
 
-    @inline(__always)
-    private mutating func add(_ parsed: Result<Draft, MessageFields.Invalid>, _ limits: Limits) throws(Problem) {
-        switch parsed {
-        case .success(let draft): try append(draft, limits)
-        case .failure(let error):
-            var problem = Problem(error)
-            if !["expires", "deliver", "attributes"].contains(problem.members.field) {
-                problem.detail += " \(BodyFormat.advice)"
-            }
-            throw locate(problem, at: payloads.count)
+    private mutating func add(_ fields: borrowing MessageFields, _ limits: Limits) throws(Problem) {
+        let failure: Problem?
+        do { failure = try fields.withDraft { append($0, limits) } } catch { throw problem(error) }
+        if let failure { throw failure }
+    }
+
+    private func problem(_ invalid: MessageFields.Invalid) -> Problem {
+        var problem = Problem(invalid)
+        if !["expires", "deliver", "attributes"].contains(problem.members.field) {
+            problem.detail += " \(BodyFormat.advice)"
         }
+        return locate(problem, at: payloads.count)
     }
 
     private mutating func add(
@@ -147,11 +155,12 @@ struct MessageBody: Sendable {
         } catch {
             throw locate(error, at: payloads.count)
         }
-        try append(draft, limits)
+        if let failure = draft.withBytes({ append($0, limits) }) { throw failure }
     }
 
-    private mutating func append(_ draft: Draft, _ limits: Limits) throws(Problem) {
-        guard payloads.count < limits.batchMax else { throw Self.tooMany(limits.batchMax) }
+    /// Returns why the draft was not appended, if so.
+    private mutating func append(_ draft: DraftBytes, _ limits: Limits) -> Problem? {
+        guard payloads.count < limits.batchMax else { return Self.tooMany(limits.batchMax) }
         if let violation = draft.violation(contentBytesMax: limits.contentBytesMax) {
             let isContent = violation.field == "content"
             let otherLimit = violation.field == "attributes" ? nil : Draft.partyBytesMax
@@ -160,17 +169,18 @@ struct MessageBody: Sendable {
                 "The field \(violation.field) \(violation.rule).",
                 .init(field: violation.field, limit: isContent ? limits.contentBytesMax : otherLimit)
             )
-            throw locate(problem, at: payloads.count)
+            return locate(problem, at: payloads.count)
         }
         let deliver = draft.deliver
         guard payloads.isEmpty || isScheduled == (deliver != nil) else {
             let rule = "must be in all messages of a request or in none; send two requests"
-            throw locate(.invalidField("deliver", rule), at: payloads.count)
+            return locate(.invalidField("deliver", rule), at: payloads.count)
         }
         if draft.expires != nil || deliver != nil { times.append((payloads.count, draft.expires, deliver)) }
-        let payload = Command.unstampedPayload(of: draft)
+        let payload = Command.unstampedPayload(ofBytes: draft)
         payloadBytes += payload.count
         payloads.append(payload)
+        return nil
     }
 
     /// Adds the position of the message to a problem in a batch.

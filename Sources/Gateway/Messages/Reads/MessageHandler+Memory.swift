@@ -1,8 +1,8 @@
 import HTTPServer
+import MessageQueries
 import Messaging
-import Node
 
-extension ClientHandler {
+extension MessageHandler {
     /// Responds with messages that were read from disk, within the memory budget.
     ///
     /// Their size is only known after the read. If memory is short, they are dropped and read again once it is

@@ -1,5 +1,5 @@
+import MessageQueries
 import Messaging
-import Node
 
 // The query parameters that say whose messages a client wants.
 extension MessageFilter {

@@ -1,5 +1,5 @@
+import MessageQueries
 import Messaging
-import Node
 
 /// Times and durations in the parameters of a URL.
 extension Query {

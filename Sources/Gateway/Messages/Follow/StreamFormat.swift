@@ -1,7 +1,7 @@
 import HTTPServer
 import HTTPTypes
+import MessageQueries
 import Messaging
-import Node
 
 /// The output formats of a message stream.
 enum StreamFormat: String, Sendable {

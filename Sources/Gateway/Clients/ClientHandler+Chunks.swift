@@ -19,7 +19,7 @@ extension ClientHandler {
         let stream = exchange.respondStreaming(
             form.head(at: resumed),
             heartbeat: form.heartbeat,
-            every: Self.heartbeatInterval
+            every: MessageHandler.heartbeatInterval
         )
         replica.awaitPrimary(otherThan: nil, within: configuration.hold) { [self] primary in
             guard let primary else { return stream.finish() }
@@ -69,13 +69,18 @@ extension ClientHandler {
     // MARK: The primary
 
     /// Answers with the next messages of a stream, once there are any.
-    func sendChunk(_ filter: MessageFilter, as form: StreamFormat, after place: UInt64, to exchange: any Responder) {
-        let (epoch, embedsJSON) = (replica.status.epoch, exchange.request.embedsJSON)
+    func sendChunk(of read: MessageRead, as form: StreamFormat, from start: StreamStart) {
+        let (exchange, epoch, embedsJSON) = (read.exchange, start.after.epoch, read.selection.embedsJSON)
+        // The first chunk only says where the stream begins.
+        guard read.resumed != nil, !start.isAfterLoss else {
+            let gap = start.isAfterLoss ? form.gap(through: start.after) : []
+            return exchange.respond(form.piece(gap, through: start.after))
+        }
         let follower = SubscriptionCursor(
-            replica: replica,
+            source: replica,
             memory: configuration.server.memory,
-            filter: filter,
-            after: place,
+            filter: read.selection.filter,
+            after: start.after.message,
             pageLimit: configuration.listLimitMax
         ) { follower, event in
             switch event {

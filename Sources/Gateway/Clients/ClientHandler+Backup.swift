@@ -7,7 +7,7 @@ extension ClientHandler {
     func backup(_ call: RoutedRequest) throws(Problem) {
         try requireSameHistory()
         let exchange = call.exchange
-        park(exchange)
+        messages.park(exchange)
         replica.backup(hold: configuration.hold) { [self] outcome in
             switch outcome {
             case .started(let session):
@@ -17,7 +17,10 @@ extension ClientHandler {
                     .cacheControl: "no-store",
                 ]
                 let head = Response(status: .ok, headers: headers)
-                Self.send(session, to: exchange.respondStreaming(head, heartbeat: [], every: Self.heartbeatInterval))
+                Self.send(
+                    session,
+                    to: exchange.respondStreaming(head, heartbeat: [], every: MessageHandler.heartbeatInterval)
+                )
             case .busy:
                 let detail = "This node is serving another backup. Retry later, or use another node."
                 exchange.refuse(Problem(.backupInProgress, detail, headers: [.retryAfter: "1"]))

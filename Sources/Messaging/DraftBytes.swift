@@ -1,0 +1,45 @@
+import Coding
+
+/// A draft whose UTF-8 is borrowed, usually from the request's body, so that storing it creates no strings. It is valid
+/// only inside the closure that receives it.
+package struct DraftBytes {
+    let sender: UnsafeBufferPointer<UInt8>
+    let recipient: UnsafeBufferPointer<UInt8>
+    let content: UnsafeBufferPointer<UInt8>
+    package let expires: Expiry?
+    let extras: MessageExtras
+
+    package var deliver: Expiry? { extras.isEmpty ? nil : extras.fields.deliver }
+
+    /// The first rule that the draft breaks, if any.
+    package func violation(contentBytesMax: Int) -> Draft.Violation? {
+        if let rule = Self.partyViolation(sender) { return .init(field: "sender", rule: rule) }
+        if let rule = Self.partyViolation(recipient) { return .init(field: "recipient", rule: rule) }
+        if content.count > contentBytesMax {
+            return .init(field: "content", rule: "is longer than \(contentBytesMax) bytes")
+        }
+        return extras.isEmpty ? nil : attributeViolation.map { .init(field: "attributes", rule: $0) }
+    }
+
+    private var attributeViolation: String? {
+        if extras.fields.attributes.count > Draft.attributesMax {
+            return "has more than \(Draft.attributesMax) entries"
+        }
+        if extras.attributeBytes > Draft.attributeBytesMax {
+            return "is larger than \(Draft.attributeBytesMax) bytes; move large values into the content"
+        }
+        return extras.sortedAttributes.compactMap { Draft.partyViolation($0.key) }.first.map { "has a name that \($0)" }
+    }
+
+    static func partyViolation(_ name: UnsafeBufferPointer<UInt8>) -> String? {
+        if name.isEmpty { return "is empty; it must have 1 to \(Draft.partyBytesMax) bytes" }
+        if name.count > Draft.partyBytesMax {
+            return "has \(name.count) bytes; at most \(Draft.partyBytesMax) are allowed"
+        }
+        if name.allSatisfy({ $0 >= 0x20 && $0 < 0x7F }) { return nil }
+        // Unicode's control characters, of which there will never be others.
+        let scalars = String(repairing: name).unicodeScalars
+        let hasControl = scalars.contains { $0.value < 0x20 || (0x7F...0x9F).contains($0.value) }
+        return hasControl ? "contains a control character" : nil
+    }
+}
