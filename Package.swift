@@ -138,12 +138,20 @@ let package = Package(
         ),
         .systemLibrary(name: "CAllocator"),
         .target(name: "CProcess"),
+        .target(
+            name: "CommandSupport",
+            dependencies: [
+                "CAllocator", "Coding", "Gateway", "HTTPServer", "Messaging", "Security", "TandemAPI", argumentParser,
+                logging,
+            ],
+            swiftSettings: rules
+        ),
         .executableTarget(
             name: "tandem",
             dependencies: [
-                "CAllocator", "CProcess", "Coding", "Gateway", "HTTPClient", "HTTPServer", "MessageIndex", "Messaging",
-                "Node", "Raft", "SQS", "Security", "Storage", "TandemAPI", "TandemClient", "Threads", argumentParser,
-                httpTypes, logging,
+                "CProcess", "Coding", "CommandSupport", "Gateway", "HTTPClient", "HTTPServer", "MessageIndex",
+                "Messaging", "Node", "Raft", "SQS", "Security", "Storage", "TandemAPI", "TandemClient", "Threads",
+                argumentParser, httpTypes, logging,
             ],
             swiftSettings: rules
         ),
@@ -234,8 +242,9 @@ let package = Package(
         .testTarget(
             name: "TandemTests",
             dependencies: [
-                "Gateway", "HTTPServer", "Messaging", "Node", "Raft", "Replica", "Security", "Storage", "TandemClient",
-                "tandem", argumentParser, logging,
+                "CommandSupport", "Gateway", "HTTPServer", "Messaging", "Node", "Raft", "Replica", "Security",
+                "Storage",
+                "TandemClient", "tandem", argumentParser, logging,
             ],
             swiftSettings: rules
         ),
@@ -258,7 +267,12 @@ let package = Package(
             ],
             swiftSettings: rules
         ),
-        .target(name: "ProcessTestSupport", path: "Tests/Support/ProcessTestSupport", swiftSettings: rules),
+        .target(
+            name: "ProcessTestSupport",
+            dependencies: ["TandemTesting"],
+            path: "Tests/Support/ProcessTestSupport",
+            swiftSettings: rules
+        ),
         .testTarget(
             name: "AcceptanceTests",
             dependencies: [
@@ -293,6 +307,30 @@ let package = Package(
         .testTarget(name: "TidyTests", dependencies: ["ProcessTestSupport"], swiftSettings: rules),
     ]
 )
+
+// The same API on NATS JetStream. It is opt-in, so that `swift build` and `swift test` work without libnats.
+if Context.environment["WITH_LIBNATS"] != nil {
+    package.products.append(.executable(name: "tandem-gateway", targets: ["tandem-gateway"]))
+    package.targets += [
+        .systemLibrary(name: "CNATS", providers: [.apt(["libnats-dev"])]),
+        .target(
+            name: "JetStream",
+            dependencies: [
+                "CNATS", "Coding", "Gateway", "MessageQueries", "Messaging", "Security", "Threads", logging,
+            ],
+            swiftSettings: rules
+        ),
+        .executableTarget(
+            name: "tandem-gateway",
+            dependencies: [
+                "CommandSupport", "Gateway", "HTTPServer", "JetStream", "Security", "TandemAPI", argumentParser,
+                logging,
+            ],
+            swiftSettings: rules
+        ),
+        .testTarget(name: "JetStreamTests", dependencies: ["JetStream", "Messaging"], swiftSettings: rules),
+    ]
+}
 
 // Dynamic exclusivity checks cost an optimized server about 5% of its instructions. Debug builds, which the tests use,
 // keep them.

@@ -29,10 +29,10 @@ ask() { curl --silent --noproxy '*' "$@"; }
 # The same in a terminal and in a pipe: with other settings, everything would be compiled again.
 build_settings=(--no-color-diagnostics)
 
-# How the program is built that people install: faster than by `swift build` alone, and slower to build.
+# How the programs that people install are built: faster than by `swift build` alone, and slower to build.
 program_scratch=$root/.build-package
 program_settings=("${build_settings[@]}" --package-path "$root" --scratch-path "$program_scratch"
-    --configuration release --product tandem --static-swift-stdlib -Xswiftc -cross-module-optimization)
+    --configuration release --static-swift-stdlib -Xswiftc -cross-module-optimization)
 
 # What Swift needs to build and link Tandem on bare Debian 12.
 build_packages=(
@@ -98,6 +98,19 @@ need_libraries() {
     has_apt || fail "not found: ${missing[*]}.
 Install curl, gcc, git and the development packages of libstdc++, libmicrohttpd, libcurl, GnuTLS, SQLite and zlib."
     need_packages "${build_packages[@]}"
+}
+
+# Adds tandem-gateway to later builds.
+need_libnats() {
+    gcc -E -include nats/nats.h -x c /dev/null &>/dev/null || need_packages libnats-dev
+    export WITH_LIBNATS=1
+}
+
+need_nats_server() {
+    # Debian installs it outside the PATH of ordinary users.
+    PATH+=:/usr/sbin
+    hash nats-server 2>/dev/null || need_packages nats-server
+    hash nats-server 2>/dev/null || fail 'nats-server is not on the PATH. Install version 2.9 or newer.'
 }
 
 # Installs PyPI packages into the virtual environment $tools/NAME. Usage: need_python_tools NAME REQUIREMENT ...

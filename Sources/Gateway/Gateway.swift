@@ -52,32 +52,9 @@ package final class Gateway: Sendable {
             activity: activity,
             logger: logger
         )
-        var serverConfiguration = configuration.server
-        serverConfiguration.serverName = "tandem/\(configuration.version)"
-        serverConfiguration.bodyBytesMax = configuration.bodyBytesMax
-        serverConfiguration.bodyCopies = GatewayConfiguration.bodyCopies
-        serverConfiguration.peerPaths = PeerPath.all
-        serverConfiguration.probePaths = ["/livez", "/readyz", "/metrics"]
-        // After each answer, a loop visits every waiting connection. So connections that wait for long get a loop of
-        // their own.
-        serverConfiguration.isStream = { [router] target, accept in router.mayLast(target, accept: accept) }
-        if router.authorizer != nil { serverConfiguration.admit = { [router] in router.admit($0) } }
-        let origins = OriginPolicy(allowed: configuration.corsOrigins, replica: service)
-        server = HTTPServer(
-            configuration: serverConfiguration,
-            logger: logger,
-            handler: { [router] exchange in router.handle(exchange) },
-            connectionClosed: peers.connectionClosed,
-            refusal: { refusal, request in
-                let problem = Problem(refusal)
-                var response = problem.response(instance: nil, outcome: problem.type.writeOutcome)
-                if refusal == .tooManyConnections, request?.opensEventStream == true {
-                    response = StreamFormat.retryLater
-                }
-                origins.admit(&response, from: request?.origin)
-                return response
-            }
-        )
+        var configuration = configuration
+        configuration.server.peerPaths = PeerPath.all
+        server = HTTPServer(configuration, router: router, logger: logger, connectionClosed: peers.connectionClosed)
         watch.watch(server)
     }
 
@@ -122,7 +99,7 @@ package final class Gateway: Sendable {
         let relay = Relay(configuration, replica: replica, sender: sender, waitingSender: waitingSender)
         let origins = OriginPolicy(allowed: configuration.corsOrigins, replica: replica)
         let authorizer = Authorizer(configuration: configuration, authority: replica)
-        let health = HealthHandler(replica: replica, lifecycle: lifecycle)
+        let health = HealthHandler(lifecycle: lifecycle) { replica.status.readinessChecks }
         let consumers = ConsumerReport(replica: replica, activity: activity, pushOrigins: configuration.pushOrigins)
         let clients = ClientHandler(
             configuration: configuration,
@@ -155,15 +132,13 @@ package final class Gateway: Sendable {
                 consumers: consumers,
                 lifecycle: lifecycle,
                 version: configuration.version,
-                server: watch,
-                authorizer: authorizer
+                http: HTTPMetrics(server: watch, authorizer: authorizer)
             ),
             peers: peers
         )
-        let ownNames = [HostPolicy.authority(ofURL: configuration.advertisedURL), configuration.server.host]
         var router = Router(
             routes: routes,
-            hosts: HostPolicy(names: ownNames.compactMap { $0 } + configuration.hosts),
+            hosts: HostPolicy(configuration),
             origins: origins,
             authorizer: authorizer,
             logger: logger,
@@ -174,9 +149,4 @@ package final class Gateway: Sendable {
         }
         return router
     }
-}
-
-extension RequestSummary {
-    /// Whether the request looks like that of an `EventSource`. Clients that also accept JSON understand a 503.
-    fileprivate var opensEventStream: Bool { method == "GET" && accept == MediaType.events }
 }

@@ -1,7 +1,7 @@
 package import Messaging
 
 /// Collects one page of messages.
-package struct PageBuilder {
+package struct PageBuilder: Sendable {
     package let query: MessageQuery
     package let now: Timestamp
     package var isDeleted: @Sendable (UInt64) -> Bool = { _ in false }

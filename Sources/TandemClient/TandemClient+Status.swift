@@ -1,3 +1,4 @@
+import HTTPTransport
 import HTTPTypes
 
 extension TandemClient {
@@ -10,13 +11,24 @@ extension TandemClient {
     public func status() async throws(TandemError) -> ClusterStatus {
         var call = Call(.get, "/status", isWrite: false)
         call.isAboutNode = true
-        return try Self.decode(ClusterStatus.self, from: try await perform(call), of: call)
+        return try Self.status(in: try await perform(call), of: call)
     }
 
     /// Returns the status of the node at `url`, without retrying. The URL need not be one of the client's.
     public func status(of url: String) async throws(TandemError) -> ClusterStatus {
         let call = Call(.get, "/status", isWrite: false)
-        return try Self.decode(ClusterStatus.self, from: try await performOnce(call, at: url), of: call)
+        return try Self.status(in: try await performOnce(call, at: url), of: call)
+    }
+
+    private static func status(in response: HTTPClientResponse, of call: Call) throws(TandemError) -> ClusterStatus {
+        struct Report: Decodable { let engine: String? }
+        guard try decode(Report.self, from: response, of: call).engine == nil else {
+            throw TandemError(
+                .rejected,
+                "a gateway to NATS JetStream has no cluster status; read its /status over HTTP"
+            )
+        }
+        return try decode(ClusterStatus.self, from: response, of: call)
     }
 
     /// Returns the version of the first node that responds.

@@ -1,7 +1,5 @@
 import ArgumentParser
-import Glibc
 import HTTPClient
-import Security
 
 /// The `tandem` command: a node, and the tools to use and observe a cluster.
 @main
@@ -41,8 +39,6 @@ struct Tandem: AsyncParsableCommand {
                 try command.run()
             }
             try StandardOutput.close()
-        } catch let error as SecurityError {
-            end(with: CommandFailure(status: .refused, message: error.description), variables: variables)
         } catch {
             end(with: error, variables: variables)
         }
@@ -144,25 +140,6 @@ struct Tandem: AsyncParsableCommand {
     }
 
     private static func end(with error: any Error, variables: [String]) -> Never {
-        let status = ExitStatus(of: error, parsedBy: self)
-        let text = (error as? CommandFailure).map { "tandem: \($0.message)" } ?? fullMessage(for: error)
-        if status == .done {
-            do {
-                // This is not an error: the help, the version or the like was asked for.
-                if !text.isEmpty { try StandardOutput.print(text) }
-                try StandardOutput.close()
-            } catch {
-                end(with: error, variables: [])
-            }
-        } else {
-            StandardError.write(TokenText.redacting(text))
-            if status == .usage {
-                for warning in UnknownVariables.warnings() { StandardError.write("\(warning).") }
-                if !variables.isEmpty {
-                    StandardError.write("Read from the environment: \(variables.joined(separator: ", ")).")
-                }
-            }
-        }
-        Glibc.exit(status.rawValue)
+        end(with: error, variables: variables, warnings: UnknownVariables.warnings)
     }
 }

@@ -12,6 +12,7 @@ import sys
 import tempfile
 import time
 
+import gateway
 import sqs
 from cost import counts
 from growth import Growth
@@ -58,7 +59,9 @@ def main():
     cost.add_argument("--top", type=int, default=0, help="also list this many of the most expensive functions (0)")
     compatible = kinds.add_parser("sqs", help="send, receive and delete through the SQS API and the native one")
     compatible.add_argument("--rounds", type=int, default=5, help="the figures are medians of so many rounds (5)")
-    for kind in (peers, growth, reads, security, compatible):
+    nats = kinds.add_parser("gateway", help="tandem-gateway and direct NATS clients, on five NATS servers")
+    nats.add_argument("--rounds", type=int, default=5, help="the figures are medians of this many rounds (5)")
+    for kind in (peers, growth, reads, security, compatible, nats):
         kind.add_argument("--seconds", type=int, default=5, help="how long each measurement takes (5)")
     options = parser.parse_args()
 
@@ -69,6 +72,8 @@ def main():
             lines = Peers(Programs(folder), options.seconds).table(options.row, options.rounds)
         elif options.kind == "sqs":
             lines = sqs.comparison(options.seconds, options.rounds)
+        elif options.kind == "gateway":
+            lines = gateway.comparison(Programs(folder), options.seconds, options.rounds)
         elif options.kind == "security":
             lines = comparison(options.seconds, options.rounds)
         elif options.kind == "reads":

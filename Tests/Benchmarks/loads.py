@@ -67,8 +67,9 @@ def http(url, script, clients, seconds, batch=1):
     return Speed(float(rate.group(1)) * batch, milliseconds(50), milliseconds(99))
 
 
-def tandem(url, clients, seconds, size=100, batch=1, token=None):
-    headers = f'Authorization = "Bearer {token}"' if token else ""
+def tandem(url, clients, seconds, size=100, batch=1, token=None, minimal=False):
+    headers = f'Authorization = "Bearer {token}", ' if token else ""
+    headers += 'Prefer = "return=minimal"' if minimal else ""
     return http(url, TANDEM % {"size": size, "batch": batch, "headers": headers}, clients, seconds, batch)
 
 

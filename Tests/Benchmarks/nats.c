@@ -1,10 +1,12 @@
 // nats URL CLIENTS SECONDS: publishes to a JetStream stream with three replicas, and waits for each acknowledgement.
 // With CLIENTS 0, one client publishes without waiting, at most 1000 messages ahead.
+// nats URL CLIENTS SECONDS PARTITIONS: publishes for 10000 recipients to the streams that a gateway has created.
 #include <nats/nats.h>
 
 #include "clients.h"
 
 static const char *url;
+static int partitions;
 
 static jsCtx *context(jsOptions *options) {
     natsConnection *connection = NULL;
@@ -17,7 +19,13 @@ static jsCtx *context(jsOptions *options) {
 static void *connection(void) { return context(NULL); }
 
 static void store(void *connection, const char *message) {
-    const natsStatus status = js_Publish(NULL, connection, "m.bob", message, strlen(message), NULL, NULL);
+    static _Atomic unsigned long count;
+    char subject[32] = "m.bob";
+    if (partitions) {
+        const int recipient = count++ * 7919 % 10000;
+        snprintf(subject, sizeof subject, "tandem.%d.user%d", recipient % partitions, recipient);
+    }
+    const natsStatus status = js_Publish(NULL, connection, subject, message, strlen(message), NULL, NULL);
     if (status != NATS_OK) die(natsStatus_GetText(status));
 }
 
@@ -49,11 +57,12 @@ static void publish_ahead(void) {
 }
 
 int main(int count, char **arguments) {
-    if (count != 4) die("usage: nats URL CLIENTS SECONDS");
+    if (count != 4 && count != 5) die("usage: nats URL CLIENTS SECONDS [PARTITIONS]");
     url = arguments[1];
     seconds = atof(arguments[3]);
     fill_message();
-    make_stream();
+    if (count == 5) partitions = atoi(arguments[4]);
+    else make_stream();
     const int clients = atoi(arguments[2]);
     if (clients) run_clients(clients);
     else publish_ahead();

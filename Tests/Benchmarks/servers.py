@@ -156,10 +156,11 @@ class Etcd(Servers):
 
 class Nats(Servers):
     url = "nats://127.0.0.1:14421"
+    numbers: tuple[int, ...] = (1, 2, 3)
 
     def start(self):
-        routes = ", ".join(f"nats://127.0.0.1:1462{number}" for number in (1, 2, 3))
-        for number in (1, 2, 3):
+        routes = ", ".join(f"nats://127.0.0.1:1462{number}" for number in self.numbers)
+        for number in self.numbers:
             settings = self.folder / f"{number}.conf"
             settings.write_text(
                 f"""
@@ -175,7 +176,7 @@ class Nats(Servers):
 
     def is_ready(self):
         leader = (ask("http://127.0.0.1:14521/jsz") or {}).get("meta_cluster", {})
-        return leader.get("leader") and leader.get("cluster_size") == 3
+        return leader.get("leader") and leader.get("cluster_size") == len(self.numbers)
 
 
 class Redis(Servers):

@@ -1,5 +1,6 @@
 import XCTest
 
+@testable import CommandSupport
 @testable import tandem
 
 final class BenchFiguresTests: XCTestCase {

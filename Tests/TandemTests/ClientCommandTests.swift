@@ -3,6 +3,7 @@ import Foundation
 import TandemClient
 import XCTest
 
+@testable import CommandSupport
 @testable import tandem
 
 /// What the client commands read, and how they show what they got.

@@ -2,6 +2,7 @@ import ArgumentParser
 import Foundation
 import XCTest
 
+@testable import CommandSupport
 @testable import tandem
 
 /// docs/command.md has every option of every command, with its default, and no others.

@@ -1,6 +1,7 @@
 import ArgumentParser
 import XCTest
 
+@testable import CommandSupport
 @testable import tandem
 
 final class CredentialOptionsTests: XCTestCase {

@@ -1,6 +1,7 @@
 import TandemClient
 import XCTest
 
+@testable import CommandSupport
 @testable import tandem
 
 /// What `tandem send` sends together, and what it does where that is refused.

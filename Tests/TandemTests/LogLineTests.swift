@@ -3,6 +3,7 @@ import Logging
 import Messaging
 import XCTest
 
+@testable import CommandSupport
 @testable import tandem
 
 final class LogLineTests: XCTestCase {

@@ -2,6 +2,7 @@ import ArgumentParser
 import Foundation
 import XCTest
 
+@testable import CommandSupport
 @testable import tandem
 
 final class MemoryOptionTests: XCTestCase {
@@ -11,10 +12,10 @@ final class MemoryOptionTests: XCTestCase {
             (["--max-memory", "128MiB"], 256 << 20, 128),
         ]
         for (flags, cgroup, mebibytes) in cases {
-            XCTAssertEqual(try LimitOptions.parse(flags).memoryBudget(cgroupLimit: cgroup), mebibytes << 20)
+            XCTAssertEqual(try RequestLimitOptions.parse(flags).memoryBudget(cgroupLimit: cgroup), mebibytes << 20)
         }
-        XCTAssertThrowsError(try LimitOptions.parse(["--max-memory", "10MiB"])) {
-            XCTAssertTrue(LimitOptions.message(for: $0).contains("at least 49MiB"))
+        XCTAssertThrowsError(try RequestLimitOptions.parse(["--max-memory", "10MiB"])) {
+            XCTAssertTrue(RequestLimitOptions.message(for: $0).contains("at least 49MiB"))
         }
     }
 

@@ -2,6 +2,7 @@ import Foundation
 import TandemClient
 import XCTest
 
+@testable import CommandSupport
 @testable import tandem
 
 /// The input of `tandem send --json`.

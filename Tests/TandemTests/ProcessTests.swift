@@ -1,6 +1,7 @@
 import TandemClient
 import XCTest
 
+@testable import CommandSupport
 @testable import tandem
 
 /// What a command makes of signals and of time that passes.

@@ -5,6 +5,7 @@ import Node
 import Replica
 import XCTest
 
+@testable import CommandSupport
 @testable import tandem
 
 final class SecurityOptionsTests: XCTestCase {

@@ -8,6 +8,7 @@ import Storage
 import TandemClient
 import XCTest
 
+@testable import CommandSupport
 @testable import Gateway
 @testable import tandem
 
@@ -168,7 +169,7 @@ final class ServeOptionsTests: XCTestCase {
             server: HTTPServerConfiguration(),
             advertisedURL: "http://127.0.0.1:1",
             version: "1",
-            contentBytesMax: LimitOptions.messageBytesMax
+            contentBytesMax: RequestLimitOptions.messageBytesMax
         )
         XCTAssertLessThanOrEqual(gateway.pageBytesMax, TandemClient.Configuration().responseBytesMax)
     }

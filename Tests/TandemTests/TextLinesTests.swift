@@ -1,5 +1,6 @@
 import XCTest
 
+@testable import CommandSupport
 @testable import tandem
 
 /// Standard input as text, whatever wrote it.

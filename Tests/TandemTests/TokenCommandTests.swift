@@ -3,6 +3,7 @@ import Messaging
 import Security
 import XCTest
 
+@testable import CommandSupport
 @testable import tandem
 
 final class TokenCommandTests: XCTestCase {

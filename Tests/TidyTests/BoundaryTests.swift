@@ -94,7 +94,8 @@ final class BoundaryTests: XCTestCase {
     }
 
     func testLibrariesDoNotPrint() throws {
-        for file in try SourceTree.swiftSources() where !["simulate", "tandem", "TandemTesting"].contains(file.target) {
+        let commands = ["CommandSupport", "simulate", "tandem", "TandemTesting"]
+        for file in try SourceTree.swiftSources() where !commands.contains(file.target) {
             XCTAssertEqual(code(in: file, matches: /\b(print|debugPrint|dump)\(/), [], "\(file.path) prints")
         }
     }
@@ -121,6 +122,7 @@ final class BoundaryTests: XCTestCase {
         switch file.target {
         case "HTTPServer": file.name.hasPrefix("MHD")
         case "HTTPClient": file.name.hasPrefix("Curl")
+        case "JetStream": file.name == "NATSConnection.swift"
         case "Security": file.name.hasPrefix("TLS")
         case "Threads": ["Semaphore.swift", "ThreadStart.swift", "WakeBatch.swift"].contains(file.name)
         default: false

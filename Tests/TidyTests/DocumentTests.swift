@@ -70,7 +70,7 @@ final class DocumentTests: XCTestCase {
     }
 
     func testThePageOfTheCommandHasItsExitStatuses() throws {
-        let source = try SourceTree.file("Sources/tandem/ExitStatus.swift").text
+        let source = try SourceTree.file("Sources/CommandSupport/ExitStatus.swift").text
         let statuses = source.matches(of: /case \w+ = (\d+)/).map { String($0.1) }
         let page = try SourceTree.file("docs/command.md").text
         let listed = page.matches(of: /(?m)^\| (\d+) \|/).map { String($0.1) }

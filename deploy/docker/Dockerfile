@@ -4,7 +4,7 @@
 FROM docker.io/library/swift:6.3-bookworm AS build
 WORKDIR /src
 COPY deploy/lib.sh deploy/
-RUN bash -c 'source deploy/lib.sh && need_packages "${build_packages[@]}" build-essential debhelper'
+RUN bash -c 'source deploy/lib.sh && need_packages "${build_packages[@]}" build-essential debhelper libnats-dev'
 COPY . .
 RUN --mount=type=cache,id=tandem,target=/src/.build-package,sharing=locked deploy/package --output /dist
 
@@ -13,12 +13,12 @@ LABEL org.opencontainers.image.title="Tandem" \
       org.opencontainers.image.description="Fault-tolerant messaging server with an HTTP/JSON API" \
       org.opencontainers.image.licenses="Apache-2.0"
 # Not a bind mount: buildah's layer cache ignores mounted files, and would keep the previous program.
-COPY --from=build /dist/tandem_*.deb /tmp/
+COPY --from=build /dist/tandem*.deb /tmp/
 # The slim image would discard the licenses in /usr/share/doc. New volumes inherit the owner of their mount point.
 RUN apt-get update && \
     DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
-        -o 'DPkg::Options::=--path-include=/usr/share/doc/tandem/*' ca-certificates curl /tmp/tandem_*.deb && \
-    apt-get clean && rm -rf /var/lib/apt/lists/* /tmp/tandem_*.deb && \
+        -o 'DPkg::Options::=--path-include=/usr/share/doc/tandem/*' ca-certificates curl /tmp/tandem*.deb && \
+    apt-get clean && rm -rf /var/lib/apt/lists/* /tmp/tandem*.deb && \
     groupmod --gid 10001 tandem && usermod --uid 10001 tandem && \
     install -d -o tandem -g tandem -m 750 /var/lib/tandem /etc/tandem
 # Kubernetes can enforce runAsNonRoot only for a numeric user.

@@ -20,6 +20,14 @@ bootstrap: true
 # Nodes that store all messages but do not vote.
 readReplicas: 0
 
+# With gateway.nats, the release has stateless gateways for an existing NATS instead of a cluster: see docs/scaling.md.
+gateway:
+  # For example, [nats://nats.messaging.svc:4222].
+  nats: []
+  # Required with nats: 1 to 256. It can't be changed later.
+  partitions: 0
+  replicas: 2
+
 # "required" gives each voter its own machine. "preferred" also works with fewer machines, as in kind or minikube.
 spread: required
 # With OnDelete, a pod gets new settings only when you delete it.
@@ -43,7 +51,7 @@ service:
 hosts: []
 clusterDomain: cluster.local
 
-# Other options of `tandem serve`, such as TANDEM_RETAIN_AGE: 7d.
+# Other options of `tandem serve` or `tandem-gateway`, such as TANDEM_RETAIN_AGE: 7d.
 env: {}
 # /readyz?exclude=leader keeps serving stale reads while there is no primary.
 readinessPath: /readyz

@@ -14,6 +14,11 @@ package final class HostPolicy: Sendable {
         self.names = Set(names.map(Self.name(ofAuthority:)) + ["localhost"])
     }
 
+    convenience init(_ configuration: GatewayConfiguration) {
+        let own = [Self.authority(ofURL: configuration.advertisedURL), configuration.server.host]
+        self.init(names: own.compactMap { $0 } + configuration.hosts)
+    }
+
     /// TLS needs no check: a browser rejects the node's certificate for an attacker's name.
     func check(_ request: Request) throws(Problem) {
         guard request.transport == .plain || request.transport == .proxy else { return }

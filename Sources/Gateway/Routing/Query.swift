@@ -24,6 +24,8 @@ package struct Query: Sendable {
         self.parameters = parameters
     }
 
+    var isEmpty: Bool { parameters.isEmpty }
+
     /// Every value of a parameter that may be repeated.
     func all(_ name: String) -> [String] { parameters.filter { $0.name == name }.map(\.value) }
 

@@ -11,10 +11,12 @@ package struct Router: Sendable {
     var adapted: (adapter: any ProtocolAdapter, route: Route, now: @Sendable () -> Timestamp)? {
         didSet { measuredRoutes = routes + (adapted.map { [$0.route] } ?? []) }
     }
+    /// Explains why a request that matches no route is not served, if there is more to say than 404 or 405.
+    var unsupported: (@Sendable (Request) -> Problem?)?
     private var measuredRoutes: [Route]
     private let hosts: HostPolicy
     private let clusters: ClusterCheck
-    private let origins: OriginPolicy
+    let origins: OriginPolicy
     private let log: RequestLog
     /// In the order of the table, which begins with the most frequent path. Searching it is cheaper than hashing.
     private let literals: [(path: ExactText, routes: [Route])]
@@ -79,6 +81,7 @@ package struct Router: Sendable {
             try hosts.check(request)
             if !caller.isAnonymous { exchange = try clusters.check(exchange) }
         }
+        if route == nil, let problem = unsupported?(request) { throw problem }
         guard let (candidates, pathValues) = found else {
             if request.path == "*", request.method == .options {
                 return exchange.respond(routes.options)

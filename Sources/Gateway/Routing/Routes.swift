@@ -29,14 +29,8 @@ package enum Routes {
 
             .get("/status", needs: .peerOr(.status), status.report),
             .get("/metrics", needs: .scope(.status), metrics.report),
-            .get("/livez", needs: .nothing, query: ["verbose", "exclude"], health.live),
-            .get("/readyz", needs: .nothing, query: ["verbose", "exclude"], health.ready),
-            .options("/readyz", needs: .nothing, query: ["verbose", "exclude"], health.ready),
             .get("/", needs: .nothing, home.page),
             .get("/console/{file}", needs: .nothing, Console.file),
-            .get("/version", needs: .nothing, documents.version),
-            .get("/openapi.yaml", needs: .nothing, documents.openAPI),
-            .get("/problems/{name}", needs: .nothing, documents.problem),
 
             .post(PeerPath.replicate, needs: .peer, peers.handle),
             .post(PeerPath.vote, needs: .peer, peers.handle),
@@ -45,7 +39,7 @@ package enum Routes {
             .post(PeerPath.snapshot, needs: .peer, peers.handle),
             .post(PeerPath.repair, needs: .peer, peers.handle),
             .post(PeerPath.form, needs: .peer, peers.handle),
-        ] + consumers(clients)
+        ] + common(health: health, documents: documents) + consumers(clients)
     }
 
     static func messages(
@@ -74,6 +68,17 @@ package enum Routes {
                 receive
             ),
             .get("/messages/{id}", needs: .receive, query: ["consistency", "content"], receiveOne),
+        ]
+    }
+
+    static func common(health: HealthHandler, documents: DocumentHandler) -> [Route] {
+        [
+            .get("/livez", needs: .nothing, query: ["verbose", "exclude"], health.live),
+            .get("/readyz", needs: .nothing, query: ["verbose", "exclude"], health.ready),
+            .options("/readyz", needs: .nothing, query: ["verbose", "exclude"], health.ready),
+            .get("/version", needs: .nothing, documents.version),
+            .get("/openapi.yaml", needs: .nothing, documents.openAPI),
+            .get("/problems/{name}", needs: .nothing, documents.problem),
         ]
     }
 

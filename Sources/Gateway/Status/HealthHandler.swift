@@ -1,14 +1,13 @@
 import HTTPServer
 import HTTPTypes
-import Node
-import Replica
 
 /// `/livez` and `/readyz`, in the text form that Kubernetes uses.
 struct HealthHandler: Sendable {
-    let replica: any ReplicaService
     let lifecycle: Lifecycle
+    /// The conditions for readiness, other than that the process is not shutting down.
+    let checks: @Sendable () -> [Check]
 
-    private struct Check {
+    struct Check {
         var name: String
         /// Why the check fails; nil if it passes.
         var failure: String?
@@ -21,33 +20,14 @@ struct HealthHandler: Sendable {
 
     /// Answers whether the node should get requests. Load balancers ask with OPTIONS as well.
     func ready(_ call: RoutedRequest) throws(Problem) {
-        try respond(to: call, with: readiness(replica.status))
+        try respond(to: call, with: readiness)
     }
 
     /// Why the node should not get requests now; nil if it should.
-    func unreadiness(_ status: ReplicaStatus) -> String? { readiness(status).lazy.compactMap(\.failure).first }
+    var unreadiness: String? { readiness.lazy.compactMap(\.failure).first }
 
-    private func readiness(_ status: ReplicaStatus) -> [Check] {
-        [
-            Check(name: "running", failure: lifecycle.isStopping ? "the node is shutting down" : nil),
-            Check(name: "formed", failure: status.role == .forming ? "the cluster is bootstrapping" : nil),
-            Check(name: "whole", failure: Self.unfitness(of: status)),
-            Check(
-                name: "indexed",
-                failure: status.isIndexing ? "the message index is being rebuilt" : nil
-            ),
-            Check(name: "leader", failure: status.leader == nil ? "no primary is known" : nil),
-            // Without a primary, nobody knows what a node lacks.
-            Check(
-                name: "caught-up",
-                failure: status.isReady || status.leader == nil ? nil : "the node is lagging or newly elected"
-            ),
-        ]
-    }
-
-    private static func unfitness(of status: ReplicaStatus) -> String? {
-        guard status.health.isIntact else { return "the log has corrupt entries" }
-        return status.historyDiffers ? "the log may have diverged from the cluster's" : nil
+    private var readiness: [Check] {
+        [Check(name: "running", failure: lifecycle.isStopping ? "the node is shutting down" : nil)] + checks()
     }
 
     private func respond(to call: RoutedRequest, with checks: [Check]) throws(Problem) {

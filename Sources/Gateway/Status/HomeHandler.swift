@@ -18,7 +18,7 @@ struct HomeHandler: Sendable {
         if wantsHTML { return call.exchange.respond(Console.page(for: call, members: MemberOrigins(replica.status))) }
         var page = HomePage(
             replica.status,
-            unreadiness: health.unreadiness(replica.status),
+            unreadiness: health.unreadiness,
             version: version,
             isSecured: isSecured
         )

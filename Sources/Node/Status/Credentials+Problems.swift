@@ -1,6 +1,8 @@
-import Security
+package import Security
 
 extension Credentials {
+    package var problemDetails: [String] { problems.map(\.detail) }
+
     var problems: [ReplicaStatus.Problem] {
         var problems = reloadErrors.map {
             ReplicaStatus.Problem(name: .credentialsUnreadable, detail: "The previous credentials stay in use: \($0).")

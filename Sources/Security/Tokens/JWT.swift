@@ -47,7 +47,7 @@ package enum JWT {
         Crypto.hmac(content, key: Array(generation.tokenKey(issuer: issuer).utf8))
     }
 
-    static func base64URL(_ bytes: [UInt8]) -> String {
+    package static func base64URL(_ bytes: [UInt8]) -> String {
         let text = Data(bytes).base64EncodedData().prefix { $0 != UInt8(ascii: "=") }.map {
             $0 == UInt8(ascii: "+") ? UInt8(ascii: "-") : $0 == UInt8(ascii: "/") ? UInt8(ascii: "_") : $0
         }

@@ -83,7 +83,7 @@ struct Restore: ParsableCommand {
     }
 
     private func read(_ source: Int32, into directory: DataDirectory?) throws -> BackupSummary {
-        var restorer = BackupRestorer(into: directory, url: advertise?.memberURL ?? NodeOptions.usualAddress.url)
+        var restorer = BackupRestorer(into: directory, url: advertise?.memberURL ?? SocketAddress.usual.url)
         var progress = BackupProgress()
         defer { progress.clear() }
         while case let bytes = try StandardInput.read(from: source, named: file), !bytes.isEmpty {

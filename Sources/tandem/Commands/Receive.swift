@@ -172,6 +172,7 @@ struct Receive: AsyncParsableCommand {
             return latest
         } catch let error as TandemError
             where error.code == .rejected && ["after", "before", "order"].contains(error.problem?.parameter)
+            && error.problem?.name != "not-on-this-engine"
         {
             throw CommandFailure(
                 status: .refused,

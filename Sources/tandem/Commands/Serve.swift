@@ -48,7 +48,8 @@ struct Serve: AsyncParsableCommand {
     @OptionGroup(title: "Log") var log: LogOptions
 
     func validate() throws {
-        try security.validate(for: node)
+        let urls = [node.advertise, node.join].compactMap { $0 } + node.listed.map(\.url)
+        try security.validate(listen: node.listen, urls: urls)
         if node.listen.isWildcard, node.advertise == nil, node.own == nil {
             throw ValidationError("A wildcard --listen address requires --advertise URL.")
         }
@@ -65,18 +66,20 @@ struct Serve: AsyncParsableCommand {
         let logger = Logger(label: "tandem")
         try warnOfStrayVariables(logger)
         if let mistake = node.addressMistake { logger.warning("\(mistake)") }
-        if limits.maxMessage.bytes > limits.contentBytesMax {
+        if limits.requests.maxMessage.bytes > limits.requests.contentBytesMax {
             logger.warning(
                 "--max-message is capped at 16MiB, because replicating larger messages could delay heartbeats"
             )
         }
-        let credentials = try security.loadCredentials(for: node)
-        if credentials.mode == .mixed {
-            logger.warning("--insecure allows requests without TLS or a token: remove it once all clients have both")
-        }
         var configuration = serverConfiguration
+        let names = [node.advertise?.host, node.own?.url.host, node.listen.isWildcard ? nil : node.listen.host]
+        try security.loadCredentials(
+            into: &configuration.gateway.server,
+            names: names.compactMap { $0 },
+            hosts: node.web.host
+        )
+        let credentials = configuration.gateway.server.credentials
         configuration.replica.credentials = credentials
-        configuration.gateway.server.credentials = credentials
         configuration.gateway.adapter = SQSAdapter(credentials: credentials)
         try await Server(configuration: configuration).run()
     }
@@ -145,26 +148,20 @@ struct Serve: AsyncParsableCommand {
     private var ownListedHost: String? { node.own.flatMap { HostPolicy.authority(ofURL: $0.url.text) } }
 
     private var gatewayConfiguration: GatewayConfiguration {
-        var server = HTTPServerConfiguration(host: node.listen.host, port: node.listen.port)
-        server.connectionsMax = limits.connectionsMax
-        server.connectionsPerAddressMax = security.connectionsPerAddressMax
-        server.scalesAddressLimit = security.connectionsPerAddress == nil
-        server.proxies = security.proxy
-        server.memory = MemoryBudget(limit: limits.memoryBudget(cgroupLimit: ControlGroup.memoryLimit()))
         var gateway = GatewayConfiguration(
-            server: server,
+            server: HTTPServerConfiguration(host: node.listen.host, port: node.listen.port),
             advertisedURL: node.url,
-            hosts: node.host + [ownListedHost].compactMap { $0 },
-            corsOrigins: node.corsOrigin,
+            hosts: node.web.host + [ownListedHost].compactMap { $0 },
+            corsOrigins: node.web.corsOrigin,
             version: TandemVersion.text,
             notPrimaryMode: behaviour.notPrimary,
             hold: behaviour.hold,
             requestTimeout: behaviour.requestTimeout,
             copiesMin: behaviour.minCopies,
-            contentBytesMax: limits.contentBytesMax,
             batchMax: limits.maxBatch
         )
-        (gateway.subjectLimits.rate, gateway.subjectLimits.streams) = (limits.rate, limits.streamsPerSubject)
+        limits.requests.apply(to: &gateway)
+        security.applyLimits(to: &gateway.server)
         gateway.pushOrigins = Set(node.pushTo)
         return gateway
     }

@@ -40,7 +40,7 @@ extension TokenCommand {
                 )
             }
             // A token is also a valid subject, so the command would succeed without revoking anything.
-            if let subject, TokenText.redacting(subject) != subject {
+            if let subject, subject.withoutCredentials != subject {
                 throw ValidationError("Specify the token's subject (its claim sub), not the token itself.")
             }
         }

@@ -57,17 +57,3 @@ struct TextLines {
         )
     }
 }
-
-/// The input is not valid UTF-8.
-struct InvalidUTF8: Error, Equatable {
-    /// The probable encoding, by the name that iconv uses.
-    var encoding: String
-
-    /// The most common encoding of text that is neither UTF-8 nor UTF-16. It includes Latin-1.
-    static let western = "WINDOWS-1252"
-
-    var explanation: String {
-        let kind = encoding == Self.western ? "probably \(encoding)" : encoding
-        return "not UTF-8 (\(kind)). Convert it with iconv -f \(encoding) -t UTF-8"
-    }
-}

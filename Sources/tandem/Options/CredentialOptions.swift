@@ -21,11 +21,6 @@ struct CredentialOptions: ParsableArguments {
     @Option(help: ArgumentHelp("The cluster's secret file, instead of an admin token and --ca.", valueName: "file"))
     var secret: String?
 
-    /// For each option, the others that override its environment variable if they are on the command line.
-    static let alternatives = [
-        "token": ["token-file", "secret"], "token-file": ["token", "secret"], "ca": ["secret"],
-    ]
-
     /// In seconds. Longer than any benchmark, so that none measures a renewal.
     private static let mintedLifetime: UInt64 = 15 * 60
 

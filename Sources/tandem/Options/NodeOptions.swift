@@ -17,11 +17,11 @@ struct NodeOptions: ParsableArguments {
             --secret or --insecure.
             """,
             valueName: "host:port",
-            default: Self.usualAddress.text
+            default: SocketAddress.usual.text
         ),
         transform: SocketAddress.init(parsing:)
     )
-    var listen = Self.usualAddress
+    var listen = SocketAddress.usual
 
     @Option(
         help: ArgumentHelp(
@@ -92,26 +92,7 @@ struct NodeOptions: ParsableArguments {
     )
     var rejoin = false
 
-    @Option(
-        help: ArgumentHelp(
-            "An additional host name that clients may use for this node; repeatable. Requests for other hosts get 421.",
-            valueName: "name"
-        ),
-        transform: Authority.hostName(parsing:)
-    )
-    var host: [String] = []
-
-    @Option(
-        help: ArgumentHelp(
-            """
-            Allow browser requests from this origin, such as https://app.example.com; repeatable. * allows any origin. \
-            (default: same origin only)
-            """,
-            valueName: "url"
-        ),
-        transform: WebOrigin.text(parsing:)
-    )
-    var corsOrigin: [String] = []
+    @OptionGroup var web: WebOptions
 
     @Option(
         help: ArgumentHelp(
@@ -124,8 +105,6 @@ struct NodeOptions: ParsableArguments {
         transform: PushOrigin.init(parsing:)
     )
     var pushTo: [PushOrigin] = []
-
-    static let usualAddress = SocketAddress(host: "localhost", port: 12345)
 
     /// The data directory.
     var directory: String { data ?? "tandem-\(id.text)" }

@@ -105,7 +105,7 @@ struct Server {
         } catch let error as StorageError {
             throw CommandFailure(status: .refused, message: "\(error)")
         } catch let error as HTTPServerError {
-            throw CommandFailure(status: error.isTemporary ? .tryAgain : .refused, message: "\(error)")
+            throw CommandFailure(error)
         }
     }
 

@@ -1,5 +1,4 @@
 import Glibc
-import Security
 
 /// Reads tokens from options and files, and keeps them out of error messages.
 enum TokenText {
@@ -27,10 +26,5 @@ enum TokenText {
             throw CommandFailure(status: .refused, message: "the token file \(path) \(rule)")
         }
         return (token, ftell(file) >= 0)
-    }
-
-    /// Hides JWTs and PEM blocks. Errors quote invalid arguments, and users pass these in place of file names.
-    static func redacting(_ text: String) -> String {
-        JWT.redacting(text).replacing(/-----BEGIN [\s\S]*-----END [\w ]+-----/, with: "[redacted]")
     }
 }

@@ -21,6 +21,8 @@ package struct ResponseCheck {
     ) throws -> [String] {
         let place = "\(method) \(target) \(status)"
         if method == "OPTIONS", status == 204 { return headers[.allow] == nil ? ["\(place) has no Allow"] : [] }
+        // The introduction of openapi.yaml says that a gateway may reject any operation.
+        if status == 422, body.contains("/problems/not-on-this-engine".utf8) { return [] }
         let documented = try responses(of: method == "HEAD" ? "GET" : method, Self.path(of: target))
         guard let response = documented[String(status)] else { return ["\(place) is not documented"] }
         if method == "HEAD" { return body.isEmpty ? [] : ["\(place) has a body"] }
@@ -46,7 +48,8 @@ package struct ResponseCheck {
         let isJSON = type.hasSuffix("json")
         let value: Any =
             isJSON ? try JSONSerialization.jsonObject(with: Data(body)) : String(decoding: body, as: UTF8.self)
-        let schema = try document.resolve(media)["schema"]
+        let isFromGateway = (value as? OpenAPI.Object)?["engine"] != nil
+        let schema = try document.resolve(media)[isFromGateway ? "x-gateway-schema" : "schema"]
         mistakes += try SchemaCheck(document: document).mistakes(of: value, against: schema, at: place)
         if type == "application/problem+json" {
             let problem = ((value as? OpenAPI.Object)?["type"] as? String ?? "").dropFirst("/problems/".count)

@@ -46,7 +46,9 @@ class ControlPlane:
         )
         wait_until("the API server", self.is_ready)
         common = [self.option, "--secure-port=0", "--leader-elect=false"]
-        self.start("kube-controller-manager", *common, f"--controllers={CONTROLLERS},garbagecollector")
+        self.start(
+            "kube-controller-manager", *common, f"--controllers={CONTROLLERS},deployment,replicaset,garbagecollector"
+        )
         self.start("kube-scheduler", *common)
         labels = {"pod-security.kubernetes.io/enforce": "restricted"}
         self.call("POST", "/api/v1/namespaces", {"metadata": {"name": NAMESPACE, "labels": labels}})

@@ -32,7 +32,7 @@ class Pod:
             f"-n {network} link set lo up",
         ]:
             sandbox.run("ip", *command.split())
-        root = "--proc /proc --dev /dev --dir /etc --dir /var/lib --dir /opt --ro-bind tandem /opt/tandem".split()
+        root = "--proc /proc --dev /dev --dir /etc --dir /var/lib --ro-bind programs /opt".split()
         for path in ["/usr", "/bin", "/lib", "/lib64", "/etc/hosts", "/etc/host.conf", *swift_libraries(sandbox)]:
             root += ["--dir", os.path.dirname(path), "--ro-bind-try", path, path]
         for mount in self.container["volumeMounts"]:
@@ -107,7 +107,12 @@ class PodRunner:
         self.api = api
         self.pods = {}
         self.numbers = itertools.count(2)
-        Path(shutil.copy(TANDEM, api.sandbox.directory / "tandem")).chmod(0o755)
+        programs = api.sandbox.directory / "programs"
+        programs.mkdir()
+        programs.chmod(0o755)
+        for suffix in ("", "-gateway"):
+            if os.path.exists(TANDEM + suffix):
+                Path(shutil.copy(TANDEM + suffix, programs / f"tandem{suffix}")).chmod(0o755)
         self.hosts = api.sandbox.write("hosts", "127.0.0.1 localhost\n")
         self.hosts.chmod(0o644)
         assert api.sandbox.run("ip", "route") == "", "run this suite with Tests/Tools/phases/kubernetes"

@@ -1,6 +1,7 @@
 """Installs the Helm chart, and follows the procedures of docs/kubernetes.md."""
 
 import json
+import os
 import re
 import subprocess
 
@@ -9,6 +10,7 @@ import requests
 import yaml
 from control_plane import CORE, NAMESPACE, ControlPlane
 from harness import ROOT, TANDEM, TIMEOUT, kill
+from jetstream import GATEWAY, Nats
 from pod_runner import PodRunner
 from secured import Secret
 
@@ -35,6 +37,7 @@ def error_of(sandbox, *command):
         ("voters=2", "1, 3, 5, 7"),
         ("readReplicas=-1", "minimum"),
         ("replicas=5", "'replicas' not allowed"),
+        ("gateway.nats={nats://nats}", "gateway.partitions"),
         ("env.TANDEM_VOTER=a", "Remove env.TANDEM_VOTER"),
     ],
 )
@@ -118,6 +121,8 @@ def install(release):
     release.runner.run_until("the cluster", lambda: release.has_members(VOTERS))
     release.write_until("an allowed eviction", lambda: release.can_evict("tandem-2"))
     assert "Set voters=3" in error_of(release.sandbox, *release.upgrade, "--set=voters=5")
+    gateways = "--set=gateway.nats={nats://nats},gateway.partitions=4"
+    assert "as another release" in error_of(release.sandbox, *release.upgrade, gateways)
 
 
 def lose_the_primary_and_its_volume(release):
@@ -194,3 +199,27 @@ def test_a_release_keeps_every_message(sandbox, report):
         step(release)
         release.verify()
         report(f"{step.__name__}: every pod has all {len(release.sent)} messages")
+
+
+@pytest.mark.skipif(not os.path.exists(GATEWAY), reason="there is no tandem-gateway beside the tested program")
+def test_gateways_use_an_existing_nats(sandbox):
+    release = Release(sandbox)
+    pods, servers = release.runner.pods, Nats(sandbox, host="192.0.2.1")
+    urls = ",".join(servers.addresses.values())
+    values = [*release.values[:2], f"--set=gateway.nats={{{urls}}},gateway.partitions=4,env.TANDEM_HOLD=20s"]
+    release.api.add_machine("first")
+    sandbox.run("helm", "lint", "--strict", CHART, *values)
+    sandbox.run("helm", release.api.option, "install", "tandem", CHART, *values)
+
+    def are_ready():
+        return [pod.is_ready for pod in pods.values()] == [True, True]
+
+    release.runner.run_until("two gateways", are_ready)
+    release.write_until("an allowed eviction", lambda: release.can_evict(next(iter(pods))))
+    before = set(pods)
+    sandbox.run(*release.upgrade, "--set=image.tag=next")
+    release.write_until("the rollout", lambda: are_ready() and not before & set(pods))
+    received = release.client("receive", "--to=bob", "--json").splitlines()
+    assert [json.loads(line)["id"] for line in received] == release.sent
+    assert not release.api.items(f"{CORE}/persistentvolumeclaims")
+    assert "has gateways" in error_of(sandbox, *release.upgrade, "--set-json=gateway.nats=[],gateway.partitions=0")

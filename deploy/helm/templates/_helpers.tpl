@@ -24,3 +24,8 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- if $index }},{{ end }}{{ $pod }}=https://{{ $pod }}.{{ include "tandem.peerSuffix" $ }}
 {{- end }}
 {{- end }}
+
+{{/* The kinds of pods, and the suffixes of their names, as JSON. */}}
+{{- define "tandem.components" -}}
+{{ empty .Values.gateway.nats | ternary (dict "voter" "" "read-replica" "-read") (dict "gateway" "") | toJson }}
+{{- end }}

@@ -10,12 +10,21 @@
 {{- fail "Run `tandem secret new tandem.secret`, then pass either --set-file secret.contents=tandem.secret or --set secret.existing=NAME." }}
 {{- end }}
 {{- range keys .Values.env }}
-{{- if regexMatch "^TANDEM_(ID|LISTEN|ADVERTISE|DATA|SECRET|HOST|VOTER|WITNESS|JOIN|REJOIN|LEARNER)$" . }}
-{{- fail (printf "Remove env.%s: the chart controls this option. See the values hosts, secret, voters and readReplicas." .) }}
+{{- if regexMatch "^TANDEM_(ID|LISTEN|ADVERTISE|DATA|SECRET|HOST|VOTER|WITNESS|JOIN|REJOIN|LEARNER|NATS|PARTITIONS)$" . }}
+{{- fail (printf "Remove env.%s: the chart controls this option. See the values hosts, secret, voters, readReplicas and gateway." .) }}
 {{- end }}
+{{- end }}
+{{- if ne (empty .Values.gateway.nats) (empty .Values.gateway.partitions) }}
+{{- fail "Set both gateway.nats and gateway.partitions; see docs/scaling.md." }}
+{{- end }}
+{{- if and (not .Values.gateway.nats) (lookup "apps/v1" "Deployment" .Release.Namespace $name) }}
+{{- fail "This release has gateways. Keep gateway.nats, or install a cluster as another release." }}
 {{- end }}
 
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- if $.Values.gateway.nats }}
+{{- fail "gateway.nats would remove this release's cluster. Install the gateways as another release." }}
+{{- end }}
 {{- $voters := dig "metadata" "annotations" "tandem/voters" $.Values.voters . | int }}
 {{- $ready := dig "status" "readyReplicas" 0 . | int }}
 {{- if ne $voters (int $.Values.voters) }}

@@ -8,4 +8,4 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {{- include "tandem.selector" . | nindent 6 }}
-      app.kubernetes.io/component: voter
+      app.kubernetes.io/component: {{ empty .Values.gateway.nats | ternary "voter" "gateway" }}

@@ -1,3 +1,4 @@
+{{- if not .Values.gateway.nats }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -10,8 +11,9 @@ spec:
   publishNotReadyAddresses: true
   selector: {{- include "tandem.selector" . | nindent 4 }}
   ports: [{ name: https, port: 12345 }]
-{{- range $component, $suffix := dict "voter" "" "read-replica" "-read" }}
-{{- if or (eq $component "voter") $.Values.readReplicas }}
+{{- end }}
+{{- range $component, $suffix := include "tandem.components" . | fromJson }}
+{{- if or (ne $component "read-replica") $.Values.readReplicas }}
 ---
 apiVersion: v1
 kind: Service

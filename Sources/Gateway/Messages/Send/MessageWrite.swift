@@ -1,7 +1,7 @@
 import HTTPServer
 package import Messaging
 import Synchronization
-import Threads
+package import Threads
 
 /// A validated `POST /messages` until its response. It is a class so that callbacks capture one reference.
 package final class MessageWrite: Sendable {
@@ -13,7 +13,7 @@ package final class MessageWrite: Sendable {
     package let isExpired: Bool
     /// Whether the request's body is uncompressed JSON.
     let isPlainJSON: Bool
-    let begun = MonotonicInstant.now
+    package let begun = MonotonicInstant.now
     /// Kept here, because a closure that captures more than `self` needs an allocation.
     private let receipt = Mutex(
         (firstID: UInt64(0), firstStamp: HybridTimestamp.zero, durability: Durability.replicated)

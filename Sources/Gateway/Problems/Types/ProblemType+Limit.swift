@@ -27,7 +27,7 @@ extension ProblemType {
         remedy: "Send a smaller body, or raise `--max-message`, which determines the limit, on every node."
     )
 
-    static let messageTooLarge = ProblemType(
+    package static let messageTooLarge = ProblemType(
         "message-too-large",
         .contentTooLarge,
         "The message is too large",

@@ -2,7 +2,7 @@ import HTTPTypes
 
 /// Errors because of the state of this node.
 extension ProblemType {
-    static let overloaded = ProblemType(
+    package static let overloaded = ProblemType(
         "overloaded",
         .serviceUnavailable,
         "The node is overloaded",
@@ -70,7 +70,7 @@ extension ProblemType {
             + "disagree and which data directory to move aside."
     )
 
-    static let diskFull = ProblemType(
+    package static let diskFull = ProblemType(
         "disk-full",
         HTTPResponse.Status(code: 507, reasonPhrase: "Insufficient Storage"),
         "The disk is full",
@@ -79,7 +79,7 @@ extension ProblemType {
             + "/retention`), which works on a full disk. Writes resume automatically."
     )
 
-    static let timedOut = ProblemType(
+    package static let timedOut = ProblemType(
         "timed-out",
         .gatewayTimeout,
         "The request timed out",

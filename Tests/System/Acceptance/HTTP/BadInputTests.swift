@@ -3,7 +3,7 @@ import HTTPTypes
 import XCTest
 
 /// What is wrong is refused with the right problem, and nothing of it is stored.
-final class BadInputTests: AcceptanceTestCase {
+class BadInputTests: AcceptanceTestCase {
     private func assertRefused(
         _ json: String,
         _ status: Int,

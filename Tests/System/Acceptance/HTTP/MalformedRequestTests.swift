@@ -3,7 +3,7 @@ import ProcessTestSupport
 import XCTest
 
 /// Requests that are not quite HTTP: refused, nothing of them stored, and never taken for two requests.
-final class MalformedRequestTests: AcceptanceTestCase {
+class MalformedRequestTests: AcceptanceTestCase {
     private var message: String { #"{"sender":"\#(party)","recipient":"\#(party)","content":"smuggled"}"# }
 
     /// Sends a head with `message` behind it; the reply must have one of the statuses and end the connection.

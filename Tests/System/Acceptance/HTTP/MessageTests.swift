@@ -2,7 +2,7 @@ import Foundation
 import XCTest
 
 /// Sending a message and finding it again.
-final class MessageTests: AcceptanceTestCase {
+class MessageTests: AcceptanceTestCase {
     func testASentMessageComesBackWholeWithItsPlaceAndTime() async throws {
         let before = Date()
         let reply = try await node.post(["sender": party, "recipient": "bob", "content": "hello"])
@@ -21,22 +21,6 @@ final class MessageTests: AcceptanceTestCase {
         formatter.formatOptions = [.withInternetDateTime, .withFractionalSeconds]
         let time = try XCTUnwrap(formatter.date(from: timestamp))
         XCTAssertEqual(time.timeIntervalSince(before), 0, accuracy: 60)
-    }
-
-    func testAReplySaysOnHowManyDisksTheMessageIs() async throws {
-        let status = try await node.get("/status").object()
-        let voters = try XCTUnwrap(status["members"] as? [[String: Any]]).filter { $0["kind"] as? String == "voter" }
-            .count
-        let deadline = ContinuousClock.now + .seconds(30)
-        var copies = 0
-        // A pair whose backup was too slow for a moment works without it, and says so.
-        repeat {
-            let reply = try await node.post(["sender": party, "recipient": party, "content": "x"])
-            let durability = try XCTUnwrap(reply.header("Durability"))
-            let match = try XCTUnwrap(durability.wholeMatch(of: /fsync; copies=(\d+)/), durability)
-            copies = try XCTUnwrap(Int(match.1))
-        } while copies == 1 && voters == 2 && ContinuousClock.now < deadline
-        XCTAssertTrue((voters / 2 + 1...max(voters, 1)).contains(copies), "\(copies) copies on \(voters) voters")
     }
 
     func testItsLocationGivesTheSameMessageOnEveryNode() async throws {
@@ -82,16 +66,5 @@ final class MessageTests: AcceptanceTestCase {
 
     func testAMessageThatIsNotThereIs404() async throws {
         try assertProblem(try await node.get("/messages/999999999999"), 404)
-    }
-
-    func testABackupTakesMessagesToo() async throws {
-        let backup = try await backup()
-        let reply = try await backup.post(["sender": party, "recipient": party, "content": "by way of the backup"])
-        XCTAssertEqual(reply.status, 201, reply.text)
-        let primary = try XCTUnwrap(reply.header("Primary"))
-        XCTAssertTrue(primary.hasPrefix("http://"), primary)
-        XCTAssertNotEqual(primary, backup.url)
-        let stored = try await storedCount()
-        XCTAssertEqual(stored, 2, "as sender and as recipient")
     }
 }

@@ -2,33 +2,7 @@ import Foundation
 import XCTest
 
 /// What operators and their tools look at.
-final class OperationTests: AcceptanceTestCase {
-    func testEveryNodeReportsItsStatus() async throws {
-        var leaders: Set<String> = []
-        for node in nodes {
-            let reply = try await node.get("/status")
-            XCTAssertEqual(reply.status, 200)
-            let status = try reply.object()
-            let members: Set = [
-                "node", "cluster", "role", "state", "term", "leader", "lastIndex", "lastTerm", "commitIndex",
-                "appliedIndex", "firstId", "lastId", "messages", "idempotencyKeys", "degraded", "members", "clock",
-                "storage", "problems", "security", "consumers",
-            ]
-            XCTAssertEqual(Set(status.keys), members)
-            XCTAssertTrue(["primary", "backup", "witness"].contains(status["role"] as? String ?? ""))
-            leaders.insert(try XCTUnwrap((status["leader"] as? [String: Any])?["id"] as? String))
-        }
-        XCTAssertEqual(leaders.count, 1, "all nodes agree on the primary")
-    }
-
-    func testStatusCountsMessages() async throws {
-        let message = try await send("one more")
-        let status = try await node.get("/status").object()
-        let last = try XCTUnwrap(status["lastId"] as? Int)
-        XCTAssertGreaterThanOrEqual(last, try XCTUnwrap(message["id"] as? Int))
-        XCTAssertGreaterThan(try XCTUnwrap(status["messages"] as? Int), 0)
-    }
-
+class OperationTests: AcceptanceTestCase {
     func testProbesAnswerInPlainText() async throws {
         for path in ["/livez", "/readyz"] {
             let reply = try await node.get(path)

@@ -11,13 +11,20 @@ class AcceptanceTestCase: SystemTestCase {
     private static let client = HTTPClient(name: "acceptance")
     private static let shared = SharedNodes()
 
+    /// A subclass that sets this repeats its tests against two gateways on NATS.
+    class var usesGateways: Bool { false }
+
     private(set) var nodes: [API] = []
     /// Messages to and from this name belong to this test alone, on whatever server it runs.
     let party = "test-\(UUID().uuidString)"
 
     override func setUp() async throws {
         try await super.setUp()
-        nodes = try await Self.shared.urls().map { API(url: $0, client: Self.client) }
+        if Self.usesGateways {
+            try XCTSkipUnless(TestEnvironment.current.runsSystemTests, TestEnvironment.skipReason)
+            try XCTSkipUnless(GatewayCluster.isBuilt, GatewayCluster.skipReason)
+        }
+        nodes = try await Self.shared.urls(ofGateways: Self.usesGateways).map { API(url: $0, client: Self.client) }
     }
 
     override class func tearDown() {
@@ -51,8 +58,10 @@ class AcceptanceTestCase: SystemTestCase {
     /// How many messages are stored for this test.
     func storedCount() async throws -> Int {
         var count = 0
-        for field in ["recipient", "sender"] {
-            let page = try await node.get("/messages?\(field)=\(party)&limit=100").object()
+        // A gateway needs a recipient, so it gets those that the tests use.
+        let bySender = Self.usesGateways ? [party, "b"].map { "sender=\(party)&recipient=\($0)" } : ["sender=\(party)"]
+        for filter in ["recipient=\(party)"] + bySender {
+            let page = try await node.get("/messages?\(filter)&limit=100").object()
             count += (page["messages"] as? [Any])?.count ?? 0
         }
         return count
@@ -62,8 +71,13 @@ class AcceptanceTestCase: SystemTestCase {
 /// Starts the cluster when the first test asks, and keeps it for the others of its class.
 private actor SharedNodes {
     private var cluster: ThrowawayCluster?
+    private var gateways: GatewayCluster?
 
-    func urls() async throws -> [String] {
+    func urls(ofGateways: Bool) async throws -> [String] {
+        if ofGateways {
+            if gateways == nil { gateways = try await GatewayCluster() }
+            return gateways?.urls ?? []
+        }
         let given = TestEnvironment.current.clusterURLs
         if !given.isEmpty { return given }
         if let cluster { return cluster.urls }
@@ -74,6 +88,7 @@ private actor SharedNodes {
 
     func stop() async {
         await cluster?.stop()
-        cluster = nil
+        gateways?.stop()
+        (cluster, gateways) = (nil, nil)
     }
 }

@@ -1,7 +1,25 @@
 import Foundation
+import ProcessTestSupport
 import TandemClient
 import TandemTesting
 import XCTest
+
+/// What the examples talk to.
+private protocol Servers {
+    var directory: URL { get }
+    var urls: [String] { get }
+    var authoritiesFile: String? { get }
+    func killFirst() async throws
+}
+
+extension ThrowawayCluster: Servers {
+    fileprivate func killFirst() async throws { try await kill(nodes[0]) }
+}
+
+extension GatewayCluster: Servers {
+    fileprivate var authoritiesFile: String? { nil }
+    fileprivate func killFirst() { killFirstGateway() }
+}
 
 /// The programs in deploy/examples, through the loss of the node that they talk to.
 final class ExampleTests: ChaosTestCase {
@@ -11,39 +29,57 @@ final class ExampleTests: ChaosTestCase {
 
     private var token: String?
 
-    func testTheShellExample() async throws { try await check(["bash", "\(Self.folder)/messages.sh"]) }
+    private static let shell = ["bash", "\(folder)/messages.sh"]
+    private static let python = ["python3", "\(folder)/messages.py"]
+    private static let browser = "/usr/bin/chromium"
+    private static let pagePort = 18_000 + Int(getpid()) % 1000
+    private static let page = "http://127.0.0.1:\(pagePort)"
 
-    func testThePythonExample() async throws { try await check(["python3", "\(Self.folder)/messages.py"]) }
-
-    func testTheSwiftExample() async throws {
+    private static func swift() throws -> [String] {
         let folder = URL(fileURLWithPath: try TandemBinary.locate()).deletingLastPathComponent()
-        try await check([folder.appendingPathComponent("messages-example").path])
+        return [folder.appendingPathComponent("messages-example").path]
     }
 
-    /// The page, in a real browser: the messages come to its console.
+    func testTheShellExample() async throws { try await check(Self.shell) }
+
+    func testThePythonExample() async throws { try await check(Self.python) }
+
+    func testTheSwiftExample() async throws { try await check(Self.swift()) }
+
     func testTheWebPage() async throws {
-        let browser = "/usr/bin/chromium"
-        guard FileManager.default.isExecutableFile(atPath: browser) else { throw XCTSkip("there is no \(browser)") }
-        let port = 18_000 + Int(getpid()) % 1000
-        let page = "http://127.0.0.1:\(port)"
+        try XCTSkipUnless(FileManager.default.isExecutableFile(atPath: Self.browser), "there is no \(Self.browser)")
         // The browser does not trust the cluster's CA, so it connects as a proxy would.
-        let cluster = try await startSecuredCluster(flags: ["--cors-origin", page, "--proxy", "127.0.0.1"])
-        let serve = ["python3", "-m", "http.server", "-b", "127.0.0.1", "-d", Self.folder, "\(port)"]
+        let cluster = try await startSecuredCluster(flags: ["--cors-origin", Self.page, "--proxy", "127.0.0.1"])
+        let programs = try openPage(cluster)
+        defer { programs.forEach { $0.end() } }
+        try await sendThroughALoss([Self.shell], cluster)
+        try await assertPrints(programs[0])
+    }
+
+    func testAllExamplesWorkWithGateways() async throws {
+        try XCTSkipUnless(GatewayCluster.isBuilt, GatewayCluster.skipReason)
+        let cluster = try await GatewayCluster(flags: ["--cors-origin", Self.page])
+        defer { cluster.stop(printingLogs: testRun?.totalFailureCount != 0) }
+        let examples = [Self.shell, Self.python, try Self.swift()]
+        let followers = try examples.enumerated().map { number, program in
+            try start(program + ["follow", "bob", "\(cluster.directory.path)/place-\(number)"], cluster)
+        }
+        let page = FileManager.default.isExecutableFile(atPath: Self.browser) ? try openPage(cluster) : []
+        defer { (followers + page).forEach { $0.end() } }
+        try await sendThroughALoss(examples, cluster)
+        for follower in followers + page.prefix(1) { try await assertPrints(follower) }
+    }
+
+    /// Starts a browser, which prints the page's console, and the page's web server.
+    private func openPage(_ cluster: some Servers) throws -> [Running] {
+        let serve = ["python3", "-m", "http.server", "-b", "127.0.0.1", "-d", Self.folder, "\(Self.pagePort)"]
         let server = try start(serve, cluster)
-        defer { server.end() }
         let urls = cluster.urls.joined(separator: ",").replacing("https:", with: "http:")
-        let wish = "name=bob&nodes=\(urls)#token=\(try XCTUnwrap(token))"
+        let wish = "name=bob&nodes=\(urls)" + (token.map { "#token=\($0)" } ?? "")
         let profile = cluster.directory.appendingPathComponent("browser").path
-        let tab = try start(
-            [
-                browser, "--headless=new", "--no-sandbox", "--disable-gpu", "--enable-logging=stderr",
-                "--user-data-dir=\(profile)", "\(page)/messages.html?\(wish)",
-            ],
-            cluster
-        )
-        defer { tab.end() }
-        try await sendThroughALoss(["bash", "\(Self.folder)/messages.sh"], cluster)
-        try await assertPrints(tab)
+        let options = ["--headless=new", "--no-sandbox", "--disable-gpu", "--enable-logging=stderr"]
+        let browser = [Self.browser, "--user-data-dir=\(profile)"] + options + ["\(Self.page)/messages.html?\(wish)"]
+        return [try start(browser, cluster), server]
     }
 
     /// A witness has no messages: it passes on what the primary has, whoever that is.
@@ -51,11 +87,11 @@ final class ExampleTests: ChaosTestCase {
         let cluster = try await startCluster(nodes: 2, witness: true)
         let witness = try XCTUnwrap(cluster.nodes.last)
         let place = cluster.directory.appendingPathComponent("place").path
-        let program = ["bash", "\(Self.folder)/messages.sh"]
+        let program = Self.shell
         let url = "TANDEM_URL=\(cluster.url(of: witness))"
         let follower = try start(["env", url] + program + ["follow", "bob", place], cluster)
         defer { follower.end() }
-        try await sendThroughALoss(program, cluster)
+        try await sendThroughALoss([program], cluster)
         try await assertPrints(follower)
     }
 
@@ -65,7 +101,7 @@ final class ExampleTests: ChaosTestCase {
         for number in 1...20 { _ = try await client.send(from: "a", to: "b", content: "old \(number)") }
         _ = try await client.setRetention(MessageRetention(maxMessages: 5))
         try await cluster.waitUntil("a") { $0.messages == 5 }
-        let programs = [["bash", "\(Self.folder)/messages.sh"], ["python3", "\(Self.folder)/messages.py"]]
+        let programs = [Self.shell, Self.python]
         // A full disk or a kill can leave an empty file.
         for (program, kept) in programs.flatMap({ program in ["4", ""].map { (program, $0) } }) {
             let place = cluster.directory.appendingPathComponent("place-\(program[0])\(kept)")
@@ -133,7 +169,7 @@ final class ExampleTests: ChaosTestCase {
         let place = cluster.directory.appendingPathComponent("place").path
         let first = try start(program + ["follow", "bob", place], cluster)
         defer { first.end() }
-        try await sendThroughALoss(program, cluster)
+        try await sendThroughALoss([program], cluster)
         try await assertPrints(first)
         // Started again, it goes on where it was.
         first.end()
@@ -159,10 +195,10 @@ final class ExampleTests: ChaosTestCase {
     }
 
     /// The first node is the one that is asked first.
-    private func sendThroughALoss(_ program: [String], _ cluster: ThrowawayCluster) async throws {
+    private func sendThroughALoss(_ programs: [[String]], _ cluster: some Servers) async throws {
         for (number, content) in Self.wanted.enumerated() {
-            if number == Self.wanted.count / 2 { try await cluster.kill(cluster.nodes[0]) }
-            try Shell.run(environment(cluster) + program + ["send", "alice", "bob", content])
+            if number == Self.wanted.count / 2 { try await cluster.killFirst() }
+            try Shell.run(environment(cluster) + programs[number % programs.count] + ["send", "alice", "bob", content])
         }
     }
 
@@ -174,14 +210,14 @@ final class ExampleTests: ChaosTestCase {
         XCTAssertEqual(try running.contents(), Self.wanted, file: file, line: line)
     }
 
-    private func environment(_ cluster: ThrowawayCluster) -> [String] {
+    private func environment(_ cluster: some Servers) -> [String] {
         let variables: [String: String?] = [
             "URL": cluster.urls.joined(separator: ","), "TOKEN": token, "CA": cluster.authoritiesFile,
         ]
         return ["env"] + variables.compactMap { name, value in value.map { "TANDEM_\(name)=\($0)" } }
     }
 
-    private func start(_ arguments: [String], _ cluster: ThrowawayCluster) throws -> Running {
+    private func start(_ arguments: [String], _ cluster: some Servers) throws -> Running {
         let output = cluster.directory.appendingPathComponent("output-\(UUID().uuidString)")
         try Data().write(to: output)
         let process = Process()

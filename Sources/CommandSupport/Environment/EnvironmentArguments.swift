@@ -1,0 +1,73 @@
+/// Takes options from the environment: `--max-message` is also `TANDEM_MAX_MESSAGE`. The command line wins.
+///
+/// They are added as arguments, so that one parser reads and checks both.
+package struct EnvironmentArguments {
+    /// The complete command line, without the program's name.
+    package private(set) var arguments: [String]
+    /// The variables that were used.
+    package private(set) var variables: [String] = []
+
+    /// For each option, the others that override its environment variable if they are on the command line.
+    package static let alternatives = [
+        "token": ["token-file", "secret"], "token-file": ["token", "secret"], "ca": ["secret"],
+    ]
+
+    /// - Parameters:
+    ///   - arguments: the command line, without the program's name.
+    ///   - words: how many of its first words name the subcommand.
+    ///   - options: the options of that subcommand.
+    ///   - environment: returns the value of a variable, if there is one.
+    /// - Throws: `EnvironmentError` if a variable for a flag means neither yes nor no.
+    package init(
+        _ arguments: [String],
+        words: Int = 1,
+        options: [CommandOption],
+        environment: (String) throws -> String?
+    ) throws {
+        self.arguments = arguments
+        guard arguments.count >= words else { return }
+        let given = arguments.prefix { $0 != "--" }
+        var added: [String] = []
+        for option in options {
+            let variable = Self.variable(for: option.name)
+            let flags = ([option.name] + Self.alternatives[option.name, default: []]).map { "--\($0)" }
+            guard let value = try environment(variable), !value.isEmpty,
+                !given.contains(where: { word in flags.contains { word == $0 || word.hasPrefix($0 + "=") } })
+            else { continue }
+            switch option.kind {
+            case .flag:
+                switch value.lowercased() {
+                case "1", "true", "yes": added.append(option.flag)
+                case "0", "false", "no": continue
+                default: throw EnvironmentError(variable: variable, value: value)
+                }
+            case .option where option.isRepeating:
+                for part in value.split(separator: ",") { added.append("\(option.flag)=\(part)") }
+            case .option:
+                added.append("\(option.flag)=\(value)")
+            case .positional:
+                continue
+            }
+            variables.append(variable)
+        }
+        self.arguments = arguments.prefix(words) + added + arguments.dropFirst(words)
+    }
+
+    /// The command line as it is.
+    package init(unchanged arguments: [String]) {
+        self.arguments = arguments
+    }
+
+    /// The name of an option's variable: `max-message` becomes `TANDEM_MAX_MESSAGE`.
+    package static func variable(for option: String) -> String {
+        "TANDEM_" + option.uppercased().replacing("-", with: "_")
+    }
+}
+
+/// A variable whose value can't be understood.
+package struct EnvironmentError: Error, CustomStringConvertible {
+    package var variable: String
+    package var value: String
+
+    package var description: String { "\(variable) is \"\(value)\"; expected 1, true, yes, 0, false or no" }
+}

@@ -1,0 +1,26 @@
+import Glibc
+
+/// The process's arguments as bytes. Swift's own list has replacement characters for everything that is not UTF-8, and
+/// a message would be stored with them.
+package enum RawArguments {
+    /// The arguments, without the program's name.
+    package static func commandLine() throws -> [String] {
+        try (1..<max(1, Int(CommandLine.argc))).compactMap { place in
+            try CommandLine.unsafeArgv[place].map { try text(at: $0, of: "an argument") }
+        }
+    }
+
+    /// - Returns: nil if there is no such variable.
+    package static func variable(_ name: String) throws -> String? {
+        try getenv(name).map { try text(at: $0, of: name) }
+    }
+
+    private static func text(at word: UnsafePointer<CChar>, of place: String) throws -> String {
+        guard let text = String(validatingCString: word) else {
+            let shown = PlainText.line(String(cString: word))
+            let explanation = InvalidUTF8(encoding: InvalidUTF8.western).explanation
+            throw CommandFailure(status: .usage, message: "\(place), \"\(shown)\", is \(explanation)")
+        }
+        return text
+    }
+}

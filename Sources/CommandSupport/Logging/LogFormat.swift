@@ -1,0 +1,20 @@
+public import ArgumentParser
+public import Logging
+
+/// The format of log lines on standard error.
+package enum LogFormat: String, CaseIterable, ExpressibleByArgument, Sendable {
+    /// For people: time, level, what happened, and `key=value`.
+    case text
+    /// For machines: one JSON object a line.
+    case json
+
+    /// Sends every log line of the process to standard error in this format. Must be called once.
+    package func install(level: Logger.Level) {
+        let format = self
+        LoggingSystem.bootstrap { label in
+            StandardErrorLogHandler(label: label, format: format, logLevel: level)
+        }
+    }
+}
+
+extension Logger.Level: @retroactive ExpressibleByArgument {}

@@ -1,0 +1,91 @@
+package import ArgumentParser
+package import Gateway
+import HTTPServer
+
+/// How much a server accepts from its clients.
+package struct RequestLimitOptions: ParsableArguments {
+    package init() {}
+
+    /// Measured with three nodes on two cores under load: copying and storing such a message takes a second, and causes
+    /// no election.
+    package static let messageBytesMax = 16 << 20
+
+    @Option(
+        help: ArgumentHelp(
+            "Maximum content size in UTF-8 bytes, up to 16MiB. Larger messages get 413.",
+            valueName: "size",
+            default: "1MiB"
+        ),
+        transform: ByteCount.init(parsing:)
+    )
+    package var maxMessage = ByteCount.mebibytes(1)
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            Memory budget for request bodies, responses, streams and long polls. When it is exhausted, stalled \
+            clients are disconnected, and large requests wait or get 503. The default is at most a quarter of the \
+            cgroup's limit, and at least what --max-message needs.
+            """,
+            valueName: "size",
+            default: "512MiB"
+        ),
+        transform: ByteCount.init(parsing:)
+    )
+    package var maxMemory: ByteCount?
+
+    @Option(
+        help: ArgumentHelp("Maximum concurrent connections. Additional ones get 503.", valueName: "count")
+    )
+    package var connectionsMax = 12_000
+
+    @Option(
+        help: ArgumentHelp(
+            "Requests or messages per second for each subject of an application's tokens. 0 disables the limit.",
+            valueName: "count"
+        )
+    )
+    package var rate = SubjectLimits().rate
+
+    @Option(
+        help: ArgumentHelp(
+            "Maximum streams and long polls for each subject of an application's tokens. 0 disables the limit.",
+            valueName: "count"
+        )
+    )
+    package var streamsPerSubject = SubjectLimits().streams
+
+    /// The limit that counts. Earlier releases took any, so a greater one is no mistake.
+    package var contentBytesMax: Int { min(maxMessage.bytes, Self.messageBytesMax) }
+
+    private var memoryMin: ByteCount {
+        .mebibytes(GatewayConfiguration.memoryBytesMin(contentBytesMax: contentBytesMax) >> 20 + 1)
+    }
+
+    /// The rest of a cgroup's memory is for the log, the index, connections and the kernel's buffers.
+    package func memoryBudget(cgroupLimit: Int?) -> Int {
+        maxMemory?.bytes ?? max(min(512 << 20, (cgroupLimit ?? .max) / 4), memoryMin.bytes)
+    }
+
+    package func apply(to gateway: inout GatewayConfiguration) {
+        gateway.contentBytesMax = contentBytesMax
+        gateway.server.connectionsMax = connectionsMax
+        gateway.server.memory = MemoryBudget(limit: memoryBudget(cgroupLimit: ControlGroup.memoryLimit()))
+        (gateway.subjectLimits.rate, gateway.subjectLimits.streams) = (rate, streamsPerSubject)
+    }
+
+    package func validate() throws {
+        if let maxMemory, maxMemory.bytes < memoryMin.bytes {
+            throw ValidationError(
+                "--max-memory is too small for the largest request. Set it to at least \(memoryMin.text), or lower "
+                    + "--max-message."
+            )
+        }
+        if rate > 1_000_000_000 { throw ValidationError("--rate must be from 0 to 1000000000.") }
+        if streamsPerSubject < 0 { throw ValidationError("--streams-per-subject must not be negative.") }
+        if maxMessage.bytes < 1 { throw ValidationError("--max-message must be at least 1 byte.") }
+        if !(1...1_000_000).contains(connectionsMax) {
+            throw ValidationError("--connections-max must be between 1 and 1000000.")
+        }
+    }
+}

@@ -1,0 +1,41 @@
+package import ArgumentParser
+import Glibc
+import Security
+
+extension ParsableCommand {
+    /// Reports an error, or prints the help or the version, and exits with the matching status.
+    ///
+    /// - Parameters:
+    ///   - variables: the environment variables that were used.
+    ///   - warnings: further lines for a usage error.
+    package static func end(with error: any Error, variables: [String], warnings: () -> [String]) -> Never {
+        let error = (error as? SecurityError).map { CommandFailure(status: .refused, message: $0.description) } ?? error
+        let status = ExitStatus(of: error, parsedBy: self)
+        let text = (error as? CommandFailure).map { "\(_commandName): \($0.message)" } ?? fullMessage(for: error)
+        if status == .done {
+            do {
+                if !text.isEmpty { try StandardOutput.print(text) }
+                try StandardOutput.close()
+            } catch {
+                end(with: error, variables: [], warnings: warnings)
+            }
+        } else {
+            StandardError.write(text.withoutCredentials)
+            if status == .usage {
+                for warning in warnings() { StandardError.write("\(warning).") }
+                if !variables.isEmpty {
+                    StandardError.write("Read from the environment: \(variables.joined(separator: ", ")).")
+                }
+            }
+        }
+        Glibc.exit(status.rawValue)
+    }
+}
+
+extension String {
+    /// Hides JWTs, PEM blocks and the user part of URLs. Errors quote invalid arguments, which may be any of these.
+    package var withoutCredentials: String {
+        JWT.redacting(self).replacing(/-----BEGIN [\s\S]*-----END [\w ]+-----/, with: "[redacted]")
+            .replacing(/(nats|tls):\/\/\S*@/) { "\($0.1)://[redacted]@" }
+    }
+}

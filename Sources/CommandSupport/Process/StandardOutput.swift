@@ -1,0 +1,73 @@
+import Glibc
+
+/// A command's output. It is written at once, so that its reader can act on each line, and is never lost silently.
+package enum StandardOutput {
+    /// Why the output could not be written.
+    package struct Failure: Error {
+        /// Of errno.
+        package var code: Int32
+    }
+
+    /// Writes a line. If its reader has gone, as with `| head`, the process ends like any other tool.
+    ///
+    /// - Throws: `CommandFailure` if the line can't be written.
+    package static func print(_ text: String) throws {
+        do throws(Failure) {
+            try write(text + "\n")
+        } catch {
+            throw commandFailure(for: error)
+        }
+    }
+
+    /// Writes all of the text. Nothing is buffered.
+    package static func write(_ text: String) throws(Failure) { try write(Array(text.utf8)) }
+
+    /// Writes all bytes, to standard output or to a blocking descriptor.
+    package static func write(_ bytes: [UInt8], to descriptor: Int32 = STDOUT_FILENO) throws(Failure) {
+        var written = 0
+        while written < bytes.count {
+            // A pipe may take only a part. Copying the rest each time must stay cheap.
+            let part = Array(bytes[written..<min(written + 65_536, bytes.count)])
+            let count = Glibc.write(descriptor, part, part.count)
+            if count >= 0 {
+                written += count
+            } else if errno == EAGAIN {
+                // Another process that shares the terminal or the pipe made it non-blocking.
+                _ = happened(POLLOUT, within: -1)
+            } else if errno != EINTR {
+                throw Failure(code: errno)
+            }
+        }
+    }
+
+    /// Closes the output: some file systems report only now that there was no room.
+    package static func close() throws {
+        // Without standard output, there was nothing to lose.
+        guard Glibc.close(STDOUT_FILENO) != 0, errno != EBADF, errno != EINTR else { return }
+        throw commandFailure(for: Failure(code: errno))
+    }
+
+    /// Whether the reader has gone: the other end of the pipe or the terminal is closed.
+    package static var isAbandoned: Bool { happened(0, within: 0) & (POLLERR | POLLHUP) != 0 }
+
+    /// Ends the process like one that writes into a closed pipe.
+    package static func endAbandoned() -> Never {
+        signal(SIGPIPE, SIG_DFL)
+        raise(SIGPIPE)
+        // The signal does not end the first process of a container.
+        exit(128 + SIGPIPE)
+    }
+
+    private static func happened(_ events: Int32, within milliseconds: Int32) -> Int32 {
+        var descriptor = pollfd(fd: STDOUT_FILENO, events: Int16(events), revents: 0)
+        return poll(&descriptor, 1, milliseconds) > 0 ? Int32(descriptor.revents) : 0
+    }
+
+    private static func commandFailure(for failure: Failure) -> CommandFailure {
+        if failure.code == EPIPE { endAbandoned() }
+        return CommandFailure(
+            status: .refused,
+            message: "can't write to standard output: \(String(cString: strerror(failure.code)))"
+        )
+    }
+}

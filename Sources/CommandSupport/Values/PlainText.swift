@@ -1,0 +1,33 @@
+/// Text of unknown origin, made safe for a terminal.
+package enum PlainText {
+    /// One line without control characters. Those that would move the cursor, colour the screen or begin a new line are
+    /// written out.
+    package static func line(_ text: String) -> String {
+        var line = ""
+        for scalar in text.unicodeScalars {
+            switch scalar {
+            case "\n": line += "\\n"
+            case "\r": line += "\\r"
+            case "\t": line += "\\t"
+            case _ where needsEscaping(scalar):
+                line += "\\u{\(String(scalar.value, radix: 16))}"
+            default: line.unicodeScalars.append(scalar)
+            }
+        }
+        return line
+    }
+
+    /// The text for a shell, in quotes if it needs them.
+    package static func shellWord(_ text: String) -> String {
+        let isPlain = text.wholeMatch(of: /[A-Za-z0-9@%+=:,.\/_][A-Za-z0-9@%+=:,.\/_-]*/) != nil
+        return isPlain ? text : "'\(text.replacing("'", with: "'\\''"))'"
+    }
+
+    /// Control characters, Unicode line separators, and bidirectional controls, which can disguise a text.
+    package static func needsEscaping(_ scalar: Unicode.Scalar) -> Bool {
+        switch scalar.value {
+        case 0..<0x20, 0x7F...0x9F, 0x2028...0x202E, 0x2066...0x2069: true
+        default: false
+        }
+    }
+}

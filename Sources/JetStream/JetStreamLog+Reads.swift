@@ -1,0 +1,156 @@
+import Dispatch
+package import Gateway
+package import MessageQueries
+package import Messaging
+import Threads
+
+extension JetStreamLog {
+    package func beginRead(_ read: LogRead, completion: @escaping @Sendable (Result<LogView, ReadFailure>) -> Void) {
+        if let reason = unusability { return completion(.failure(.unavailable(reason))) }
+        switch read.target {
+        case .list(let selection):
+            let after: UInt64? = if case .after(let id) = selection.start { id } else { nil }
+            view(of: stream(for: selection.filter), reaching: after, until: read.begun + hold, completion)
+        case .stream(let filter, let after):
+            view(of: stream(for: filter), reaching: after, until: read.begun + hold, completion)
+        case .message(let id, _, let acceptsStale):
+            guard let stream = stream(holding: id) else {
+                return completion(
+                    .success(LogView(through: 0, consistency: .prefix, forgottenThrough: 0, firstID: nil))
+                )
+            }
+            let known = stream.knownInfo.map { LogView($0, of: stream.partition) }
+            if acceptsStale, let known, id <= known.through { return completion(.success(known)) }
+            view(of: stream, reaching: nil, until: read.begun, completion)
+        }
+    }
+
+    /// A new leader may not have applied all messages yet, so an id beyond the end gets some time to appear.
+    private func view(
+        of stream: StreamReader,
+        reaching id: UInt64?,
+        until deadline: MonotonicInstant,
+        _ completion: @escaping StreamReader.Completion<LogView>
+    ) {
+        stream.info { [self] result in
+            let result = result.map { LogView($0, of: stream.partition) }
+            guard let id, case .success(let found) = result, id > found.through, .now < deadline else {
+                return completion(result)
+            }
+            DispatchQueue.global().asyncAfter(deadline: .now() + NATSClient.retryPause) { [self] in
+                view(of: stream, reaching: id, until: deadline, completion)
+            }
+        }
+    }
+
+    package func message(id: UInt64, completion: @escaping @Sendable (Result<Message?, ReadFailure>) -> Void) {
+        guard let stream = stream(holding: id) else { return completion(.success(nil)) }
+        stream.message(stream.partition.sequence(through: id)) { result in
+            completion(
+                result.flatMap { stored in
+                    guard let message = stored?.message(in: stream.partition) else { return .success(nil) }
+                    guard message.hasExpired(at: .wallClock) else { return .success(message) }
+                    return .failure(.expired(sender: message.sender, recipient: message.recipient))
+                }
+            )
+        }
+    }
+
+    package func page(_ query: MessageQuery, completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void)
+    {
+        let mailbox = Mailbox(of: recipient(of: query.filter), partitions: streams.count)
+        let stream = streams[mailbox.partition.number]
+        scanner.scan(query, of: mailbox, from: stream) { scanned in
+            guard case .success(let (page, info)) = scanned, query.after < query.through else {
+                return completion(scanned.map(\.result))
+            }
+            // The state after the scan, because the stream's limits may have deleted messages meanwhile.
+            let finish: StreamReader.Completion<StreamInfo> = { info in
+                let deleted = info.map { mailbox.partition.id(of: $0.state.deletedThrough) }
+                completion(deleted.map { page.reporting(deletedThrough: $0, for: query) })
+            }
+            if let info { finish(.success(info)) } else { stream.info(completion: finish) }
+        }
+    }
+
+    /// NATS 2.9 can't get a message by time, so this is a binary search.
+    package func place(
+        before moment: Timestamp,
+        through index: UInt64,
+        completion: @escaping @Sendable (Result<UInt64, ReadFailure>) -> Void
+    ) {
+        guard let stream = stream(holding: index) else { return completion(.success(0)) }
+        let last = stream.partition.sequence(through: index)
+        search(stream, for: moment, in: min(stream.knownInfo?.state.deletedThrough ?? 0, last)...last, completion)
+    }
+
+    /// - Parameter range: contains the last sequence number before `moment`.
+    private func search(
+        _ stream: StreamReader,
+        for moment: Timestamp,
+        in range: ClosedRange<UInt64>,
+        _ completion: @escaping StreamReader.Completion<UInt64>
+    ) {
+        let (low, high) = (range.lowerBound, range.upperBound)
+        guard low < high else { return completion(.success(stream.partition.id(of: low))) }
+        let middle = low + (high - low + 1) / 2
+        stream.message(middle, orNextOf: stream.partition.subjects) { [self] result in
+            switch result {
+            case .failure(let failure): completion(.failure(failure))
+            case .success(let found?) where found.stamp.timestamp < moment:
+                search(stream, for: moment, in: min(max(found.sequence, middle), high)...high, completion)
+            case .success: search(stream, for: moment, in: low...middle - 1, completion)
+            }
+        }
+    }
+
+    package func subscribe(to filter: MessageFilter, _ receive: @escaping @Sendable (FeedEvent) -> Void)
+        -> MessageSubscription
+    {
+        feeds.subscribe(to: filter, of: recipient(of: filter), receive)
+    }
+
+    private func recipient(of filter: MessageFilter) -> String {
+        guard let recipient = filter.recipient else {
+            preconditionFailure("the gateway accepts no read without a recipient")
+        }
+        return recipient.text
+    }
+
+    private func stream(for filter: MessageFilter) -> StreamReader {
+        streams[Mailbox(of: recipient(of: filter), partitions: streams.count).partition.number]
+    }
+
+    /// Nil if no message can have this id.
+    private func stream(holding id: UInt64) -> StreamReader? {
+        let partition = Partition(holding: id)
+        return partition.number < streams.count && partition.sequence(through: id) > 0 ? streams[partition.number] : nil
+    }
+}
+
+extension LogView {
+    fileprivate init(_ info: StreamInfo, of partition: Partition) {
+        let state = info.state
+        self.init(
+            through: partition.id(of: state.lastSeq),
+            consistency: .prefix,
+            forgottenThrough: partition.id(of: state.deletedThrough),
+            firstID: state.messages > 0 ? partition.id(of: state.firstSeq) : nil
+        )
+    }
+}
+
+extension QueryResult {
+    /// If the query begins among deleted messages, the page says so and begins after them.
+    fileprivate func reporting(deletedThrough deleted: UInt64, for query: MessageQuery) -> QueryResult {
+        guard deleted > query.after else { return self }
+        let through = max(scannedThrough, min(deleted, query.through))
+        let kept = messages.filter { $0.id > deleted }
+        return QueryResult(
+            messages: kept,
+            more: through < query.through,
+            scannedThrough: through,
+            forgottenThrough: deleted
+        )
+    }
+}

@@ -1,0 +1,176 @@
+import Dispatch
+import MessageQueries
+import Messaging
+import Synchronization
+
+/// Delivers new messages to subscribers. It reads each followed mailbox once for all of its subscribers.
+///
+/// Gateways announce each message that they store. An announcement may be lost, and other NATS clients make none, so
+/// each feed also checks its mailbox periodically.
+final class MailboxFeeds: Sendable {
+    private final class Subscriber: Sendable {
+        let filter: MessageFilter
+        let receive: @Sendable (FeedEvent) -> Void
+        /// It has been told of everything up to this id.
+        let notified = Atomic<UInt64>(0)
+
+        init(filter: MessageFilter, receive: @escaping @Sendable (FeedEvent) -> Void) {
+            (self.filter, self.receive) = (filter, receive)
+        }
+    }
+
+    private struct Feed {
+        let recipient: String
+        let mailbox: Mailbox
+        var subscribers: [ObjectIdentifier: Subscriber] = [:]
+        /// The subscribers have been told of everything up to this id. Nil until the end of the stream is known.
+        var position: UInt64?
+        /// The greatest id that is known to be stored.
+        var end: UInt64 = 0
+        var isReading = false
+    }
+
+    static let checkInterval = DispatchTimeInterval.seconds(10)
+
+    private let client: NATSClient
+    private let streams: [StreamReader]
+    private let scanner: MailboxScanner
+    /// All changes and all events happen on it, which keeps them in order.
+    private let queue = DispatchQueue(label: "tandem.feeds")
+    /// By the subject of their announcements.
+    private let feeds = Mutex([String: Feed]())
+    private let isLeaving = Atomic(false)
+
+    init(client: NATSClient, streams: [StreamReader], scanner: MailboxScanner) {
+        (self.client, self.streams, self.scanner) = (client, streams, scanner)
+    }
+
+    func subscribe(
+        to filter: MessageFilter,
+        of recipient: String,
+        _ receive: @escaping @Sendable (FeedEvent) -> Void
+    ) -> MessageSubscription {
+        let subscriber = Subscriber(filter: filter, receive: receive)
+        let mailbox = Mailbox(of: recipient, partitions: streams.count)
+        queue.async { [self] in add(subscriber, to: Feed(recipient: recipient, mailbox: mailbox)) }
+        return MessageSubscription {
+            subscriber.notified.load(ordering: .acquiring)
+        } end: { [self] in
+            queue.async { [self] in feeds.withLock { $0[mailbox.announcements]?.subscribers[.init(subscriber)] = nil } }
+        }
+    }
+
+    func receive(announcement: NATSMessage) {
+        let key = announcement.subject
+        guard let sequence = UInt64(String(decoding: announcement.data, as: UTF8.self)), sequence < 1 << 54 else {
+            return
+        }
+        queue.async { [self] in advance(key, toSequence: sequence) }
+    }
+
+    /// After a reconnection, catches up on missed announcements. Without a connection, sends subscribers elsewhere.
+    func checkAll() { queue.async { [self] in for key in feeds.withLock({ Array($0.keys) }) { check(key) } } }
+
+    /// Tells all subscribers, present and future, to resume on another gateway.
+    func leave() {
+        isLeaving.store(true, ordering: .releasing)
+        queue.async { [self] in for key in feeds.withLock({ Array($0.keys) }) { tell(key, .cutOff) } }
+    }
+
+    private func add(_ subscriber: Subscriber, to new: Feed) {
+        guard !isLeaving.load(ordering: .acquiring) else { return subscriber.receive(.cutOff) }
+        let key = new.mailbox.announcements
+        let (isNew, position) = feeds.withLock { feeds in
+            defer { feeds[key, default: new].subscribers[ObjectIdentifier(subscriber)] = subscriber }
+            return (feeds[key] == nil, feeds[key]?.position)
+        }
+        if let position { return subscriber.receive(.stored(through: position)) }
+        // Subscribing first ensures that every message after the end that `check` finds is announced here.
+        client.subscribe(to: key)
+        check(key)
+        if isNew { scheduleCheck(key) }
+    }
+
+    /// A feed outlives its last subscriber until the next check, because a long poll is usually followed by another.
+    private func scheduleCheck(_ key: String) {
+        queue.asyncAfter(deadline: .now() + Self.checkInterval) { [self] in
+            guard feeds.withLock({ $0[key]?.subscribers.isEmpty == false }) else {
+                feeds.withLock { $0[key] = nil }
+                return client.unsubscribe(from: key)
+            }
+            check(key)
+            scheduleCheck(key)
+        }
+    }
+
+    private func check(_ key: String) {
+        guard let partition = feeds.withLock({ $0[key]?.mailbox.partition }) else { return }
+        streams[partition.number].info { [self] result in
+            queue.async { [self] in
+                guard let last = (try? result.get())?.state.lastSeq else { return tell(key, .cutOff) }
+                let end = partition.id(of: last)
+                let isFirst = feeds.withLock { feeds in
+                    guard feeds[key]?.position == nil else { return false }
+                    feeds[key]?.position = end
+                    return true
+                }
+                if isFirst { tell(key, .stored(through: end)) }
+                advance(key, toSequence: last)
+            }
+        }
+    }
+
+    private func advance(_ key: String, toSequence sequence: UInt64) {
+        let next = feeds.withLock { feeds -> (Mailbox, MessageQuery)? in
+            guard let index = feeds.index(forKey: key) else { return nil }
+            let end = max(feeds.values[index].end, feeds.values[index].mailbox.partition.id(of: sequence))
+            feeds.values[index].end = end
+            let feed = feeds.values[index]
+            guard let position = feed.position, position < end, !feed.isReading else { return nil }
+            feeds.values[index].isReading = true
+            let filter = MessageFilter(recipient: feed.recipient)
+            return (feed.mailbox, MessageQuery(filter, after: position, through: end, limit: 100, bytesMax: 256 << 10))
+        }
+        guard let (mailbox, query) = next else { return }
+        scanner.scan(query, of: mailbox, from: streams[mailbox.partition.number]) { [self] result in
+            queue.async { [self] in deliver(result.map(\.result), of: query, in: mailbox) }
+        }
+    }
+
+    private func deliver(_ result: Result<QueryResult, ReadFailure>, of query: MessageQuery, in mailbox: Mailbox) {
+        let (key, partition) = (mailbox.announcements, mailbox.partition)
+        // The feed may have been removed, and another one started, during the read.
+        guard feeds.withLock({ $0[key]?.isReading == true && $0[key]?.position == query.after }) else { return }
+        let deleted = streams[partition.number].knownInfo.map { partition.id(of: $0.state.deletedThrough) } ?? .max
+        // Otherwise each subscriber reads for itself, which reports the gap or the failure.
+        let page = deleted <= query.after ? try? result.get() : nil
+        let through = page?.scannedThrough ?? query.through
+        feeds.withLock { feeds in
+            feeds[key]?.position = through
+            feeds[key]?.isReading = false
+        }
+        if let page {
+            tell(key, .messages(NewMessages(page.messages, through: through)))
+        } else {
+            tell(key, .stored(through: through))
+        }
+        advance(key, toSequence: 0)
+    }
+
+    private func tell(_ key: String, _ event: FeedEvent) {
+        for subscriber in feeds.withLock({ $0[key].map { Array($0.subscribers.values) } }) ?? [] {
+            guard case .messages(let news) = event else {
+                subscriber.receive(event)
+                continue
+            }
+            let wanted = news.messages.filter(subscriber.filter.fits)
+            if wanted.isEmpty {
+                subscriber.receive(.passed(through: news.through))
+            } else {
+                let isAll = wanted.count == news.messages.count
+                subscriber.receive(isAll ? event : .messages(NewMessages(wanted, through: news.through)))
+            }
+            subscriber.notified.store(news.through, ordering: .releasing)
+        }
+    }
+}

@@ -1,0 +1,189 @@
+import Dispatch
+import Logging
+import Security
+import Synchronization
+import Threads
+
+/// Requests and subscriptions on one connection. No call blocks, and every request has a deadline.
+///
+/// The JetStream calls of libnats would hold a thread for each request, so this uses only core NATS.
+final class NATSClient: Sendable {
+    enum Failure: Error {
+        /// The request did not leave this process, or no server listens to its subject.
+        case notDelivered
+        case overloaded
+        /// The request may or may not have had its effect.
+        case noReply
+    }
+
+    /// Runs on the thread that delivers all replies, so it must not block.
+    typealias Completion = @Sendable (Result<NATSMessage, Failure>) -> Void
+
+    struct Observer: Sendable {
+        /// A message for a subject of `subscribe`.
+        var receive: @Sendable (NATSMessage) -> Void
+        var connectionChanged: @Sendable () -> Void
+        var fail: @Sendable (SetupError) -> Void
+    }
+
+    private struct Request {
+        let deadline: MonotonicInstant
+        let completion: Completion
+        var isSent = false
+    }
+
+    private struct State {
+        var connection: NATSConnection?
+        var isConnected = false
+        var payloadBytesMax = Int.max
+        var requests: [UInt64: Request] = [:]
+        var lastNumber: UInt64 = 0
+        var isSweepScheduled = false
+    }
+
+    static let retryPause = DispatchTimeInterval.milliseconds(100)
+    private static let requestsMax = 20_000
+
+    let settings: NATSSettings
+    private let logger: Logger
+    private let inbox = "_INBOX.\(Crypto.hex(Crypto.randomBytes(8)))."
+    /// Makes all calls to the library, in order.
+    private let sender = DispatchQueue(label: "tandem.nats-sender")
+    private let queuedCalls = Atomic(0)
+    private let state = Mutex(State())
+    /// Only `sender` uses it.
+    private let subscriptions = Mutex([String: NATSConnection.Subscription]())
+
+    init(settings: NATSSettings, logger: Logger) { (self.settings, self.logger) = (settings, logger) }
+
+    var isConnected: Bool { state.withLock { $0.isConnected } }
+    var disconnection: String { "The gateway is not connected to NATS. Retry, or use another gateway." }
+    var payloadBytesMax: Int { state.withLock { $0.payloadBytesMax } }
+
+    /// Connects in the background, and retries until a server responds.
+    func start(observer: Observer, after failure: String? = nil) {
+        DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(failure == nil ? 0 : 250)) { [self] in
+            do throws(NATSConnection.ConnectError) {
+                let connection = try NATSConnection(settings) { [self] in handle($0, observer) }
+                guard connection.subscribe(to: inbox + "*") != nil else {
+                    return observer.fail(SetupError("can't subscribe to \(inbox)*: check the NATS user's permissions"))
+                }
+                state.withLock { $0.connection = connection }
+                handle(.reconnected, observer)
+            } catch {
+                switch error {
+                case .rejected(let error): observer.fail(error)
+                case .unreachable(let reason):
+                    let details: Logger.Metadata = ["servers": "\(settings.servers)", "reason": "\(reason)"]
+                    if reason != failure { logger.warning("NATS is unreachable; retrying", metadata: details) }
+                    start(observer: observer, after: reason)
+                }
+            }
+        }
+    }
+
+    private func handle(_ event: NATSConnection.Event, _ observer: Observer) {
+        switch event {
+        case .message(let message):
+            let subject = message.subject.utf8
+            guard subject.starts(with: inbox.utf8) else { return observer.receive(message) }
+            guard let number = UInt64(Substring(subject.dropFirst(inbox.utf8.count))) else { return }
+            complete(number, message.hasNoResponders ? .failure(.notDelivered) : .success(message))
+        case .disconnected:
+            logger.warning("lost the connection to NATS")
+            state.withLock { $0.isConnected = false }
+            failRequests { _ in true }
+            observer.connectionChanged()
+        case .reconnected:
+            logger.notice("connected to NATS")
+            let limit = state.withLock { $0.connection }?.payloadBytesMax ?? .max
+            state.withLock { ($0.isConnected, $0.payloadBytesMax) = (true, limit) }
+            observer.connectionChanged()
+        case .closed(let reason):
+            observer.fail(SetupError("NATS closed the connection (\(reason)): check the credentials"))
+        case .error(let reason): logger.error("NATS reported an error", metadata: ["reason": "\(reason)"])
+        }
+    }
+
+    func request(
+        _ subject: String,
+        _ data: [UInt8] = [],
+        headers: [(String, String)] = [],
+        until deadline: MonotonicInstant,
+        completion: @escaping Completion
+    ) {
+        let added = state.withLock { state -> Result<UInt64, Failure> in
+            guard state.isConnected else { return .failure(.notDelivered) }
+            guard state.requests.count < Self.requestsMax else { return .failure(.overloaded) }
+            state.lastNumber += 1
+            state.requests[state.lastNumber] = Request(deadline: deadline, completion: completion)
+            if !state.isSweepScheduled { scheduleSweep(&state) }
+            return .success(state.lastNumber)
+        }
+        switch added {
+        case .failure(let failure): completion(.failure(failure))
+        case .success(let number): enqueue { [self] in send(number, data, to: subject, headers: headers, on: $0) }
+        }
+    }
+
+    /// Calls that are queued together share one write to the socket.
+    private func enqueue(_ call: @escaping @Sendable (NATSConnection?) -> Void) {
+        queuedCalls.add(1, ordering: .relaxed)
+        sender.async { [self] in
+            let connection = state.withLock { $0.connection }
+            call(connection)
+            if queuedCalls.subtract(1, ordering: .relaxed).newValue == 0, isConnected { connection?.flush() }
+        }
+    }
+
+    private func send(
+        _ number: UInt64,
+        _ data: [UInt8],
+        to subject: String,
+        headers: [(String, String)],
+        on connection: NATSConnection?
+    ) {
+        // A request that has failed as not delivered must never be sent.
+        guard state.withLock({ ($0.requests[number]?.isSent = true) != nil }) else { return }
+        if connection?.publish(data, to: subject, replyTo: inbox + String(number), headers: headers) != true {
+            complete(number, .failure(.notDelivered))
+        }
+    }
+
+    /// Sends a message that may be lost.
+    func publish(_ data: [UInt8], to subject: String) {
+        enqueue { _ = $0?.publish(data, to: subject, replyTo: nil, headers: []) }
+    }
+
+    /// NATS handles the subscription before any later request of this client.
+    func subscribe(to subject: String) {
+        enqueue { [self] connection in
+            subscriptions.withLock { $0[subject] = $0[subject] ?? connection?.subscribe(to: subject) }
+        }
+    }
+
+    func unsubscribe(from subject: String) {
+        enqueue { [self] _ in subscriptions.withLock { $0.removeValue(forKey: subject)?.cancel() } }
+    }
+
+    private func complete(_ number: UInt64, _ result: Result<NATSMessage, Failure>) {
+        state.withLock { $0.requests.removeValue(forKey: number) }?.completion(result)
+    }
+
+    private func failRequests(where isOver: (Request) -> Bool) {
+        let failed = state.withLock { state in
+            state.requests.filter { isOver($0.value) }.compactMap { state.requests.removeValue(forKey: $0.key) }
+        }
+        for request in failed { request.completion(.failure(request.isSent ? .noReply : .notDelivered)) }
+    }
+
+    private func scheduleSweep(_ state: inout State) {
+        state.isSweepScheduled = !state.requests.isEmpty
+        guard state.isSweepScheduled else { return }
+        DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(100)) { [self] in
+            let now = MonotonicInstant.now
+            failRequests { $0.deadline <= now }
+            self.state.withLock { scheduleSweep(&$0) }
+        }
+    }
+}

@@ -1,0 +1,25 @@
+/// How to reach and log in to NATS.
+package struct NATSSettings: Sendable {
+    /// `nats://` or `tls://`, optionally with `USER:PASSWORD@` or `TOKEN@`.
+    package var urls: [String]
+    /// A `.creds` file with a user's JWT and NKey seed.
+    package var credentialsFile: String?
+    package var authoritiesFile: String?
+    package var clientCertificate: (chain: String, key: String)?
+
+    package init(urls: [String]) { self.urls = urls }
+
+    var usesTLS: Bool { authoritiesFile != nil || clientCertificate != nil || urls.contains { $0.hasPrefix("tls://") } }
+
+    /// The servers without their credentials, for messages.
+    var servers: String {
+        urls.map { url in url.lastIndex(of: "@").map { url[$0...].dropFirst() } ?? url[...] }.joined(separator: ", ")
+    }
+}
+
+/// A mistake that only the operator can correct.
+package struct SetupError: Error, CustomStringConvertible {
+    package let description: String
+
+    init(_ description: String) { self.description = description }
+}

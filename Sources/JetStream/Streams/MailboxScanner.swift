@@ -1,0 +1,114 @@
+import Dispatch
+import Logging
+import MessageQueries
+import Messaging
+import Synchronization
+import Threads
+
+/// Reads pages of a recipient's messages, one message per round trip.
+final class MailboxScanner: Sendable {
+    /// After this time, a page ends early, and says that there is more.
+    private static let timeMax = Duration.seconds(1)
+    /// The same while all unfinished pages together have this many bytes.
+    private static let heldBytesMax = 64 << 20
+
+    private let logger: Logger
+    private let heldBytes = Atomic(0)
+
+    init(logger: Logger) { self.logger = logger }
+
+    /// Holds a page between round trips, so that adding a message does not copy the others.
+    private final class Scan: Sendable {
+        let mailbox: Mailbox
+        let stream: StreamReader
+        let page: Mutex<(builder: PageBuilder, bytes: Int)>
+        let end = MonotonicInstant.now + MailboxScanner.timeMax
+        let completion: StreamReader.Completion<Page>
+
+        init(
+            _ query: MessageQuery,
+            _ mailbox: Mailbox,
+            _ stream: StreamReader,
+            _ completion: @escaping StreamReader.Completion<Page>
+        ) {
+            (self.mailbox, self.stream, self.completion) = (mailbox, stream, completion)
+            page = Mutex((PageBuilder(query: query, now: .wallClock), 0))
+        }
+    }
+
+    /// The result does not report deleted messages. `info` is the stream's state afterwards, if the scan needed it.
+    typealias Page = (result: QueryResult, info: StreamInfo?)
+
+    func scan(
+        _ query: MessageQuery,
+        of mailbox: Mailbox,
+        from stream: StreamReader,
+        completion: @escaping StreamReader.Completion<Page>
+    ) {
+        step(Scan(query, mailbox, stream, completion))
+    }
+
+    private func finish(_ scan: Scan, _ outcome: Result<StreamInfo?, ReadFailure> = .success(nil)) {
+        let (builder, bytes) = scan.page.withLock { $0 }
+        heldBytes.subtract(bytes, ordering: .relaxed)
+        scan.completion(outcome.map { (builder.page, $0) })
+    }
+
+    private func step(_ scan: Scan) {
+        guard let ids = scan.page.withLock({ $0.builder.isDone ? nil : $0.builder.remaining }) else {
+            return finish(scan)
+        }
+        let partition = scan.mailbox.partition
+        let next = partition.sequence(through: ids.lowerBound - 1) + 1
+        guard partition.id(of: next) <= ids.upperBound else {
+            scan.page.withLock { $0.builder.skip(to: ids.upperBound) }
+            return finish(scan)
+        }
+        let before = scan.stream.knownInfo
+        scan.stream.message(next, orNextOf: scan.mailbox.subject) { [self] result in
+            switch result {
+            case .failure(let failure): finish(scan, .failure(failure))
+            case .success(nil): confirmEnd(of: scan, at: ids.upperBound, before: before)
+            case .success(let stored?):
+                add(stored, within: ids, to: scan)
+                proceed(scan)
+            }
+        }
+    }
+
+    private func proceed(_ scan: Scan) {
+        if .now < scan.end, heldBytes.load(ordering: .relaxed) < Self.heldBytesMax { step(scan) } else { finish(scan) }
+    }
+
+    /// A new leader denies messages that it has not applied yet. So "not found" counts only from a leader that was
+    /// known to have everything up to `id`.
+    private func confirmEnd(of scan: Scan, at id: UInt64, before: StreamInfo?) {
+        let last = scan.mailbox.partition.sequence(through: id)
+        scan.stream.info { [self] result in
+            guard case .success(let after) = result else { return finish(scan, result.map { $0 }) }
+            if let before, before.leader == after.leader, before.state.lastSeq >= last {
+                scan.page.withLock { $0.builder.skip(to: id) }
+                return finish(scan, .success(after))
+            }
+            let pause = after.state.lastSeq < last ? NATSClient.retryPause : .seconds(0)
+            DispatchQueue.global().asyncAfter(deadline: .now() + pause) { [self] in proceed(scan) }
+        }
+    }
+
+    private func add(_ stored: StoredMessage, within ids: ClosedRange<UInt64>, to scan: Scan) {
+        let partition = scan.mailbox.partition
+        let id = partition.id(of: stored.sequence)
+        guard ids.contains(id) else { return scan.page.withLock { $0.builder.skip(to: ids.upperBound) } }
+        let message = stored.message(in: partition)
+        if message == nil {
+            let place: Logger.Metadata = ["stream": "\(partition.stream)", "sequence": "\(stored.sequence)"]
+            logger.warning("skipped an invalid message that another NATS client published", metadata: place)
+        }
+        scan.page.withLock { page in
+            guard let message, page.builder.wants(message) else { return page.builder.skip(to: id) }
+            page.builder.take(message)
+            page.bytes += stored.data.count
+            heldBytes.add(stored.data.count, ordering: .relaxed)
+        }
+    }
+}

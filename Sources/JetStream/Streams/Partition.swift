@@ -1,0 +1,41 @@
+import Messaging
+import Security
+
+/// One of the streams that hold the messages.
+struct Partition: Hashable, Sendable {
+    /// A message's id is its sequence number in the stream times this, plus the partition's number.
+    static let countMax = 256
+
+    let number: Int
+
+    init(number: Int) { self.number = number }
+
+    init(holding id: UInt64) { number = Int(id % UInt64(Self.countMax)) }
+
+    var stream: String { "TANDEM_\(number)" }
+    var subjects: String { "tandem.\(number).*" }
+
+    /// 0 for the sequence number 0, which is before the first message.
+    func id(of sequence: UInt64) -> UInt64 { sequence == 0 ? 0 : sequence * UInt64(Self.countMax) + UInt64(number) }
+
+    /// The last sequence number whose id is at most `id`, which may be of any partition.
+    func sequence(through id: UInt64) -> UInt64 { id < number ? 0 : (id - UInt64(number)) / UInt64(Self.countMax) }
+}
+
+/// Where the messages of one recipient are.
+struct Mailbox: Hashable, Sendable {
+    let partition: Partition
+    /// The recipient in base64url, because a subject can't contain every character.
+    private let token: String
+
+    init(of recipient: String, partitions: Int) {
+        token = JWT.base64URL(Array(recipient.utf8))
+        // FNV-1a, like partition() in the subject mappings of NATS.
+        let hash = token.utf8.reduce(UInt32(2_166_136_261)) { ($0 ^ UInt32($1)) &* 16_777_619 }
+        partition = Partition(number: Int(hash % UInt32(partitions)))
+    }
+
+    var subject: String { "tandem.\(partition.number).\(token)" }
+    /// Where a gateway announces the sequence number of each message that it has stored.
+    var announcements: String { "tandem.stored.\(token)" }
+}

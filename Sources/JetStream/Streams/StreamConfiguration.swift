@@ -1,0 +1,51 @@
+import FoundationEssentials
+
+/// The settings of a stream that the gateway relies on. Operators may change all others, such as the limits.
+struct StreamConfiguration: Codable, Sendable {
+    var name: String
+    /// Records the number of partitions, because another number would look for recipients in the wrong streams.
+    var description: String?
+    var subjects: [String]?
+    var storage = "file"
+    var retention = "limits"
+    var numReplicas = 3
+    var allowDirect: Bool? = true
+    var noAck: Bool?
+    /// Nanoseconds.
+    var duplicateWindow: Int64?
+
+    init(_ partition: Partition, of count: Int) {
+        name = partition.stream
+        description = "Tandem partition \(partition.number) of \(count)"
+        subjects = [partition.subjects]
+    }
+
+    func encoded() throws -> [UInt8] {
+        let encoder = JSONEncoder()
+        encoder.keyEncodingStrategy = .convertToSnakeCase
+        return Array(try encoder.encode(self))
+    }
+
+    /// NATS ignores settings that it does not know, so new streams are checked too.
+    func check(against wanted: Self) throws(SetupError) {
+        if description != wanted.description {
+            guard let count = description?.wholeMatch(of: /Tandem partition \d+ of (\d+)/)?.1 else {
+                throw SetupError(
+                    "the stream \(name) was not created by a gateway: use another NATS account, or restore its "
+                        + "description, \"\(wanted.description ?? "")\""
+                )
+            }
+            throw SetupError(
+                "the stream \(name) is one of \(count) partitions, which can't change: use --partitions \(count)"
+            )
+        }
+        let rules: [(isMet: Bool, setting: String)] = [
+            (subjects == wanted.subjects, "the subject \(wanted.subjects?.first ?? "")"),
+            (storage == "file", "file storage"),
+            (retention == "limits", "the retention policy limits"), (numReplicas >= 3, "at least 3 replicas"),
+            (allowDirect == true, "allow_direct (NATS 2.9 or newer)"), (noAck != true, "acknowledgements"),
+        ]
+        guard let broken = rules.first(where: { !$0.isMet }) else { return }
+        throw SetupError("the stream \(name) must have \(broken.setting): change it with the tools of NATS")
+    }
+}

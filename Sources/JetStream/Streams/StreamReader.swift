@@ -1,0 +1,105 @@
+import Dispatch
+import FoundationEssentials
+import MessageQueries
+import Synchronization
+import Threads
+
+/// Reads one partition's stream. It creates no consumers, so readers cost the NATS cluster no replicated state.
+final class StreamReader: Sendable {
+    typealias Completion<Value> = @Sendable (Result<Value, ReadFailure>) -> Void
+
+    private struct State {
+        /// The latest reply.
+        var info: StreamInfo?
+        var isAvailable = false
+        /// The callers that need a request which starts after the current one; nil if none is in flight.
+        var waiting: [Completion<StreamInfo>]?
+    }
+
+    /// The wait for one reply. A lost request is repeated after it.
+    private static let replyTimeout = Duration.seconds(2)
+
+    let partition: Partition
+    private let client: NATSClient
+    private let hold: Duration
+    private let state = Mutex(State())
+
+    /// - Parameter hold: for how long a request is retried.
+    init(_ partition: Partition, client: NATSClient, hold: Duration) {
+        (self.partition, self.client, self.hold) = (partition, client, hold)
+    }
+
+    /// The latest known state, unless the leader has failed to respond since.
+    var knownInfo: StreamInfo? { state.withLock { $0.isAvailable ? $0.info : nil } }
+
+    var unavailability: String {
+        guard client.isConnected else { return client.disconnection }
+        return "The stream \(partition.stream) has no leader, or does not respond. Retry, or check /status."
+    }
+
+    /// Gets the stream's state from its leader. Concurrent callers share requests.
+    func info(completion: @escaping Completion<StreamInfo>) {
+        let isFirst = state.withLock { state in
+            state.waiting?.append(completion)
+            guard state.waiting == nil else { return false }
+            state.waiting = []
+            return true
+        }
+        if isFirst { requestInfo(for: [completion]) }
+    }
+
+    private func requestInfo(for callers: [Completion<StreamInfo>]) {
+        askLeader("INFO", [], until: .now + hold, parse: \.info) { [self] result in
+            let next = state.withLock { state in
+                let (info, next) = (try? result.get(), state.waiting ?? [])
+                (state.info, state.isAvailable) = (info ?? state.info, info != nil)
+                state.waiting = next.isEmpty || info == nil ? nil : []
+                return next
+            }
+            for caller in callers { caller(result) }
+            // Callers that arrived meanwhile share a failure, so that they don't wait twice as long.
+            guard case .success = result else { return next.forEach { $0(result) } }
+            if !next.isEmpty { requestInfo(for: next) }
+        }
+    }
+
+    /// Gets the message with this sequence number or, with a subject, the first such message from there on.
+    func message(_ sequence: UInt64, orNextOf subject: String? = nil, completion: @escaping Completion<StoredMessage?>)
+    {
+        let next = subject.map { #","next_by_subj":"\#($0)""# } ?? ""
+        let body = Array(#"{"seq":\#(sequence)\#(next)}"#.utf8)
+        let start = MonotonicInstant.now
+        // Any replica may serve a message, but only the leader can tell that there is none.
+        client.request("$JS.API.DIRECT.GET.\(partition.stream)", body, until: start + Self.replyTimeout / 4) { [self] in
+            if let found = (try? $0.get()).flatMap(StoredMessage.init(direct:)) { return completion(.success(found)) }
+            askLeader("MSG.GET", body, until: start + hold, parse: Self.message(in:), completion: completion)
+        }
+    }
+
+    /// The outer nil means that the reply is of no use.
+    private static func message(in reply: APIReply) -> StoredMessage?? {
+        if reply.error?.errCode == APIReply.Failure.messageNotFound { return .some(nil) }
+        guard let found = reply.message,
+            let message = StoredMessage(sequence: found.seq, time: found.time, data: Array(found.data ?? Data()))
+        else { return nil }
+        return message
+    }
+
+    private func askLeader<Value: Sendable>(
+        _ operation: String,
+        _ body: [UInt8],
+        until deadline: MonotonicInstant,
+        parse: @escaping @Sendable (APIReply) -> Value?,
+        completion: @escaping Completion<Value>
+    ) {
+        client.request("$JS.API.STREAM.\(operation).\(partition.stream)", body, until: .now + Self.replyTimeout) {
+            [self] in
+            if case .failure(.overloaded) = $0 { return completion(.failure(.overloaded)) }
+            if let value = (try? $0.get()).flatMap(APIReply.init).flatMap(parse) { return completion(.success(value)) }
+            guard .now < deadline else { return completion(.failure(.unavailable(unavailability))) }
+            DispatchQueue.global().asyncAfter(deadline: .now() + NATSClient.retryPause) { [self] in
+                askLeader(operation, body, until: deadline, parse: parse, completion: completion)
+            }
+        }
+    }
+}

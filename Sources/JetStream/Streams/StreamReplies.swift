@@ -1,0 +1,123 @@
+import Coding
+import FoundationEssentials
+import Messaging
+
+/// A reply of the JetStream API, with the fields that the gateway uses.
+struct APIReply: Decodable {
+    struct Failure: Decodable {
+        static let streamNotFound = 10059
+        static let messageNotFound = 10037
+
+        let errCode: Int?
+        let description: String?
+    }
+
+    struct Message: Decodable {
+        let seq: UInt64
+        let time: String
+        let data: Data?
+    }
+
+    let error: Failure?
+    let message: Message?
+    let config: StreamConfiguration?
+    let state: StreamInfo.State?
+    let cluster: StreamInfo.Cluster?
+
+    init?(_ reply: NATSMessage) {
+        let decoder = JSONDecoder()
+        decoder.keyDecodingStrategy = .convertFromSnakeCase
+        guard let decoded = try? decoder.decode(Self.self, from: Data(reply.data)) else { return nil }
+        self = decoded
+    }
+
+    /// Nil during an election, when every replica responds with its own state.
+    var info: StreamInfo? {
+        guard let config, let state, let leader = cluster?.leader else { return nil }
+        return StreamInfo(config: config, state: state, leader: leader, followers: cluster?.replicas ?? [])
+    }
+}
+
+struct StreamInfo: Sendable {
+    struct State: Decodable, Sendable {
+        let messages: UInt64
+        let bytes: UInt64
+        let firstSeq: UInt64
+        let lastSeq: UInt64
+
+        /// Messages up to this sequence number were deleted.
+        var deletedThrough: UInt64 { max(firstSeq, 1) - 1 }
+    }
+
+    struct Cluster: Decodable, Sendable {
+        struct Replica: Decodable, Sendable {
+            let name: String
+            let current: Bool
+        }
+
+        let leader: String?
+        let replicas: [Replica]?
+    }
+
+    let config: StreamConfiguration
+    let state: State
+    let leader: String
+    let followers: [Cluster.Replica]
+}
+
+/// The reply to a published message. It is the most frequent one, so it avoids Foundation's decoder.
+enum PublishReply {
+    case stored(sequence: UInt64, isDuplicate: Bool)
+    /// Nil if the reply is not understood.
+    case failed(APIReply.Failure?)
+
+    init(_ reply: NATSMessage) {
+        guard case .object(let members)? = try? JSONScanner.document(reply.data, membersMax: 8),
+            !members.contains(where: { $0.name == "error" }),
+            let sequence = members.first(where: { $0.name == "seq" })?.value.wholeNumber, sequence > 0
+        else {
+            self = .failed(APIReply(reply)?.error)
+            return
+        }
+        self = .stored(
+            sequence: sequence,
+            isDuplicate: members.contains(.init(name: "duplicate", value: .boolean(true)))
+        )
+    }
+}
+
+/// A message as a stream holds it.
+struct StoredMessage: Sendable {
+    let sequence: UInt64
+    let stamp: HybridTimestamp
+    let data: [UInt8]
+
+    /// - Parameter time: RFC 3339 with up to nine decimal places. Those after the third fill the clock's counter.
+    init?(sequence: UInt64, time: String, data: [UInt8]) {
+        guard let timestamp = Timestamp(lenient: time) else { return nil }
+        let digits = time.utf8.drop { $0 != UInt8(ascii: ".") }.dropFirst().prefix { (0x30...0x39).contains($0) }
+        let nanoseconds = (Array(digits) + repeatElement(0x30, count: 9))[3..<9].reduce(0) {
+            10 * $0 + UInt64($1 - 0x30)
+        }
+        let millisecond = HybridTimestamp(millisecondsSinceEpoch: timestamp.millisecondsSinceEpoch)
+        stamp = HybridTimestamp(rawValue: millisecond.rawValue + (nanoseconds << 16) / 1_000_000)
+        (self.sequence, self.data) = (sequence, data)
+    }
+
+    /// Reads the reply to a direct get; nil if it has no message.
+    init?(direct reply: NATSMessage) {
+        guard let sequence = reply.header("Nats-Sequence").flatMap({ UInt64($0) }),
+            let time = reply.header("Nats-Time-Stamp")
+        else { return nil }
+        self.init(sequence: sequence, time: time, data: reply.data)
+    }
+
+    /// Nil if another NATS client has published something that is not a valid message.
+    func message(in partition: Partition) -> Message? {
+        var (fields, json) = (MessageFields(), JSONScanner(data))
+        guard (try? fields.read(from: &json)) != nil, (try? json.end()) != nil, let draft = try? fields.draft(),
+            draft.violation(contentBytesMax: .max) == nil
+        else { return nil }
+        return Message(draft, id: partition.id(of: sequence), hlc: stamp)
+    }
+}

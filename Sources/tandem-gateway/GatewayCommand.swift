@@ -1,0 +1,133 @@
+import ArgumentParser
+import CommandSupport
+import Gateway
+import HTTPServer
+import JetStream
+import Logging
+import Security
+import TandemAPI
+
+/// `tandem-gateway`: serves the HTTP API from NATS JetStream until it is told to stop.
+@main
+struct GatewayCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "tandem-gateway",
+        abstract: "Serve Tandem's HTTP API from partitioned NATS JetStream streams.",
+        discussion: """
+            A gateway keeps no data, so run as many as you need, with the same --partitions:
+              tandem-gateway --nats nats://127.0.0.1:4222 --partitions 16
+
+            Every option has an environment variable, such as TANDEM_NATS for --nats. The command line takes \
+            precedence. In a variable, separate repeated values with commas.
+
+            While NATS is unreachable, requests get 503. On SIGTERM or SIGINT (Ctrl-C), the gateway finishes in-flight \
+            requests and exits with status 0. Exit status 1: NATS rejected the credentials, the streams have other \
+            settings, or the port is in use. Exit status 2: usage error.
+            """,
+        version: TandemVersion.text
+    )
+
+    @Option(
+        help: ArgumentHelp(
+            "Listen address. A non-loopback address requires --secret or --insecure.",
+            valueName: "host:port",
+            default: SocketAddress.usual.text
+        ),
+        transform: SocketAddress.init(parsing:)
+    )
+    var listen = SocketAddress.usual
+
+    @Option(
+        help: ArgumentHelp(
+            "How long a request waits for NATS or for a stream's leader before it fails with 503.",
+            valueName: "duration",
+            default: "2s"
+        ),
+        transform: Duration.init(parsing:)
+    )
+    var hold = Duration.seconds(2)
+
+    @OptionGroup var web: WebOptions
+    @OptionGroup(title: "NATS") var nats: NATSOptions
+    @OptionGroup(title: "Security") var security: SecurityOptions
+    @OptionGroup(title: "Limits") var limits: RequestLimitOptions
+    @OptionGroup(title: "Log") var log: LogOptions
+
+    /// Adds options from the environment, and uses the exit statuses of `tandem`.
+    static func main() async {
+        ProcessStart.occupyStandardDescriptors()
+        var variables: [String] = []
+        do {
+            let completed = try EnvironmentArguments(
+                RawArguments.commandLine(),
+                words: 0,
+                options: CommandDescription(of: Self.self).options,
+                environment: RawArguments.variable
+            )
+            variables = completed.variables
+            var command = try parseAsRoot(completed.arguments)
+            if let gateway = command as? Self { try await gateway.run() } else { try command.run() }
+        } catch let error as EnvironmentError {
+            end(with: ValidationError(error.description), variables: variables) { [] }
+        } catch {
+            end(with: error, variables: variables) { [] }
+        }
+    }
+
+    func validate() throws {
+        try security.validate(listen: listen)
+        if hold > .seconds(60) { throw ValidationError("--hold must be at most 60s.") }
+    }
+
+    func run() async throws {
+        log.install()
+        ProcessSettings.prepare()
+        let logger = Logger(label: "tandem")
+        let configuration = try gatewayConfiguration()
+        let (ends, end) = AsyncStream.makeStream(of: Result<String, SetupError>.self)
+        let signals = StopSignals { end.yield(.success($0.name)) }
+        defer { withExtendedLifetime(signals) {} }
+
+        let engine = JetStreamLog(
+            settings: nats.settings,
+            partitions: nats.partitions,
+            hold: hold,
+            // The engine's own response to a timeout says more than the gateway's.
+            requestTimeout: configuration.requestTimeout - .milliseconds(250),
+            logger: Logger(label: "nats")
+        )
+        let gateway = StatelessGateway(configuration: configuration, engine: engine, logger: Logger(label: "http"))
+        do { try gateway.start() } catch let error as HTTPServerError { throw CommandFailure(error) }
+        engine.start { [partitions = nats.partitions] error in
+            guard let error else { return logger.notice("ready", metadata: ["partitions": "\(partitions)"]) }
+            end.yield(.failure(error))
+        }
+        for await reason in ends {
+            if case .success(let signal) = reason { logger.notice("stopping", metadata: ["because": "\(signal)"]) }
+            engine.leave()
+            gateway.stop(grace: configuration.requestTimeout)
+            if case .failure(let error) = reason { throw CommandFailure(status: .refused, message: error.description) }
+            return logger.notice("stopped")
+        }
+    }
+
+    private func gatewayConfiguration() throws -> GatewayConfiguration {
+        var configuration = GatewayConfiguration(
+            server: HTTPServerConfiguration(host: listen.host, port: listen.port),
+            advertisedURL: listen.url,
+            hosts: web.host,
+            corsOrigins: web.corsOrigin,
+            version: TandemVersion.text,
+            hold: hold,
+            requestTimeout: hold + .seconds(3)
+        )
+        limits.apply(to: &configuration)
+        security.applyLimits(to: &configuration.server)
+        try security.loadCredentials(
+            into: &configuration.server,
+            names: listen.isWildcard ? [] : [listen.host],
+            hosts: web.host
+        )
+        return configuration
+    }
+}

@@ -1,0 +1,73 @@
+import ArgumentParser
+import JetStream
+
+/// Where the messages are stored.
+struct NATSOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            """
+            A NATS server, as nats://HOST:PORT or tls://HOST:PORT; repeatable. The URL may contain USER:PASSWORD@ or \
+            TOKEN@. Other users can see a command line, so pass such a URL in TANDEM_NATS.
+            """,
+            valueName: "url"
+        )
+    )
+    var nats: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            The number of streams, from 1 to \(JetStreamLog.partitionsMax). It must be the same on all gateways, and \
+            can't be changed later.
+            """,
+            valueName: "count"
+        )
+    )
+    var partitions: Int
+
+    @Option(help: ArgumentHelp("A NATS credentials file, with a user's JWT and NKey seed.", valueName: "file"))
+    var natsCreds: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "The PEM certificates of the authorities that signed the NATS servers'. Enables TLS.",
+            valueName: "file"
+        )
+    )
+    var natsCa: String?
+
+    @Option(help: ArgumentHelp("A PEM client certificate for NATS. Enables TLS.", valueName: "file"))
+    var natsCert: String?
+
+    @Option(help: ArgumentHelp("The PEM private key for --nats-cert.", valueName: "file"))
+    var natsKey: String?
+
+    var settings: NATSSettings {
+        var settings = NATSSettings(urls: nats)
+        (settings.credentialsFile, settings.authoritiesFile) = (natsCreds, natsCa)
+        if let natsCert, let natsKey { settings.clientCertificate = (natsCert, natsKey) }
+        return settings
+    }
+
+    mutating func validate() throws {
+        // The tools of NATS take a list in one argument, and addresses without a scheme.
+        let words = nats.joined(separator: ",").split { $0 == "," || $0.isWhitespace }
+        nats = words.map { $0.firstRange(of: "://") == nil ? "nats://\($0)" : String($0) }
+        if nats.isEmpty { throw ValidationError("Specify a NATS server, such as --nats nats://127.0.0.1:4222.") }
+        // The message does not quote the URL, which may contain a password.
+        guard
+            nats.allSatisfy({
+                $0.wholeMatch(of: /(nats|tls):\/\/(.+@)?([\w.-]+|\[[0-9a-fA-F:.]+\])(:\d{1,5})?\/?/) != nil
+            })
+        else {
+            throw ValidationError("Each --nats must be nats://HOST:PORT or tls://HOST:PORT.")
+        }
+        nats = nats.map { $0.hasSuffix("/") ? String($0.dropLast()) : $0 }
+        guard (1...JetStreamLog.partitionsMax).contains(partitions) else {
+            throw ValidationError("--partitions must be from 1 to \(JetStreamLog.partitionsMax).")
+        }
+        if (natsCert == nil) != (natsKey == nil) {
+            throw ValidationError("--nats-cert and --nats-key require each other.")
+        }
+    }
+}

@@ -1,0 +1,2 @@
+// Nearly every command uses it.
+@_exported public import CommandSupport

@@ -1,0 +1,147 @@
+import Foundation
+import HTTPTypes
+import OpenAPITestSupport
+import ProcessTestSupport
+import TandemClient
+import XCTest
+
+/// What `docs/scaling.md` promises of gateways, beyond the shared acceptance tests.
+final class GatewayContractTests: CommandTestCase {
+    override class var usesGateways: Bool { true }
+
+    private func message(_ content: String, extra: String = "") -> String {
+        #"{"sender":"a","recipient":"\#(party)","content":\#(content)\#(extra)}"#
+    }
+
+    private func list(_ query: String = "") async throws -> [String] {
+        try await nodes[1].expect(200, "GET /messages?recipient=\(party)\(query)").messages.items.map {
+            "\($0.content)"
+        }
+    }
+
+    func testResponsesStateTheWeakerGuarantees() async throws {
+        let sent = try await node.post(json: message("1"))
+        XCTAssertEqual(sent.header("Durability"), "replicated")
+        for target in [try XCTUnwrap(sent.header("Location")), "/messages?recipient=\(party)&consistency=stale"] {
+            let read = try await nodes[1].get(target)
+            XCTAssertEqual([String(read.status), read.header("Consistency")], ["200", "prefix"])
+        }
+    }
+
+    func testAKeyStoresOneMessageAcrossGateways() async throws {
+        let key = ["Idempotency-Key": party]
+        let first = try await node.expect(201, "POST /messages", message("1"), headers: key)
+        let again = try await nodes[1].expect(201, "POST /messages", message("1"), headers: key)
+        XCTAssertEqual(["\(again.id)", "\(again.hlc)"], ["\(first.id)", "\(first.hlc)"])
+        for prefer in [[:], ["Prefer": "return=minimal"]] {
+            let other = try await node.expect(422, "POST /messages", message("2"), headers: key.merging(prefer) { $1 })
+            XCTAssertTrue("\(other.type)".contains("key"), "\(other)")
+        }
+        let stored = try await list()
+        XCTAssertEqual(stored, ["1"])
+    }
+
+    func testEachOperationIsServedOrRejectedByName() async throws {
+        var served: [String] = []
+        for operation in try OpenAPI().operations() {
+            let path = operation.path.replacing(/\{\w+\}/, with: "1")
+            let reply = try await node.send(XCTUnwrap(.init(operation.method)), path + "?recipient=b", body: [])
+            if reply.status != 422 || !reply.text.contains("not-on-this-engine") { served.append(operation.name) }
+        }
+        let reads = "/ /livez /messages /messages/{id} /metrics /openapi.yaml /problems/{name} /readyz /status /version"
+        XCTAssertEqual(served, reads.split(separator: " ").map { "GET \($0)" } + ["OPTIONS /readyz", "POST /messages"])
+    }
+
+    func testUnsupportedOptionsAreRejectedByName() async throws {
+        let read = "GET /messages?recipient=\(party)&"
+        for (request, body, name) in [
+            ("POST /messages", "[\(message("1")),\(message("2"))]", "batch"),
+            ("POST /messages", message("1", extra: #","deliver":"1h""#), "deliver"),
+            (read + "order=desc", "", "order=desc"), (read + "min_id=1", "", "min_id"),
+            (read + "consistency=linearizable", "", "linearizable"), ("GET /messages?sender=a", "", "recipient=NAME"),
+            ("GET /messages?follow=true", "", "recipient=NAME"),
+        ] {
+            let problem = try await node.expect(422, request, body)
+            XCTAssertEqual("\(problem.type)", "/problems/not-on-this-engine")
+            XCTAssertTrue("\(problem.detail)".contains(name), "\(problem)")
+        }
+        let stored = try await list()
+        XCTAssertEqual(stored, [])
+    }
+
+    func testALongPollEndsWithAMessageFromAnotherGateway() async throws {
+        let target = "/messages?recipient=\(party)&wait=25s"
+        let waiting = Task { [other = nodes[1]] in try await other.get(target).text }
+        try await waitForSubscriber()
+        _ = try await send("awaited")
+        let text = try await waiting.value
+        XCTAssertTrue(text.contains("awaited"), text)
+    }
+
+    private func waitForSubscriber() async throws {
+        let deadline = ContinuousClock.now + .seconds(20)
+        while try await !nodes[1].get("/metrics").text.contains(/(?m)^tandem_http_parked_requests\S* [1-9]/) {
+            guard ContinuousClock.now < deadline else { return XCTFail("the long poll did not arrive") }
+        }
+    }
+
+    func testAStreamResumesOnAnotherGatewayWithoutGapOrRepetition() async throws {
+        let (writer, reader) = (TandemClient(urls: [node.url]), TandemClient(urls: [nodes[1].url]))
+        defer { [writer, reader].forEach { $0.close() } }
+        let sending = Task { [party] in
+            try await (1...300).asyncMap { try await writer.send(from: "a", to: party, content: "\($0)") }
+        }
+        var received: [Message] = []
+        for client in [reader, writer, reader] {
+            for try await message in client.follow(recipient: party, after: received.last?.id ?? 0).prefix(100) {
+                received.append(message)
+            }
+        }
+        let sent = try await sending.value
+        XCTAssertEqual(received, sent)
+    }
+
+    func testSinceSelectsByTime() async throws {
+        var times: [String] = []
+        for number in 1...9 { times.append(try await send("\(number)")["timestamp"] as? String ?? "") }
+        for time in times + ["2001-01-01T00:00:00Z", "2099-01-01T00:00:00Z"] {
+            let found = try await list("&since=\(time)")
+            XCTAssertEqual(found, times.indices.filter { times[$0] >= time }.map { "\($0 + 1)" }, time)
+        }
+    }
+
+    func testAnExpiredMessageIsHidden() async throws {
+        let sent = try await node.expect(201, "POST /messages", message("1", extra: #","expires":"1s""#))
+        try await node.expect(201, "POST /messages", message("2"))
+        let deadline = ContinuousClock.now + .seconds(20)
+        while try await list() != ["2"] {
+            guard ContinuousClock.now < deadline else { return XCTFail("the message did not expire") }
+            try await Task.sleep(for: .milliseconds(100))
+        }
+        try await node.expect(410, "GET /messages/\(sent.id)")
+    }
+
+    func testJSONAndLargeContentsSurvive() async throws {
+        let large = [UInt8](repeating: UInt8(ascii: "\""), count: 1 << 20)
+        for (type, body) in [
+            ("application/json", Array(#"{"a":[1.50,null]}"#.utf8)),
+            ("text/plain", large),
+        ] {
+            let target = "/messages?sender=a&recipient=\(party)"
+            let sent = try await node.send(.post, target, headers: ["Content-Type": type], body: body)
+            XCTAssertEqual(sent.status, 201, sent.text)
+            let read = try await nodes[1].get(XCTUnwrap(sent.header("Location")))
+            XCTAssertTrue(read.body == sent.body, type)
+        }
+    }
+
+    func testTheCommandSendsAndReceives() throws {
+        XCTAssertEqual(try tandem("send", "--from", "a", "--to", party, "hello").errors, "")
+        XCTAssertEqual(try contents(tandem("receive", "--to", party, "--json", "--since", "1h").output), ["hello"])
+        for arguments in ["status", "receive --to b --last 1", "consumer list"] {
+            let result = try shell(#""$TANDEM" \#(arguments)"#)
+            XCTAssertNotEqual(result.status, 0)
+            XCTAssertTrue((result.output + result.errors).contains("NATS JetStream"), result.output + result.errors)
+        }
+    }
+}

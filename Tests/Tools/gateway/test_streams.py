@@ -1,0 +1,91 @@
+"""The streams, as operators and other NATS clients see and change them."""
+
+import base64
+import collections
+import json
+
+from harness import TANDEM, recipe, wait_until
+from jetstream import Nats
+
+
+def send(gateway, recipient, content):
+    return gateway.request("POST", "/messages", json={"sender": "alice", "recipient": recipient, "content": content})
+
+
+def test_no_server_of_five_holds_all_messages(sandbox, report):
+    servers = Nats(sandbox, size=5)
+    gateway = servers.ready_gateway(*servers.flags(partitions=32))
+    recipients = [f"user-{number}" for number in range(200)]
+    for recipient in recipients:
+        assert send(gateway, recipient, f"<{recipient}>").status_code == 201
+    assert [gateway.contents(recipient) for recipient in recipients] == [[f"<{name}>"] for name in recipients]
+
+    def on_disk():
+        files = {name: (sandbox.directory / name).glob("**/TANDEM_*/msgs/*.blk") for name in servers.addresses}
+        data = {name: b"".join(path.read_bytes() for path in paths) for name, paths in files.items()}
+        held = collections.Counter(name for name in data for each in recipients if f"<{each}>".encode() in data[name])
+        return held if held.total() == 3 * len(recipients) else None
+
+    held = wait_until("three copies of each message", on_disk)
+    assert len(held) == 5 and max(held.values()) < len(recipients)
+    report(f"messages of {len(recipients)} on each server's disk: {sorted(held.values())}")
+
+
+def test_the_limits_of_a_stream_are_reported(sandbox):
+    servers = Nats(sandbox)
+    gateway = servers.ready_gateway(*servers.flags(partitions=1))
+    ids = [send(gateway, "bob", str(number)).json()["id"] for number in range(5)]
+    config = servers.request("$JS.API.STREAM.INFO.TANDEM_0", None)["config"]
+    servers.request("$JS.API.STREAM.UPDATE.TANDEM_0", config | {"max_msgs": 2, "discard": "new"})
+    wait_until("the deletion", lambda: gateway.contents("bob") == ["3", "4"])
+    assert gateway.request("GET", f"/messages/{ids[0]}").status_code == 410
+    with gateway.request("GET", f"/messages?recipient=bob&follow=true&after={ids[0]}", stream=True) as response:
+        assert json.loads(next(filter(None, response.iter_lines(1))))["gap"]["through"] == ids[2]
+    assert send(gateway, "bob", "full").status_code == 507
+    too_large = send(gateway, "bob", "x" * (1 << 20))
+    assert too_large.status_code == 413 and "max_payload" in too_large.text
+
+
+def test_nats_clients_can_publish_to_a_recipient(sandbox):
+    mapping = 'mappings { "inbox.*": "tandem.{{partition(7,1)}}.{{wildcard(1)}}" }'
+    servers = Nats(sandbox, settings=mapping)
+    gateway = servers.ready_gateway(*servers.flags(partitions=7))
+    with gateway.request("GET", "/messages?recipient=z&follow=true", stream=True) as stream:
+        for name in ["Zo\xeb", "a.b *", *"abcdefghz"]:
+            subject = "inbox." + base64.urlsafe_b64encode(name.encode()).decode().rstrip("=")
+            servers.request(subject, {"not": "a message"})
+            servers.request(subject, {"sender": "alice", "recipient": "someone else", "content": "misplaced"})
+            servers.request(subject, {"sender": "alice", "recipient": name, "content": "direct"})
+            assert gateway.contents(name) == ["direct"]
+        assert json.loads(next(filter(None, stream.iter_lines(1))))["content"] == "direct"
+
+
+def test_mistakes_name_their_remedy(sandbox):
+    servers = Nats(sandbox)
+    servers.ready_gateway()
+    single = Nats(sandbox, size=1, name="single")
+    for flags, status, remedy in [
+        (servers.flags(partitions=3), 1, "use --partitions 4"),
+        (servers.flags(partitions=8), 1, "use --partitions 4"),
+        (single.flags(), 1, "at least three NATS servers"),
+        (servers.flags("tls://"), 1, "enable TLS in NATS"),
+        (servers.flags(partitions=257), 2, "from 1 to 256"),
+        (servers.flags("http://"), 2, "nats://HOST:PORT"),
+        (["--partitions=4"], 2, "--nats"),
+    ]:
+        assert remedy in servers.failure(*flags, status=status)
+
+
+def test_the_documented_move_keeps_contents_and_order(sandbox):
+    [node], gateway = sandbox.cluster(1), Nats(sandbox).ready_gateway()
+    node.send(*(f"text {number}" for number in range(150)), {"json": [1, None]})
+    assert node.request("POST", "/messages?sender=a&recipient=carol&expires=1h", json={"raw": True}).ok
+    addresses = {"old.example.com:12345": node.address, "new.example.com:12345": gateway.address}
+    script = recipe("Move to gateways", addresses, name="scaling")
+    sandbox.run("bash", "-ec", f'tandem() {{ "{TANDEM}" "$@"; }}\n{script}')
+
+    def portable(server, recipient):
+        return [each | {"id": 0, "timestamp": 0, "hlc": 0} for each in server.messages(recipient)]
+
+    for recipient in ("bob", "carol"):
+        assert portable(gateway, recipient) == portable(node, recipient)
