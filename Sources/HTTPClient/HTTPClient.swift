@@ -27,12 +27,14 @@ package final class HTTPClient: ClientTransport {
     ///     times `connectionsPerHostMax`.
     ///   - pendingMax: The most unfinished requests; a further one fails at once with `.overloaded`.
     ///   - tls: For `https`.
+    ///   - runsReceivers: Whether the thread may do the work that its completions queue; see `WakeBatch`.
     package init(
         name: String,
         connectionsPerHostMax: Int = 64,
         keptConnectionsMax: Int? = nil,
         pendingMax: Int = 4096,
-        tls: (any HTTPClientTLSSource)? = nil
+        tls: (any HTTPClientTLSSource)? = nil,
+        runsReceivers: Bool = false
     ) {
         // Initialised here and not on the thread: if the program ended meanwhile, libcurl's libraries would initialise
         // and clean up at the same time, and crash.
@@ -44,7 +46,13 @@ package final class HTTPClient: ClientTransport {
             let keptMax = keptConnectionsMax ?? 4 * connectionsPerHostMax
             let engine = CurlEngine(wake: inbox.wake, idleConnectionsMax: keptMax)
             guard let engine else { return inbox.closeAndFailAll() }
-            var loop = ClientLoop(inbox: inbox, engine: engine, connectionsPerHostMax: connectionsPerHostMax, tls: tls)
+            var loop = ClientLoop(
+                inbox: inbox,
+                engine: engine,
+                connectionsPerHostMax: connectionsPerHostMax,
+                tls: tls,
+                wakes: WakeBatch(runsReceivers: runsReceivers)
+            )
             loop.run()
         }
     }

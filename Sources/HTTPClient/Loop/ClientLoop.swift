@@ -12,9 +12,16 @@ struct ClientLoop {
     /// then.
     private var nextSweep: ContinuousClock.Instant?
     private var commands: [JobInbox.Command] = []
-    private let wakes = WakeBatch(runsReceivers: true)
+    private let wakes: WakeBatch
 
-    init(inbox: JobInbox, engine: CurlEngine, connectionsPerHostMax: Int, tls: (any HTTPClientTLSSource)?) {
+    init(
+        inbox: JobInbox,
+        engine: CurlEngine,
+        connectionsPerHostMax: Int,
+        tls: (any HTTPClientTLSSource)?,
+        wakes: WakeBatch
+    ) {
+        self.wakes = wakes
         dialer = tls.map(TLSDialer.init)
         self.inbox = inbox
         self.engine = engine

@@ -94,7 +94,7 @@ final class ReplicaLoop {
         return sleepsUntil
     }
 
-    /// Runs a turn on another thread. A backlog is left to the replica's thread, because it may be read from disk.
+    /// Runs a turn on another thread. Applying a backlog takes many turns, so the replica's thread continues that.
     private func substitute() -> Bool {
         guard !core.applier.hasBacklog, !isOver else { return false }
         inbox.take(into: &inputs)
@@ -118,7 +118,7 @@ final class ReplicaLoop {
         }
         inputs.removeAll(keepingCapacity: true)
         releaseWrites(
-            proposed: isOver || core.context.node.role != .leader ? nil : core.requests.waiting.submittedCount
+            proposed: isOver || core.context.node.role != .leader ? nil : core.requests.waiting.submittedWriteCount
         )
         wakes.collect { core.endTurn() }
         published.revocations.update(from: core)

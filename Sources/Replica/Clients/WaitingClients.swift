@@ -15,10 +15,14 @@ package struct WaitingClients {
         case directive(@Sendable (DirectiveOutcome) -> Void)
         /// A request of another component. The callback may step the node.
         case callback((RequestResult) -> Void)
+
+        fileprivate var isWrite: Bool { if case .write = self { true } else { false } }
     }
 
     /// Requests that were given to the node and are not settled yet.
     private(set) var asked = TicketTable<Submitted>()
+    /// How many of them are new messages.
+    package private(set) var submittedWriteCount = 0
     /// Writes that are held until a primary is known, or until there is room for them.
     var heldWrites: [ClientWrite] = []
     var heldReads: [ClientRead] = []
@@ -29,17 +33,24 @@ package struct WaitingClients {
     private static let patience = Duration.seconds(120)
 
     mutating func ask(_ asked: consuming Submitted, now: Instant) -> Ticket {
-        self.asked.add(asked, expiry: now + Self.patience)
+        if asked.isWrite { submittedWriteCount += 1 }
+        return self.asked.add(asked, expiry: now + Self.patience)
     }
 
     mutating func take(_ ticket: Ticket) -> Submitted? {
-        asked.remove(ticket)
+        let taken = asked.remove(ticket)
+        if case .write? = taken { submittedWriteCount -= 1 }
+        return taken
     }
 
     func isWaiting(_ ticket: Ticket) -> Bool { asked.contains(ticket) }
 
     /// Drops requests whose outcome never came.
-    mutating func prune(now: Instant) { asked.prune(now: now) }
+    mutating func prune(now: Instant) {
+        let before = asked.count
+        asked.prune(now: now)
+        if asked.count < before { submittedWriteCount = asked.values.count(where: \.isWrite) }
+    }
 
     package var submittedCount: Int { asked.count }
 

@@ -76,7 +76,7 @@ struct Server {
             }
             let isWitness = configuration.replica.ownKind(in: directory) == .witness
             let view = isWitness ? nil : directory.openIndex(path: "\(configuration.directory)/view.db")
-            let client = HTTPClient(name: "peers", tls: configuration.replica.credentials.peerTLS)
+            let client = HTTPClient(name: "peers", tls: configuration.replica.credentials.peerTLS, runsReceivers: true)
             var node = configuration.replica
             node.checksTokens = configuration.gateway.server.credentials.mode != .off
             let replica = NodeRuntime(
