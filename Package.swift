@@ -316,7 +316,8 @@ if Context.environment["WITH_LIBNATS"] != nil {
         .target(
             name: "JetStream",
             dependencies: [
-                "CNATS", "Coding", "Gateway", "MessageQueries", "Messaging", "Security", "Threads", logging,
+                "CNATS", "Coding", "Gateway", "MessageQueries", "Messaging", "Security", "Threads", collections,
+                logging,
             ],
             swiftSettings: rules
         ),

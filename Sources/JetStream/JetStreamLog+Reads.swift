@@ -59,18 +59,7 @@ extension JetStreamLog {
     package func page(_ query: MessageQuery, completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void)
     {
         let mailbox = Mailbox(of: recipient(of: query.filter), partitions: streams.count)
-        let stream = streams[mailbox.partition.number]
-        scanner.scan(query, of: mailbox, from: stream) { scanned in
-            guard case .success(let (page, info)) = scanned, query.after < query.through else {
-                return completion(scanned.map(\.result))
-            }
-            // The state after the scan, because the stream's limits may have deleted messages meanwhile.
-            let finish: StreamReader.Completion<StreamInfo> = { info in
-                let deleted = info.map { mailbox.partition.id(of: $0.state.deletedThrough) }
-                completion(deleted.map { page.reporting(deletedThrough: $0, for: query) })
-            }
-            if let info { finish(.success(info)) } else { stream.info(completion: finish) }
-        }
+        scanner.scan(query, of: mailbox, from: streams[mailbox.partition.number], completion: completion)
     }
 
     /// NATS 2.9 can't get a message by time, so this is a binary search.
@@ -136,21 +125,6 @@ extension LogView {
             consistency: .prefix,
             forgottenThrough: partition.id(of: state.deletedThrough),
             firstID: state.messages > 0 ? partition.id(of: state.firstSeq) : nil
-        )
-    }
-}
-
-extension QueryResult {
-    /// If the query begins among deleted messages, the page says so and begins after them.
-    fileprivate func reporting(deletedThrough deleted: UInt64, for query: MessageQuery) -> QueryResult {
-        guard deleted > query.after else { return self }
-        let through = max(scannedThrough, min(deleted, query.through))
-        let kept = messages.filter { $0.id > deleted }
-        return QueryResult(
-            messages: kept,
-            more: through < query.through,
-            scannedThrough: through,
-            forgottenThrough: deleted
         )
     }
 }

@@ -75,7 +75,7 @@ extension JetStreamLog {
         client.publish(Array(String(sequence).utf8), to: publication.mailbox.announcements)
         if write.wantsOnlyIDs, !isDuplicate { return write.respond(stored: id...id, firstStamp: .zero, .replicated) }
         // The acknowledgement lacks the timestamp, and NATS does not compare a duplicate with the original.
-        streams[partition.number].message(sequence) { result in
+        streams[partition.number].message(sequence, bytes: publication.data.count) { result in
             let stored = try? result.get()
             if let stored, !isDuplicate { return write.respond(stored: id...id, firstStamp: stored.stamp, .replicated) }
             if let message = stored?.message(in: partition) { return write.respond(replaying: [message], .replicated) }

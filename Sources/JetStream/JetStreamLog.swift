@@ -26,7 +26,10 @@ package final class JetStreamLog: ExternalEngine {
     package init(settings: NATSSettings, partitions: Int, hold: Duration, requestTimeout: Duration, logger: Logger) {
         let client = NATSClient(settings: settings, logger: logger)
         (self.client, self.hold, self.requestTimeout, self.logger) = (client, hold, requestTimeout, logger)
-        streams = (0..<partitions).map { StreamReader(Partition(number: $0), client: client, hold: hold) }
+        let largeReplies = LargeReplyLimit()
+        streams = (0..<partitions).map {
+            StreamReader(Partition(number: $0), client: client, largeReplies: largeReplies, hold: hold)
+        }
         scanner = MailboxScanner(logger: logger)
         feeds = MailboxFeeds(client: client, streams: streams, scanner: scanner)
     }
@@ -88,10 +91,13 @@ package final class JetStreamLog: ExternalEngine {
             partition.lagging = info.followers.filter { !$0.current }.map(\.name).sorted()
             return partition
         }
-        let unreachable = "NATS is unreachable at \(client.settings.servers). Check the servers and --nats."
+        // `/readyz` needs no token, so these texts contain no addresses.
+        let unreachable = "NATS is unreachable. Check the servers and --nats."
+        let leaderless =
+            partitions.contains(where: \.available) ? nil : "No stream has a leader. Check the NATS servers."
         return EngineStatus(
             isConnected: isConnected,
-            unreadiness: isConnected ? unusability : unreachable,
+            unreadiness: isConnected ? unusability ?? leaderless : unreachable,
             partitions: partitions
         )
     }

@@ -85,8 +85,6 @@ final class MailboxFeeds: Sendable {
             return (feeds[key] == nil, feeds[key]?.position)
         }
         if let position { return subscriber.receive(.stored(through: position)) }
-        // Subscribing first ensures that every message after the end that `check` finds is announced here.
-        client.subscribe(to: key)
         check(key)
         if isNew { scheduleCheck(key) }
     }
@@ -105,6 +103,8 @@ final class MailboxFeeds: Sendable {
 
     private func check(_ key: String) {
         guard let partition = feeds.withLock({ $0[key]?.mailbox.partition }) else { return }
+        // Subscribing first ensures that every message after the end that is found below is announced here.
+        client.subscribe(to: key)
         streams[partition.number].info { [self] result in
             queue.async { [self] in
                 guard let last = (try? result.get())?.state.lastSeq else { return tell(key, .cutOff) }
@@ -133,17 +133,16 @@ final class MailboxFeeds: Sendable {
         }
         guard let (mailbox, query) = next else { return }
         scanner.scan(query, of: mailbox, from: streams[mailbox.partition.number]) { [self] result in
-            queue.async { [self] in deliver(result.map(\.result), of: query, in: mailbox) }
+            queue.async { [self] in deliver(result, of: query, in: mailbox) }
         }
     }
 
     private func deliver(_ result: Result<QueryResult, ReadFailure>, of query: MessageQuery, in mailbox: Mailbox) {
-        let (key, partition) = (mailbox.announcements, mailbox.partition)
+        let key = mailbox.announcements
         // The feed may have been removed, and another one started, during the read.
         guard feeds.withLock({ $0[key]?.isReading == true && $0[key]?.position == query.after }) else { return }
-        let deleted = streams[partition.number].knownInfo.map { partition.id(of: $0.state.deletedThrough) } ?? .max
-        // Otherwise each subscriber reads for itself, which reports the gap or the failure.
-        let page = deleted <= query.after ? try? result.get() : nil
+        // After a gap or a failure, each subscriber reads for itself, which reports it.
+        let page = (try? result.get()).flatMap { $0.forgottenThrough == nil ? $0 : nil }
         let through = page?.scannedThrough ?? query.through
         feeds.withLock { feeds in
             feeds[key]?.position = through

@@ -50,16 +50,13 @@ struct NATSOptions: ParsableArguments {
     }
 
     mutating func validate() throws {
-        // The tools of NATS take a list in one argument, and addresses without a scheme.
+        // The NATS tools take a list in one argument, and addresses without a scheme.
         let words = nats.joined(separator: ",").split { $0 == "," || $0.isWhitespace }
         nats = words.map { $0.firstRange(of: "://") == nil ? "nats://\($0)" : String($0) }
         if nats.isEmpty { throw ValidationError("Specify a NATS server, such as --nats nats://127.0.0.1:4222.") }
         // The message does not quote the URL, which may contain a password.
-        guard
-            nats.allSatisfy({
-                $0.wholeMatch(of: /(nats|tls):\/\/(.+@)?([\w.-]+|\[[0-9a-fA-F:.]+\])(:\d{1,5})?\/?/) != nil
-            })
-        else {
+        let url = /(?:nats|tls):\/\/(?:.+@)?(?:[\w.-]+|\[[0-9a-fA-F:.]+\])(?::(\d+))?\/?/
+        guard nats.allSatisfy({ $0.wholeMatch(of: url).flatMap { UInt16($0.1 ?? "4222") } != nil }) else {
             throw ValidationError("Each --nats must be nats://HOST:PORT or tls://HOST:PORT.")
         }
         nats = nats.map { $0.hasSuffix("/") ? String($0.dropLast()) : $0 }

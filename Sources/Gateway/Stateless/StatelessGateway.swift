@@ -44,7 +44,9 @@ package final class StatelessGateway: Sendable {
             hosts: HostPolicy(configuration),
             origins: origins,
             authorizer: authorizer,
-            logger: logger
+            logger: logger,
+            // Any constant keeps a client from failing over between a cluster and a gateway.
+            cluster: { "jetstream" }
         )
         router.unsupported = UnsupportedFeatures.problem(forUnrouted:)
         server = HTTPServer(configuration, router: router, logger: logger)

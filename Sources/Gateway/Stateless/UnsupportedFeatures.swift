@@ -7,14 +7,14 @@ import Node
 enum UnsupportedFeatures {
     /// By the first segment of the path.
     private static let endpoints: [Substring: (feature: String, advice: String?)] = [
-        "consumers": ("/consumers", "Use the consumers of NATS."),
+        "consumers": ("/consumers", "Use NATS consumers."),
         "scheduled": ("/scheduled", nil),
         "members": ("/members", natsTools), "leader": ("/leader", natsTools), "promote": ("/promote", natsTools),
         "retention": ("/retention", natsTools), "backup": ("/backup", natsTools),
         "revocations": ("/revocations", "Use short-lived tokens, or rotate the secret."),
         "console": ("The web console", nil),
     ]
-    private static let natsTools = "Use the tools of NATS."
+    private static let natsTools = "Use the NATS tools."
 
     static func problem(forUnrouted request: Request) -> Problem? {
         guard request.method != .options else { return nil }

@@ -41,6 +41,12 @@ final class NATSClient: Sendable {
         var isSweepScheduled = false
     }
 
+    private struct Subscriptions {
+        var bySubject: [String: NATSConnection.Subscription] = [:]
+        /// NATS does not announce its limit, so it is learned by exceeding it.
+        var countMax = Int.max
+    }
+
     static let retryPause = DispatchTimeInterval.milliseconds(100)
     private static let requestsMax = 20_000
 
@@ -51,8 +57,7 @@ final class NATSClient: Sendable {
     private let sender = DispatchQueue(label: "tandem.nats-sender")
     private let queuedCalls = Atomic(0)
     private let state = Mutex(State())
-    /// Only `sender` uses it.
-    private let subscriptions = Mutex([String: NATSConnection.Subscription]())
+    private let subscriptions = Mutex(Subscriptions())
 
     init(settings: NATSSettings, logger: Logger) { (self.settings, self.logger) = (settings, logger) }
 
@@ -65,9 +70,10 @@ final class NATSClient: Sendable {
         DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(failure == nil ? 0 : 250)) { [self] in
             do throws(NATSConnection.ConnectError) {
                 let connection = try NATSConnection(settings) { [self] in handle($0, observer) }
-                guard connection.subscribe(to: inbox + "*") != nil else {
+                guard let replies = connection.subscribe(to: inbox + "*") else {
                     return observer.fail(SetupError("can't subscribe to \(inbox)*: check the NATS user's permissions"))
                 }
+                subscriptions.withLock { $0.bySubject[inbox] = replies }
                 state.withLock { $0.connection = connection }
                 handle(.reconnected, observer)
             } catch {
@@ -100,9 +106,26 @@ final class NATSClient: Sendable {
             state.withLock { ($0.isConnected, $0.payloadBytesMax) = (true, limit) }
             observer.connectionChanged()
         case .closed(let reason):
-            observer.fail(SetupError("NATS closed the connection (\(reason)): check the credentials"))
+            logger.error("NATS closed the connection", metadata: ["reason": "\(reason)"])
+            if isConnected { handle(.disconnected, observer) }
+            sender.async { [self] in
+                discardConnection(closedBecause: reason)
+                // If NATS rejects the credentials, this reports it.
+                start(observer: observer, after: reason)
+            }
         case .error(let reason): logger.error("NATS reported an error", metadata: ["reason": "\(reason)"])
         }
+    }
+
+    private func discardConnection(closedBecause reason: String) {
+        subscriptions.withLock { subscriptions in
+            if reason.lowercased().contains("maximum subscriptions") {
+                subscriptions.countMax = subscriptions.bySubject.count / 2
+                logger.error("some subscribers will get messages late: raise max_subscriptions in NATS, and restart")
+            }
+            for subscription in exchange(&subscriptions.bySubject, with: [:]).values { subscription.cancel() }
+        }
+        state.withLock { $0.connection = nil }
     }
 
     func request(
@@ -155,15 +178,19 @@ final class NATSClient: Sendable {
         enqueue { _ = $0?.publish(data, to: subject, replyTo: nil, headers: []) }
     }
 
-    /// NATS handles the subscription before any later request of this client.
+    /// NATS handles the subscription before any later request of this client. It may be omitted or lost, so callers
+    /// repeat it.
     func subscribe(to subject: String) {
         enqueue { [self] connection in
-            subscriptions.withLock { $0[subject] = $0[subject] ?? connection?.subscribe(to: subject) }
+            subscriptions.withLock {
+                guard $0.bySubject[subject] == nil, $0.bySubject.count < $0.countMax else { return }
+                $0.bySubject[subject] = connection?.subscribe(to: subject)
+            }
         }
     }
 
     func unsubscribe(from subject: String) {
-        enqueue { [self] _ in subscriptions.withLock { $0.removeValue(forKey: subject)?.cancel() } }
+        enqueue { [self] _ in subscriptions.withLock { $0.bySubject.removeValue(forKey: subject)?.cancel() } }
     }
 
     private func complete(_ number: UInt64, _ result: Result<NATSMessage, Failure>) {

@@ -36,7 +36,8 @@ final class NATSConnection: @unchecked Sendable {
         case rejected(SetupError)
     }
 
-    struct Subscription {
+    // libnats locks the subscription in every call.
+    struct Subscription: @unchecked Sendable {
         fileprivate let raw: OpaquePointer
 
         func cancel() { natsSubscription_Destroy(raw) }
@@ -51,7 +52,7 @@ final class NATSConnection: @unchecked Sendable {
     private let raw: OpaquePointer
     private let listener: UnsafeMutableRawPointer
 
-    /// Connects. A connection lasts as long as the process.
+    /// Connects.
     ///
     /// - Parameter receive: called on the library's threads; one of them delivers all messages.
     init(_ settings: NATSSettings, receive: @escaping @Sendable (Event) -> Void) throws(ConnectError) {
@@ -68,6 +69,9 @@ final class NATSConnection: @unchecked Sendable {
         }
         (raw, self.listener) = (connection, listener.toOpaque())
     }
+
+    // The listener stays allocated, because the library may still have callbacks queued.
+    deinit { natsConnection_Destroy(raw) }
 
     private static func secure(_ options: OpaquePointer, with settings: NATSSettings) throws(SetupError) {
         func check(_ status: natsStatus, _ option: String) throws(SetupError) {

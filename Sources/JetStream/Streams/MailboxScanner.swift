@@ -19,39 +19,45 @@ final class MailboxScanner: Sendable {
 
     /// Holds a page between round trips, so that adding a message does not copy the others.
     private final class Scan: Sendable {
+        let query: MessageQuery
         let mailbox: Mailbox
         let stream: StreamReader
         let page: Mutex<(builder: PageBuilder, bytes: Int)>
         let end = MonotonicInstant.now + MailboxScanner.timeMax
-        let completion: StreamReader.Completion<Page>
+        let completion: StreamReader.Completion<QueryResult>
 
         init(
             _ query: MessageQuery,
             _ mailbox: Mailbox,
             _ stream: StreamReader,
-            _ completion: @escaping StreamReader.Completion<Page>
+            _ completion: @escaping StreamReader.Completion<QueryResult>
         ) {
-            (self.mailbox, self.stream, self.completion) = (mailbox, stream, completion)
+            (self.query, self.mailbox, self.stream, self.completion) = (query, mailbox, stream, completion)
             page = Mutex((PageBuilder(query: query, now: .wallClock), 0))
         }
     }
-
-    /// The result does not report deleted messages. `info` is the stream's state afterwards, if the scan needed it.
-    typealias Page = (result: QueryResult, info: StreamInfo?)
 
     func scan(
         _ query: MessageQuery,
         of mailbox: Mailbox,
         from stream: StreamReader,
-        completion: @escaping StreamReader.Completion<Page>
+        completion: @escaping StreamReader.Completion<QueryResult>
     ) {
         step(Scan(query, mailbox, stream, completion))
     }
 
-    private func finish(_ scan: Scan, _ outcome: Result<StreamInfo?, ReadFailure> = .success(nil)) {
+    /// - Parameter outcome: the stream's state after the last read, if it is known already.
+    private func finish(_ scan: Scan, _ outcome: Result<StreamInfo, ReadFailure>? = nil) {
+        let query = scan.query
+        guard query.after < query.through else {
+            return scan.completion(.success(scan.page.withLock { $0.builder.page }))
+        }
+        // NATS skips deleted messages silently, and the stream's limits may have deleted some during the scan.
+        guard let outcome else { return scan.stream.info { [self] in finish(scan, $0) } }
         let (builder, bytes) = scan.page.withLock { $0 }
         heldBytes.subtract(bytes, ordering: .relaxed)
-        scan.completion(outcome.map { (builder.page, $0) })
+        let deleted = outcome.map { scan.mailbox.partition.id(of: $0.state.deletedThrough) }
+        scan.completion(deleted.map { builder.page.reporting(deletedThrough: $0, for: query) })
     }
 
     private func step(_ scan: Scan) {
@@ -85,7 +91,7 @@ final class MailboxScanner: Sendable {
     private func confirmEnd(of scan: Scan, at id: UInt64, before: StreamInfo?) {
         let last = scan.mailbox.partition.sequence(through: id)
         scan.stream.info { [self] result in
-            guard case .success(let after) = result else { return finish(scan, result.map { $0 }) }
+            guard case .success(let after) = result else { return finish(scan, result) }
             if let before, before.leader == after.leader, before.state.lastSeq >= last {
                 scan.page.withLock { $0.builder.skip(to: id) }
                 return finish(scan, .success(after))
@@ -110,5 +116,20 @@ final class MailboxScanner: Sendable {
             page.bytes += stored.data.count
             heldBytes.add(stored.data.count, ordering: .relaxed)
         }
+    }
+}
+
+extension QueryResult {
+    /// If the query begins among deleted messages, the page says so and begins after them.
+    fileprivate func reporting(deletedThrough deleted: UInt64, for query: MessageQuery) -> QueryResult {
+        guard deleted > query.after else { return self }
+        let through = max(scannedThrough, min(deleted, query.through))
+        let kept = messages.filter { $0.id > deleted }
+        return QueryResult(
+            messages: kept,
+            more: through < query.through,
+            scannedThrough: through,
+            forgottenThrough: deleted
+        )
     }
 }

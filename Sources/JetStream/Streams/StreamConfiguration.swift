@@ -1,6 +1,6 @@
 import FoundationEssentials
 
-/// The settings of a stream that the gateway relies on. Operators may change all others, such as the limits.
+/// The settings of a stream that the gateway relies on. Operators may change all others, such as `max_age`.
 struct StreamConfiguration: Codable, Sendable {
     var name: String
     /// Records the number of partitions, because another number would look for recipients in the wrong streams.
@@ -11,6 +11,8 @@ struct StreamConfiguration: Codable, Sendable {
     var numReplicas = 3
     var allowDirect: Bool? = true
     var noAck: Bool?
+    /// Such a limit deletes from the middle of a stream, which readers could not be told.
+    var maxMsgsPerSubject: Int64?
     /// Nanoseconds.
     var duplicateWindow: Int64?
 
@@ -44,8 +46,9 @@ struct StreamConfiguration: Codable, Sendable {
             (storage == "file", "file storage"),
             (retention == "limits", "the retention policy limits"), (numReplicas >= 3, "at least 3 replicas"),
             (allowDirect == true, "allow_direct (NATS 2.9 or newer)"), (noAck != true, "acknowledgements"),
+            (maxMsgsPerSubject ?? 0 <= 0, "no max_msgs_per_subject"),
         ]
         guard let broken = rules.first(where: { !$0.isMet }) else { return }
-        throw SetupError("the stream \(name) must have \(broken.setting): change it with the tools of NATS")
+        throw SetupError("the stream \(name) must have \(broken.setting): change it with the NATS tools")
     }
 }

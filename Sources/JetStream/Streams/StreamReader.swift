@@ -21,12 +21,13 @@ final class StreamReader: Sendable {
 
     let partition: Partition
     private let client: NATSClient
+    private let largeReplies: LargeReplyLimit
     private let hold: Duration
     private let state = Mutex(State())
 
     /// - Parameter hold: for how long a request is retried.
-    init(_ partition: Partition, client: NATSClient, hold: Duration) {
-        (self.partition, self.client, self.hold) = (partition, client, hold)
+    init(_ partition: Partition, client: NATSClient, largeReplies: LargeReplyLimit, hold: Duration) {
+        (self.partition, self.client, self.largeReplies, self.hold) = (partition, client, largeReplies, hold)
     }
 
     /// The latest known state, unless the leader has failed to respond since.
@@ -64,8 +65,27 @@ final class StreamReader: Sendable {
     }
 
     /// Gets the message with this sequence number or, with a subject, the first such message from there on.
-    func message(_ sequence: UInt64, orNextOf subject: String? = nil, completion: @escaping Completion<StoredMessage?>)
-    {
+    ///
+    /// - Parameter bytes: its size, if known.
+    func message(
+        _ sequence: UInt64,
+        orNextOf subject: String? = nil,
+        bytes: Int = .max,
+        completion: @escaping Completion<StoredMessage?>
+    ) {
+        guard bytes >= LargeReplyLimit.largeBytes else { return get(sequence, subject, completion) }
+        largeReplies.acquire(until: .now + max(hold, Self.replyTimeout)) { [self] release in
+            guard let release else { return completion(.failure(.overloaded)) }
+            get(sequence, subject) { result in
+                let bytes = (try? result.get())?.data.count ?? 0
+                // Without a connection, each waiting read would fail at once, and release the next recursively.
+                if case .failure = result { DispatchQueue.global().async { release(0) } } else { release(bytes) }
+                completion(result)
+            }
+        }
+    }
+
+    private func get(_ sequence: UInt64, _ subject: String?, _ completion: @escaping Completion<StoredMessage?>) {
         let next = subject.map { #","next_by_subj":"\#($0)""# } ?? ""
         let body = Array(#"{"seq":\#(sequence)\#(next)}"#.utf8)
         let start = MonotonicInstant.now

@@ -144,6 +144,15 @@ def test_an_unreachable_nats_gives_503_and_an_unknown_outcome_504(sandbox):
     assert late.contents("bob") == ["before", "unknown"]
 
 
+def test_a_gateway_on_an_isolated_server_is_not_ready(sandbox):
+    servers = Nats(sandbox)
+    gateway = servers.ready_gateway(servers.flags()[0], "--partitions=4")
+    for name in ("nats-1", "nats-2"):
+        kill(servers.processes[name])
+    wait_until("unreadiness", lambda: gateway.request("GET", "/readyz").status_code == 503)
+    assert "No stream has a leader" in gateway.status()["problems"][0]
+
+
 def test_a_stopped_gateway_ends_its_streams(sandbox):
     gateway = Nats(sandbox).ready_gateway()
     with gateway.request("GET", "/messages?recipient=bob&follow=true", stream=True, headers={}) as response:

@@ -3,6 +3,7 @@
 import base64
 import collections
 import json
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import TANDEM, recipe, wait_until
 from jetstream import Nats
@@ -10,6 +11,11 @@ from jetstream import Nats
 
 def send(gateway, recipient, content):
     return gateway.request("POST", "/messages", json={"sender": "alice", "recipient": recipient, "content": content})
+
+
+def configure(servers, **settings):
+    config = servers.request("$JS.API.STREAM.INFO.TANDEM_0", None)["config"]
+    servers.request("$JS.API.STREAM.UPDATE.TANDEM_0", config | settings)
 
 
 def test_no_server_of_five_holds_all_messages(sandbox, report):
@@ -35,8 +41,7 @@ def test_the_limits_of_a_stream_are_reported(sandbox):
     servers = Nats(sandbox)
     gateway = servers.ready_gateway(*servers.flags(partitions=1))
     ids = [send(gateway, "bob", str(number)).json()["id"] for number in range(5)]
-    config = servers.request("$JS.API.STREAM.INFO.TANDEM_0", None)["config"]
-    servers.request("$JS.API.STREAM.UPDATE.TANDEM_0", config | {"max_msgs": 2, "discard": "new"})
+    configure(servers, max_msgs=2, discard="new")
     wait_until("the deletion", lambda: gateway.contents("bob") == ["3", "4"])
     assert gateway.request("GET", f"/messages/{ids[0]}").status_code == 410
     with gateway.request("GET", f"/messages?recipient=bob&follow=true&after={ids[0]}", stream=True) as response:
@@ -44,6 +49,44 @@ def test_the_limits_of_a_stream_are_reported(sandbox):
     assert send(gateway, "bob", "full").status_code == 507
     too_large = send(gateway, "bob", "x" * (1 << 20))
     assert too_large.status_code == 413 and "max_payload" in too_large.text
+    configure(servers, max_msgs_per_subject=5)
+    assert "no max_msgs_per_subject" in servers.failure(*servers.flags(partitions=1))
+
+
+def test_a_live_subscriber_is_told_of_messages_deleted_before_it_read_them(sandbox):
+    servers = Nats(sandbox)
+    gateway = servers.ready_gateway(*servers.flags(partitions=1))
+    configure(servers, max_msgs=1)
+    with gateway.request("GET", "/messages?recipient=bob&follow=true", stream=True) as response:
+        events = (json.loads(line) for line in response.iter_lines(1) if line)
+        send(gateway, "bob", "first")
+        assert next(events)["content"] == "first"
+        # No gateway announces this message, so the next one deletes it unread.
+        servers.request("tandem.0.Ym9i", {"sender": "alice", "recipient": "bob", "content": "deleted"})
+        send(gateway, "bob", "last")
+        assert "gap" in next(events)
+        assert next(events)["content"] == "last"
+
+
+def test_many_large_reads_do_not_break_the_connection(sandbox):
+    gateway = Nats(sandbox, settings="log_file: nats.log").ready_gateway()
+    location = send(gateway, "bob", "x" * 900_000).headers["Location"]
+    with ThreadPoolExecutor(300) as pool:
+        reads = [pool.submit(lambda: gateway.request("GET", location).status_code) for _ in range(300)]
+        while not all(read.done() for read in reads):
+            assert send(gateway, "carol", "small").status_code == 201
+    assert {read.result() for read in reads} in ({200}, {200, 503})
+    assert "Slow Consumer" not in (sandbox.directory / "nats.log").read_text()
+
+
+def test_a_gateway_survives_the_subscription_limit(sandbox):
+    gateway = Nats(sandbox, settings="max_subscriptions: 20").ready_gateway()
+    for number in range(60):
+        path = f"/messages?recipient=user-{number}&wait=20ms"
+        wait_until("a long poll", lambda path=path: gateway.request("GET", path).ok)
+    with gateway.request("GET", "/messages?recipient=bob&follow=true", stream=True) as stream:
+        assert send(gateway, "bob", "late").status_code == 201
+        assert json.loads(next(filter(None, stream.iter_lines(1))))["content"] == "late"
 
 
 def test_nats_clients_can_publish_to_a_recipient(sandbox):
@@ -71,6 +114,7 @@ def test_mistakes_name_their_remedy(sandbox):
         (servers.flags("tls://"), 1, "enable TLS in NATS"),
         (servers.flags(partitions=257), 2, "from 1 to 256"),
         (servers.flags("http://"), 2, "nats://HOST:PORT"),
+        (["--nats=127.0.0.1:99999", "--partitions=4", "--hold=61s"], 2, "nats://HOST:PORT"),
         (["--partitions=4"], 2, "--nats"),
     ]:
         assert remedy in servers.failure(*flags, status=status)
@@ -81,6 +125,9 @@ def test_the_documented_move_keeps_contents_and_order(sandbox):
     node.send(*(f"text {number}" for number in range(150)), {"json": [1, None]})
     assert node.request("POST", "/messages?sender=a&recipient=carol&expires=1h", json={"raw": True}).ok
     addresses = {"old.example.com:12345": node.address, "new.example.com:12345": gateway.address}
+    addresses["export TANDEM_SECRET=tandem.secret"] = ""
+    cluster = node.request("GET", "/status", headers={"Tandem-Cluster": "?"}).headers["Tandem-Cluster"]
+    assert gateway.request("GET", "/messages?recipient=bob", headers={"Tandem-Cluster": cluster}).status_code == 421
     script = recipe("Move to gateways", addresses, name="scaling")
     sandbox.run("bash", "-ec", f'tandem() {{ "{TANDEM}" "$@"; }}\n{script}')
 

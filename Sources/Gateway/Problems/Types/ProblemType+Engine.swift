@@ -7,7 +7,7 @@ extension ProblemType {
         .unprocessableContent,
         "Not supported on this engine",
         means: "This server is a gateway to NATS JetStream, which lacks the feature named in `detail`.",
-        remedy: "The request had no effect. Omit the feature, use the tools of NATS, or use a Tandem cluster."
+        remedy: "The request had no effect. Omit the feature, use the NATS tools, or use a Tandem cluster."
     )
 
     package static let engineUnavailable = ProblemType(
