@@ -117,3 +117,13 @@ def test_any_user_can_create_a_secret_with_the_image(podman, sandbox):
     token = podman("run", *options, "localhost/tandem", "secret", "new", "/out/tandem.secret")
     assert token.count(".") == 2
     assert (directory / "tandem.secret").stat().st_uid == 1000
+
+
+def test_the_image_runs_a_gateway(podman):
+    image = ["--pull=never", "localhost/tandem"]
+    if "tandem-gateway" not in podman("run", "--rm", "--entrypoint=ls", *image, "/usr/bin").split():
+        pytest.skip("the image was built from a program without tandem-gateway beside it")
+    options = ["--detach", "--publish=127.0.0.1:12345:12345", "--entrypoint=tandem-gateway"]
+    podman("run", *options, *image, "--insecure", "--nats=127.0.0.1:4222", "--partitions=1")
+    wait_for_http("http://localhost:12345/livez")
+    assert requests.get("http://localhost:12345/status", timeout=TIMEOUT).json()["connected"] is False

@@ -41,11 +41,12 @@ def test_the_limits_of_a_stream_are_reported(sandbox):
     servers = Nats(sandbox)
     gateway = servers.ready_gateway(*servers.flags(partitions=1))
     ids = [send(gateway, "bob", str(number)).json()["id"] for number in range(5)]
-    configure(servers, max_msgs=2, discard="new")
+    configure(servers, max_msgs=2)
     wait_until("the deletion", lambda: gateway.contents("bob") == ["3", "4"])
     assert gateway.request("GET", f"/messages/{ids[0]}").status_code == 410
     with gateway.request("GET", f"/messages?recipient=bob&follow=true&after={ids[0]}", stream=True) as response:
         assert json.loads(next(filter(None, response.iter_lines(1))))["gap"]["through"] == ids[2]
+    configure(servers, discard="new")
     assert send(gateway, "bob", "full").status_code == 507
     too_large = send(gateway, "bob", "x" * (1 << 20))
     assert too_large.status_code == 413 and "max_payload" in too_large.text

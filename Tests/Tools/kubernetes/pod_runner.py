@@ -9,6 +9,7 @@ import os
 import re
 import shutil
 import signal
+import subprocess
 import time
 from pathlib import Path
 
@@ -32,7 +33,9 @@ class Pod:
             f"-n {network} link set lo up",
         ]:
             sandbox.run("ip", *command.split())
-        root = "--proc /proc --dev /dev --dir /etc --dir /var/lib --ro-bind programs /opt".split()
+        undo(sandbox, f"ip netns delete {network}")
+        undo(sandbox, f"ip link delete {network}")
+        root = "--proc /proc --dev /dev --dir /etc --dir /var/lib --ro-bind programs /programs".split()
         for path in ["/usr", "/bin", "/lib", "/lib64", "/etc/hosts", "/etc/host.conf", *swift_libraries(sandbox)]:
             root += ["--dir", os.path.dirname(path), "--ro-bind-try", path, path]
         for mount in self.container["volumeMounts"]:
@@ -49,7 +52,7 @@ class Pod:
         assert self.api.sandbox.start(*self.launcher, *command, **streams).wait(TIMEOUT) == 0
 
     def environment(self):
-        values = {"PATH": "/opt:/usr/bin"}
+        values = {"PATH": "/programs:/usr/bin"}
         for entry in self.container["env"]:
             if "valueFrom" in entry:
                 assert entry["valueFrom"]["fieldRef"]["fieldPath"] == "metadata.name"
@@ -97,6 +100,11 @@ class Pod:
         assert self.process.wait(TIMEOUT) == 0
 
 
+def undo(sandbox, command):
+    """Runs the command after the test, because the suite's tests share one network namespace."""
+    sandbox.callback(subprocess.run, command.split(), check=True, timeout=TIMEOUT)
+
+
 def swift_libraries(sandbox):
     """The toolchain's directory, if the program does not contain the Swift runtime."""
     return re.findall(r"=> (\S+)/libswiftCore", sandbox.run("ldd", TANDEM))
@@ -119,6 +127,8 @@ class PodRunner:
         api.sandbox.run("mount", "--bind", self.hosts, "/etc/hosts")
         api.sandbox.run(*"ip link add pods up address 02:00:00:00:00:01 type bridge".split())
         api.sandbox.run(*"ip address add 192.0.2.1/24 dev pods".split())
+        undo(api.sandbox, "ip link delete pods")
+        undo(api.sandbox, "umount /etc/hosts")
 
     def run_until(self, description, condition):
         def step():
