@@ -70,8 +70,7 @@ extension MessageHandler {
     }
 
     private func response(_ message: Message, _ consistency: ConsistencyReport, to request: Request) -> Response {
-        // The clock reading distinguishes the message from one that had this id before an operator let a node go on
-        // alone.
+        // A forced promotion can reuse an id, so the clock reading distinguishes the messages.
         let tag = "\"\(message.hlc)\""
         let known = request.header(.ifNoneMatch)?.split(separator: ",").map(\.trimmed) ?? []
         let isKnown = known.contains { $0 == "*" || $0 == tag || $0 == "W/\(tag)" }
