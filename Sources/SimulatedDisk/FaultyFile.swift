@@ -41,6 +41,11 @@ final class FaultyFile: DiskFile {
         }
     }
 
+    func allocate(upTo size: Int) throws(StorageError) {
+        let end = try self.size()
+        try write([UInt8](repeating: 0, count: max(0, size - end)), at: end)
+    }
+
     func sync() throws(StorageError) {
         try disk.change(
             orFailing: { state in state.volume[self.file].loseDirty() },

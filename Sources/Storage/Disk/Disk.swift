@@ -59,6 +59,10 @@ package protocol DiskFile: AnyObject, Sendable {
     /// be.
     func write(_ bytes: [UInt8], at offset: Int) throws(StorageError)
 
+    /// Extends the file with zeros to `size` bytes and reserves their disk space, without writing them where the file
+    /// system supports that. Durable after `sync`.
+    func allocate(upTo size: Int) throws(StorageError)
+
     /// Returns once everything written, and the size, is on disk (fdatasync). After an error, anything written since
     /// the last successful sync may be lost for ever, because the system may drop it and report success the next time.
     /// So after `.diskFull`, which file systems with quotas and network file systems report only here, all of it must

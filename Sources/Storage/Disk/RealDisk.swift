@@ -217,6 +217,14 @@ private final class RealFile: DiskFile {
         }
     }
 
+    func allocate(upTo size: Int) throws(StorageError) {
+        _ = try System.call("allocate", shownPath) {
+            // This call returns its error instead of setting errno.
+            errno = posix_fallocate(open, 0, size)
+            return errno == 0 ? 0 : -1
+        }
+    }
+
     func sync() throws(StorageError) {
         do throws(StorageError) {
             _ = try System.call("sync", shownPath) { fdatasync(open) }

@@ -10,9 +10,16 @@ final class SegmentFile: Sendable {
 
     /// Makes a segment filled with zeros, so that later syncs need not record a new size or extent. On return it is
     /// complete and durable under its name, or does not exist.
-    static func create(_ header: SegmentHeader, on disk: any Disk) throws(StorageError) -> SegmentFile {
+    ///
+    /// - Parameter isAwaited: whether a write waits for the segment. From then on, the remaining space is only
+    ///   reserved: filling it can take so long that a primary steps down.
+    static func create(
+        _ header: SegmentHeader,
+        on disk: any Disk,
+        isAwaited: () -> Bool = { false }
+    ) throws(StorageError) -> SegmentFile {
         guard try disk.size(header.path) == nil else { preconditionFailure("\(header.path) already exists") }
-        return try replace(header, with: header.encoded(), on: disk)
+        return try replace(header, with: header.encoded(), on: disk, isAwaited: isAwaited)
     }
 
     /// Replaces the segment with this number: the header first, then these bytes, then zeros. On return the new one is
@@ -20,7 +27,8 @@ final class SegmentFile: Sendable {
     static func replace(
         _ header: SegmentHeader,
         with content: [UInt8],
-        on disk: any Disk
+        on disk: any Disk,
+        isAwaited: () -> Bool = { false }
     ) throws(StorageError) -> SegmentFile {
         let temporary = disk.temporary(of: header.path)
         // A failed attempt may have left the file.
@@ -34,9 +42,13 @@ final class SegmentFile: Sendable {
                 var chunk = Array(content[min(written, content.count)..<min(end, content.count)])
                 chunk.appendZeros(end - written - chunk.count)
                 try file.write(chunk, at: written)
+                written = end
+                if written < header.capacity, written >= content.count, isAwaited() {
+                    try file.allocate(upTo: header.capacity)
+                    written = header.capacity
+                }
                 // The file is synced piece by piece, so that the log's own syncs wait for no more than one of them.
                 try file.sync()
-                written = end
             }
             try disk.rename(temporary, to: header.path)
         } catch {

@@ -32,6 +32,8 @@ final class SegmentPreparer: Sendable {
     private let disk: any Disk
     private let settings: StorageSettings
     private let state: Mutex<State>
+    /// Whether an append waits in `take`.
+    private let isAwaited = Atomic(false)
     private let queue = DispatchQueue(label: "tandem.storage.prepare")
 
     /// - Parameters:
@@ -78,6 +80,9 @@ final class SegmentPreparer: Sendable {
     /// The next segment, with this size at least: the one made ahead, after waiting for it if it is under way, or one
     /// made now.
     func take(_ header: SegmentHeader) throws(StorageError) -> SegmentFile {
+        // The first segment is created before the log takes any writes.
+        isAwaited.store(header.sequence > 1, ordering: .relaxed)
+        defer { isAwaited.store(false, ordering: .relaxed) }
         let result: Result<SegmentFile, StorageError> = queue.sync {
             do throws(StorageError) {
                 return .success(try takeOnQueue(header))
@@ -145,6 +150,6 @@ final class SegmentPreparer: Sendable {
         }
         // An attempt that failed at its end may have left the file.
         if try disk.size(header.path) != nil { try disk.remove(header.path) }
-        return try SegmentFile.create(header, on: disk)
+        return try SegmentFile.create(header, on: disk) { isAwaited.load(ordering: .relaxed) }
     }
 }
