@@ -157,6 +157,19 @@ final class CompactionTests: XCTestCase {
         XCTAssertLessThanOrEqual(broker.appliedIndex, last + 3, "an idle cleaner writes nothing")
     }
 
+    func testHandledJobsAreRemovedOnAFullDisk() throws {
+        try createQueue("jobs")
+        try send(100, to: "jobs")
+        try handle(100, of: "jobs")
+        var full: DiskSpace = replica.directory.diskSpace
+        (full.acceptsProposals, full.proposalBytes) = (false, 0)
+        replica.turn(.diskSpace(full))
+        try setRule("jobs") { $0.untilHandled = true }
+        try run(for: 30)
+        XCTAssertEqual(broker.messageCount, 0)
+        XCTAssertLessThanOrEqual(replica.directory.log.storedBytes, 2 * 8192)
+    }
+
     func testBusyQueueExceedingMaxBytesDoesNotEvictJobsOfOtherQueues() throws {
         try createQueue("busy")
         try createQueue("quiet")

@@ -17,16 +17,6 @@ final class OffsetEstimatorTests: XCTestCase {
 
     private func at(_ milliseconds: UInt64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
 
-    /// The primary's clock may have been set in between, so its earlier report can't be added to its new offset.
-    func testNoteWithoutOffsetsDiscardsTheOffsetsThatItsSenderReportedEarlier() {
-        var offsets = ClockOffsets()
-        let measured = exchange(offset: 0, there: 300, back: 300)
-        offsets.record(PeerClock.RequestMetadata(exchange: measured, offsets: ["b": 0]), from: "c", now: .zero)
-        XCTAssertEqual(offsets.offset(of: "b", now: .zero), 0)
-        offsets.record(PeerClock.RequestMetadata(), from: "c", now: .zero)
-        XCTAssertNil(offsets.offset(of: "b", now: .zero))
-    }
-
     func testSymmetricExchangeGivesTheExactOffset() {
         for offset: Int64 in [0, 7000, -7000] {
             let exchange = exchange(offset: offset, there: 300, back: 300)
@@ -119,6 +109,27 @@ final class OffsetEstimatorTests: XCTestCase {
         XCTAssertEqual(backup.offset(of: "c", now: at(50)), -1000)
         XCTAssertNil(backup.offset(of: "d", now: at(50)))
         XCTAssertNil(backup.offset(of: "c", now: at(10_100)))
+    }
+
+    /// The estimate of the primary's offset follows a clock change only after many exchanges.
+    func testDerivedOffsetIsUnaffectedWhenThePrimarysClockIsSet() {
+        for (before, after): (Int64, Int64) in [(0, 600_000_000), (600_000_000, 0), (0, -600_000_000)] {
+            for reportsAfterwards in [true, false] {
+                var backup = ClockOffsets()
+                for number in 0..<UInt64(64) {
+                    // Both backups have the true time, so the primary measures the same offset for each.
+                    let offset: Int64 = number < 32 ? before : after
+                    let note = PeerClock.RequestMetadata(
+                        exchange: exchange(offset: offset, there: 100, back: 100, at: 1_000_000_000),
+                        offsets: number < 32 || reportsAfterwards ? ["c": offset] : nil
+                    )
+                    backup.record(note, from: "a", now: at(number * 50))
+                    let derived: Int64 = backup.offset(of: "c", now: at(number * 50)) ?? .max
+                    XCTAssertLessThanOrEqual(abs(derived), 100, "from \(before) to \(after), note \(number)")
+                }
+                XCTAssertNil(backup.measuredOffset(of: "c", now: at(3200)))
+            }
+        }
     }
 
     func testImpossibleOffsetsAreIgnored() {

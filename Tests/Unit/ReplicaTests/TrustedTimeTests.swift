@@ -8,10 +8,16 @@ final class TrustedTimeTests: XCTestCase {
     private static let wall = 20_000 * day
 
     /// How many days the trusted time is ahead of this node's clock.
-    private func trustedDays(offsets: [Int64], members: Int) -> Int64? {
+    private func trustedDays(offsets: [Int64], derived: [Int64] = [], members: Int) -> Int64? {
         var clock = WallClock(offsetMax: .milliseconds(500))
-        let offsets = offsets.map { $0 * Self.day }
-        _ = clock.check(at: Self.wall, now: .zero, offsets: offsets, others: members - 1, quorum: members / 2 + 1)
+        _ = clock.check(
+            at: Self.wall,
+            now: .zero,
+            offsets: (offsets + derived).map { $0 * Self.day },
+            measured: offsets.map { $0 * Self.day },
+            others: members - 1,
+            quorum: members / 2 + 1
+        )
         return clock.trustedTime(at: .zero).map { ($0 - Self.wall) / Self.day }
     }
 
@@ -20,6 +26,11 @@ final class TrustedTimeTests: XCTestCase {
     func testTimeIsUnknownWithoutAQuorumOfClocks() {
         XCTAssertNil(trustedDays(offsets: [], members: 3))
         XCTAssertNil(trustedDays(offsets: [0], members: 5))
+    }
+
+    func testOffsetsDerivedFromAWrongClockDoNotCount() {
+        XCTAssertEqual(trustedDays(offsets: [1, 0], derived: [1, 1], members: 5), 0)
+        XCTAssertNil(trustedDays(offsets: [1], derived: [1, 1, 1], members: 5))
     }
 
     func testTrustedTimeFollowsTheMajorityOrTheEarlierClockOnATie() {

@@ -22,6 +22,9 @@ package struct ClockExchange: Hashable, Sendable {
     /// The network round-trip time. The error of `offset` is at most half of it.
     var roundTrip: Int64 { (returned - sent) - (answered - received) }
 
+    /// The offset nearest to `estimate` that some split of the round trip into two delays would explain.
+    func nearestPossibleOffset(to estimate: Int64) -> Int64 { min(max(estimate, answered - returned), received - sent) }
+
     /// False if a clock was set during the exchange, or if a timestamp is out of range.
     var isPlausible: Bool {
         let times = 0..<Int64(1) << 53

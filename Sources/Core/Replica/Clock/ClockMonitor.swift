@@ -42,7 +42,9 @@ package final class ClockMonitor: ReplicaComponent {
 
     /// The clock metadata for a request to `peer`. A primary includes the offsets of the other members.
     func takeNote(for peer: NodeID) -> PeerClock.RequestMetadata {
-        let others = node.leader == context.identity.id ? node.membership.members.map(\.id) : []
+        // Between a clock change and the next check, the offsets are a mix of both clocks.
+        let reports: Bool = node.leader == context.identity.id && !state.wallClock.wasSet(to: context.wall, at: now)
+        let others = reports ? node.membership.members.map(\.id) : []
         return state.offsets.takeNote(for: peer, others: others, now: now)
     }
 
@@ -82,8 +84,15 @@ package final class ClockMonitor: ReplicaComponent {
     private func compareClocks() {
         let others = node.membership.members.filter { $0.id != context.identity.id }
         let offsets = others.compactMap { state.offsets.offset(of: $0.id, now: now) }
-        let quorum = node.membership.quorum
-        if state.wallClock.check(at: context.wall, now: now, offsets: offsets, others: others.count, quorum: quorum) {
+        let wasSet: Bool = state.wallClock.check(
+            at: context.wall,
+            now: now,
+            offsets: offsets,
+            measured: others.compactMap { state.offsets.measuredOffset(of: $0.id, now: now) },
+            others: others.count,
+            quorum: node.membership.quorum
+        )
+        if wasSet {
             state.offsets = ClockOffsets()
             wallValidSince = context.wall
             shell.log(.notice, "the wall clock was changed", [:])

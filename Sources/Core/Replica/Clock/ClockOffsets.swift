@@ -8,7 +8,8 @@ package struct ClockOffsets {
     private var measured: [NodeID: OffsetEstimator] = [:]
     /// Exchanges that this node initiated and has not yet reported to the peer.
     private var untold: [NodeID: ClockExchange] = [:]
-    private var told: (by: NodeID, offsets: [NodeID: Int64], at: Instant)?
+    /// The offsets from this node's clock that follow from the primary's last report.
+    private var derived: (offsets: [NodeID: Int64], at: Instant)?
 
     /// Offsets expire after this time, like the samples of `OffsetEstimator`.
     private static let age = Duration.seconds(10)
@@ -21,14 +22,14 @@ package struct ClockOffsets {
 
     /// Records the clock metadata of a peer's request.
     mutating func record(_ note: PeerClock.RequestMetadata, from peer: NodeID, now: Instant) {
-        if let exchange = note.exchange {
-            measured[peer, default: OffsetEstimator()].add(exchange, mirrored: true, now: now)
-        }
-        // The peer's clock may have changed since its last report, whose offsets would then add up to a wrong time.
-        if told?.by == peer { told = nil }
-        guard let offsets = note.offsets else { return }
+        guard let exchange = note.exchange, exchange.isPlausible else { return }
+        measured[peer, default: OffsetEstimator()].add(exchange, mirrored: true, now: now)
+        guard let offsets = note.offsets, let estimate = measuredOffset(of: peer, now: now) else { return }
+        // The report is relative to the peer's clock as of this exchange. If that clock was set, the estimate still
+        // describes the old one, and would shift every reported clock by the same error.
+        let base: Int64 = -exchange.nearestPossibleOffset(to: -estimate)
         let plausible = offsets.filter { $0.value.magnitude < 1 << 53 }
-        told = (peer, Dictionary(uniqueKeysWithValues: plausible.map { (NodeID($0.key), $0.value) }), now)
+        derived = (Dictionary(uniqueKeysWithValues: plausible.map { (NodeID($0.key), base + $0.value) }), now)
     }
 
     /// The clock metadata for the next request to `peer`. Each exchange is reported once.
@@ -37,7 +38,7 @@ package struct ClockOffsets {
     mutating func takeNote(for peer: NodeID, others: [NodeID], now: Instant) -> PeerClock.RequestMetadata {
         var note = PeerClock.RequestMetadata(exchange: untold.removeValue(forKey: peer))
         let offsets = others.filter { $0 != peer }.compactMap { id in
-            measured[id]?.estimate(now: now).map { (id.rawValue, $0) }
+            measuredOffset(of: id, now: now).map { (id.rawValue, $0) }
         }
         if !offsets.isEmpty { note.offsets = Dictionary(uniqueKeysWithValues: offsets) }
         return note
@@ -45,10 +46,11 @@ package struct ClockOffsets {
 
     /// The offset in microseconds; nil if nothing recent is known.
     package func offset(of peer: NodeID, now: Instant) -> Int64? {
-        if let own = measured[peer]?.estimate(now: now) { return own }
-        guard let told, now.since(told.at) <= Self.age, let further = told.offsets[peer],
-            let offset = measured[told.by]?.estimate(now: now)
-        else { return nil }
-        return offset + further
+        if let own = measuredOffset(of: peer, now: now) { return own }
+        guard let derived, now.since(derived.at) <= Self.age else { return nil }
+        return derived.offsets[peer]
     }
+
+    /// Like `offset(of:now:)`, but only from exchanges with `peer`, so that it depends on no third clock.
+    func measuredOffset(of peer: NodeID, now: Instant) -> Int64? { measured[peer]?.estimate(now: now) }
 }

@@ -49,16 +49,25 @@ package struct WallClock: Sendable {
     ///   - wall: this machine's wall clock, in microseconds since 1970.
     ///   - now: the monotonic clock at the same time.
     ///   - offsets: the known offsets of the other members' clocks from this one, in microseconds.
+    ///   - measured: those of `offsets` that this node measured itself. Only they count for `trustedTime`, so that one
+    ///     wrong clock has one vote.
     ///   - others: how many other members there are.
     ///   - quorum: how many clocks, including this one, `trustedTime` requires.
     /// - Returns: whether the clock was set since the last check, which invalidates earlier offsets.
-    package mutating func check(at wall: Int64, now: Instant, offsets: [Int64], others: Int, quorum: Int = 1) -> Bool {
-        let expected = last.map { $0.wall + Int64(now.since($0.at).wholeNanoseconds / 1000) } ?? wall
+    package mutating func check(
+        at wall: Int64,
+        now: Instant,
+        offsets: [Int64],
+        measured: [Int64] = [],
+        others: Int,
+        quorum: Int = 1
+    ) -> Bool {
+        let jump: Int64 = self.jump(to: wall, at: now)
+        let isSet: Bool = wasSet(to: wall, at: now)
         last = (wall, now)
-        let isSet = abs(wall - expected) > offsetMax
         if isSet {
             let former = pendingJump?.correction ?? correction * 1000
-            pendingJump = (former + expected - wall, now)
+            pendingJump = (former - jump, now)
         }
         if let pendingJump,
             now.since(pendingJump.since) < (offsets.count < others ? Self.remeasureTimeMax : Self.remeasureTime)
@@ -68,11 +77,19 @@ package struct WallClock: Sendable {
         } else {
             pendingJump = nil
             judge(offsets)
-            let lowerMedian = (offsets + [0]).sorted()[offsets.count / 2]
+            let lowerMedian = (measured + [0]).sorted()[measured.count / 2]
             let difference = abs(lowerMedian) > offsetMax ? lowerMedian / 1000 : 0
-            trustedCorrection = offsets.count + 1 >= quorum ? difference : nil
+            trustedCorrection = measured.count + 1 >= quorum ? difference : nil
         }
         return isSet
+    }
+
+    /// Whether this reading shows that the clock was set since the last check.
+    func wasSet(to wall: Int64, at now: Instant) -> Bool { abs(jump(to: wall, at: now)) > offsetMax }
+
+    /// How much further than the monotonic clock the wall clock has moved since the last check, in microseconds.
+    private func jump(to wall: Int64, at now: Instant) -> Int64 {
+        last.map { wall - $0.wall - Int64(now.since($0.at).wholeNanoseconds / 1000) } ?? 0
     }
 
     /// The majority's time, in microseconds since 1970; nil before the first check.
@@ -87,8 +104,8 @@ package struct WallClock: Sendable {
         return time(at: now).map { $0 + min(0, difference) * 1000 }
     }
 
-    /// The time for irreversible decisions, in microseconds since 1970: the latest time that a majority of the known
-    /// clocks have reached. Nil just after this clock was set, and while fewer than a quorum of clocks are known.
+    /// The time for irreversible decisions, in microseconds since 1970: the latest time that a majority of the measured
+    /// clocks have reached. Nil just after this clock was set, and while fewer than a quorum of clocks are measured.
     package func trustedTime(at now: Instant) -> Int64? {
         guard let trustedCorrection else { return nil }
         return time(at: now).map { $0 + (trustedCorrection - correction) * 1000 }
