@@ -459,12 +459,16 @@ paths:
       security: [{ bearer: [] }, { basic: [] }, {}]
       summary: List the messages that are not due yet.
       description: |
-        Scope: `receive`.
+        A request does bounded work, so with a filter a page may be empty although `more` is true.
+
+        Scope: `receive`, or `sent:SENDER` with that `sender`.
 
         ```
         curl -s http://127.0.0.1:12345/scheduled
         ```
       parameters:
+        - $ref: '#/components/parameters/scheduledRecipient'
+        - $ref: '#/components/parameters/scheduledSender'
         - $ref: '#/components/parameters/afterNumber'
         - $ref: '#/components/parameters/limit'
       responses:
@@ -493,7 +497,89 @@ paths:
         '503': { $ref: '#/components/responses/ConsumerUnavailable' }
         '504': { $ref: '#/components/responses/TimedOut' }
         '505': { $ref: '#/components/responses/UnsupportedVersion' }
+    delete:
+      operationId: cancelMatchingScheduled
+      tags: [messages]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Cancel the scheduled messages for a recipient or from a sender.
+      description: |
+        Give `recipient`, `sender` or both. One request cancels up to 1,000 messages. While `more` is true, send `DELETE`
+        to `next`.
+
+        Scope: `send:SENDER` with that `sender`, otherwise `send`. Messages outside the token's `to` claim stay.
+
+        ```
+        curl -s -X DELETE 'http://127.0.0.1:12345/scheduled?recipient=bob'
+        ```
+      parameters:
+        - $ref: '#/components/parameters/scheduledRecipient'
+        - $ref: '#/components/parameters/scheduledSender'
+        - $ref: '#/components/parameters/afterNumber'
+        - $ref: '#/components/parameters/copies'
+      responses:
+        '200':
+          description: The messages are cancelled.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Cancellation' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '500': { $ref: '#/components/responses/StorageFailure' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
   /scheduled/{id}:
+    get:
+      operationId: showScheduled
+      tags: [messages]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Get a message that is not due yet.
+      description: |
+        Scope: `receive` or `sent:SENDER`. Other messages get 404, as does one that is already delivered or cancelled.
+
+        ```
+        curl -s http://127.0.0.1:12345/scheduled/7
+        ```
+      parameters:
+        - $ref: '#/components/parameters/scheduledNumber'
+      responses:
+        '200':
+          description: The scheduled message.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Scheduled' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchMessage' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '500': { $ref: '#/components/responses/StorageFailure' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
     delete:
       operationId: cancelScheduled
       tags: [messages]
@@ -525,6 +611,183 @@ paths:
         '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '500': { $ref: '#/components/responses/StorageFailure' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+
+  /recurring:
+    get:
+      operationId: listRecurring
+      tags: [messages]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: List the recurring messages.
+      description: |
+        Scope: any. The list has only those that `GET /recurring/NAME` would show.
+
+        ```
+        curl -s http://127.0.0.1:12345/recurring
+        ```
+      parameters:
+        - $ref: '#/components/parameters/prefix'
+        - $ref: '#/components/parameters/afterName'
+        - $ref: '#/components/parameters/limit'
+      responses:
+        '200':
+          description: A page, sorted by name.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/RecurringList' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '500': { $ref: '#/components/responses/StorageFailure' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+  /recurring/{name}:
+    put:
+      operationId: setRecurring
+      tags: [messages]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Create or replace a recurring message.
+      description: |
+        Each planned time stores exactly one message, which has the field `recurring`. Times that are missed during an
+        outage become one message. Repeating the request with the same timetable keeps the planned times. The response
+        of `GET` is a valid body. Requires data format 4.
+
+        Scope: `send:SENDER` for the new message, and for the one that it replaces. The recurring message stops if the
+        token is revoked, but not when it expires.
+
+        ```
+        curl -i -X PUT http://127.0.0.1:12345/recurring/report \
+          -d '{"cron":"30 2 * * MON-FRI","message":{"sender":"cron","recipient":"reports","content":"daily"}}'
+        ```
+      parameters:
+        - $ref: '#/components/parameters/recurringName'
+        - $ref: '#/components/parameters/copies'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/RecurringSettings' }
+            example:
+              cron: 30 2 * * MON-FRI
+              timeZone: Europe/Berlin
+              message: { sender: cron, recipient: reports, content: daily }
+      responses:
+        '200':
+          description: The recurring message already existed.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Recurring' }
+        '201':
+          description: The recurring message was created.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Recurring' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '500': { $ref: '#/components/responses/StorageFailure' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+    get:
+      operationId: showRecurring
+      tags: [messages]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Get a recurring message and its next three times.
+      description: |
+        Scope: `receive`, `sent:SENDER`, or `send:SENDER` for the subject that set it. Other tokens get 404.
+
+        ```
+        curl -s http://127.0.0.1:12345/recurring/report
+        ```
+      parameters:
+        - $ref: '#/components/parameters/recurringName'
+        - $ref: '#/components/parameters/recurringFrom'
+      responses:
+        '200':
+          description: The recurring message.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Recurring' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchRecurring' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '500': { $ref: '#/components/responses/StorageFailure' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+    delete:
+      operationId: removeRecurring
+      tags: [messages]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Remove a recurring message.
+      description: |
+        The messages that it has stored stay. Scope: `send:SENDER`. Other tokens get 404.
+
+        ```
+        curl -i -X DELETE http://127.0.0.1:12345/recurring/report
+        ```
+      parameters:
+        - $ref: '#/components/parameters/recurringName'
+        - $ref: '#/components/parameters/copies'
+      responses:
+        '204': { $ref: '#/components/responses/Done' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchRecurring' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/ConsumerUnavailable' }
         '504': { $ref: '#/components/responses/TimedOut' }
@@ -843,6 +1106,12 @@ paths:
                 type: array
                 items:
                   anyOf: [{ $ref: '#/components/schemas/Message' }, { $ref: '#/components/schemas/MessageID' }]
+        '202':
+          description: The acknowledgement is stored, and the messages in `send` are scheduled.
+          headers: *sentHeaders
+          content:
+            application/json:
+              schema: { type: array, items: { $ref: '#/components/schemas/Scheduled' } }
         '204': { $ref: '#/components/responses/Done' }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '400': { $ref: '#/components/responses/BadRequest' }
@@ -2580,6 +2849,28 @@ components:
       in: query
       description: Use this consumer's filter, and start at its position. The position does not move.
       schema: { $ref: '#/components/schemas/Party' }
+    scheduledRecipient:
+      name: recipient
+      in: query
+      description: Only messages for this recipient.
+      schema: { $ref: '#/components/schemas/Party' }
+    scheduledSender:
+      name: sender
+      in: query
+      description: Only messages from this sender.
+      schema: { $ref: '#/components/schemas/Party' }
+    recurringName:
+      name: name
+      in: path
+      required: true
+      description: The name of the recurring message. Write a slash as `%2F`.
+      schema: { $ref: '#/components/schemas/Party' }
+      example: report
+    recurringFrom:
+      name: from
+      in: query
+      description: Show the planned times after this one instead of the next ones, for example around a clock change.
+      schema: { type: string, format: date-time }
     scheduledNumber:
       name: id
       in: path
@@ -2825,6 +3116,7 @@ components:
           type: integer
           format: int64
           description: The ID that the message had while it was scheduled. Omitted if it was sent without `deliver`.
+        recurring: { $ref: '#/components/schemas/Occurrence' }
         dead: { $ref: '#/components/schemas/DeadLetter' }
         timestamp:
           type: string
@@ -2865,6 +3157,7 @@ components:
         group: { type: string }
         priority: { type: integer, minimum: 0, maximum: 9 }
         scheduled: { type: integer, format: int64 }
+        recurring: { $ref: '#/components/schemas/Occurrence' }
         dead: { $ref: '#/components/schemas/DeadLetter' }
         timestamp: { type: string, format: date-time }
         hlc: { type: string, pattern: '^[0-9a-f]{16}$' }
@@ -3089,7 +3382,10 @@ components:
           format: int64
           minimum: 0
           description: The expected position. Required if `through` is combined with `send`.
-        send: { type: array, items: { $ref: '#/components/schemas/Draft' }, description: Messages without `deliver`. }
+        send:
+          type: array
+          items: { $ref: '#/components/schemas/Draft' }
+          description: Messages to store with the acknowledgement. Either all have `deliver`, or none.
     NackRequest:
       type: object
       additionalProperties: false
@@ -3178,13 +3474,85 @@ components:
           minimum: 0
           description: The number by which to cancel or recognize the message.
         due: { type: string, format: date-time }
-        message: { $ref: '#/components/schemas/Draft', description: Only in `GET /scheduled`. }
+        message: { $ref: '#/components/schemas/Draft', description: Only in the response to `GET`. }
     ScheduledList:
       type: object
       additionalProperties: false
       required: [scheduled, next, more]
       properties:
         scheduled: { type: array, items: { $ref: '#/components/schemas/Scheduled' } }
+        next: { type: string, format: uri-reference, description: The next page. }
+        more: { type: boolean }
+    Cancellation:
+      type: object
+      additionalProperties: false
+      required: [count, next, more]
+      properties:
+        count: { type: integer, minimum: 0, description: How many messages this request has cancelled. }
+        next: { type: string, format: uri-reference, description: The request that continues the cancellation. }
+        more: { type: boolean }
+    Occurrence:
+      type: object
+      description: The recurring message that stored this one. Omitted for other messages.
+      additionalProperties: false
+      required: [name, due]
+      properties:
+        name: { $ref: '#/components/schemas/Party' }
+        due: { type: string, format: date-time, description: 'The planned time; after an outage, the first missed one.' }
+    RecurringSettings:
+      type: object
+      description: Give either `cron` or `every`. The other fields of `Recurring` are ignored.
+      required: [message]
+      properties:
+        cron:
+          type: [string, 'null']
+          maxLength: 512
+          description: |
+            Minute, hour, day of the month, month and day of the week, with lists, ranges, steps and English names. Or
+            `@hourly`, `@daily`, `@midnight`, `@weekly`, `@monthly`, `@yearly` or `@annually`.
+          examples: [30 2 * * MON-FRI]
+        timeZone: { type: [string, 'null'], description: The IANA time zone of `cron`. The default is `UTC`. }
+        every: { $ref: '#/components/schemas/Duration', description: An interval from `1s` to `365d`. }
+        paused: { type: [boolean, 'null'], description: Skips the planned times. }
+        message:
+          $ref: '#/components/schemas/Draft'
+          description: At most 64 KiB of content, without `deliver`. `expires` must be a duration.
+    Recurring:
+      type: object
+      additionalProperties: false
+      required: [name, paused, message, state, next, last]
+      properties:
+        name: { $ref: '#/components/schemas/Party' }
+        cron: { type: string }
+        timeZone: { type: string }
+        every: { $ref: '#/components/schemas/Duration' }
+        paused: { type: boolean }
+        message: { $ref: '#/components/schemas/Draft' }
+        state:
+          type: string
+          description: |
+            `active`, `paused`, `revoked` (its creator's token), or why a due message can't be stored: `recipient-full`,
+            `disk-full` or `zone-missing`.
+        next:
+          type: array
+          maxItems: 3
+          items: { type: string, format: date-time }
+          description: The next planned times. The first is in the past while it is overdue. Empty if it has stopped.
+        last: { type: [string, 'null'], format: date-time, description: The planned time of the latest message. }
+        creator:
+          type: object
+          description: The token that last set it. Omitted without authentication.
+          additionalProperties: false
+          required: [issuer, subject]
+          properties:
+            issuer: { type: string }
+            subject: { type: string }
+    RecurringList:
+      type: object
+      additionalProperties: false
+      required: [recurring, next, more]
+      properties:
+        recurring: { type: array, items: { $ref: '#/components/schemas/Recurring' } }
         next: { type: string, format: uri-reference, description: The next page. }
         more: { type: boolean }
     StatusConsumers:
@@ -3493,6 +3861,7 @@ components:
             - overloaded
             - promoted-apart
             - recipient-full
+            - recurring-blocked
             - repairing
             - secret-differs
             - state-filling
@@ -3780,6 +4149,7 @@ components:
         - /problems/scope-missing
         - /problems/rate-limited
         - /problems/no-such-consumer
+        - /problems/no-such-recurring-message
         - /problems/consumer-differs
         - /problems/position-differs
         - /problems/lease-lost
@@ -3938,6 +4308,10 @@ components:
     NoSuchConsumer:
       description: No consumer has this name, or the token may not use it.
       x-problems: [no-such-consumer]
+      content: *problem
+    NoSuchRecurring:
+      description: No recurring message has this name, or the token may not use it.
+      x-problems: [no-such-recurring-message]
       content: *problem
     ConsumerConflict:
       description: The consumer's filter, position or leases are not what the request expects. Nothing changed.

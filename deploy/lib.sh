@@ -34,10 +34,10 @@ program_scratch=$root/.build-package
 program_settings=("${build_settings[@]}" --package-path "$root" --scratch-path "$program_scratch"
     --configuration release --static-swift-stdlib -Xswiftc -cross-module-optimization)
 
-# What Swift needs to build and link Tandem on bare Debian 12.
+# What Swift needs to build and link Tandem on bare Debian 12, and the zone data that nodes and tests read.
 build_packages=(
     binutils curl gcc git libc6-dev libcurl4-gnutls-dev libgnutls28-dev libmicrohttpd-dev libsqlite3-dev
-    libstdc++-12-dev pkg-config zlib1g-dev
+    libstdc++-12-dev pkg-config tzdata zlib1g-dev
 )
 
 has_apt() { hash dpkg-query apt-get 2>/dev/null; }

@@ -23,6 +23,7 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
     case overloaded
     case promotedApart = "promoted-apart"
     case recipientFull = "recipient-full"
+    case recurringBlocked = "recurring-blocked"
     case repairing
     case secretDiffers = "secret-differs"
     case stateFilling = "state-filling"
@@ -30,5 +31,5 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
     case unhandledRemoved = "unhandled-removed"
 
     /// Whether `/status` lists it in `notices`. Scripts and alerts treat a node with any `problems` as unhealthy.
-    package var isNotice: Bool { self == .keepHoldsLog || self == .recipientFull }
+    package var isNotice: Bool { self == .keepHoldsLog || self == .recipientFull || self == .recurringBlocked }
 }

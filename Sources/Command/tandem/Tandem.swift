@@ -18,7 +18,8 @@ struct Tandem: AsyncParsableCommand {
             """,
         version: TandemVersion.text,
         subcommands: [
-            Serve.self, Send.self, Receive.self, Work.self, ConsumerCommand.self, Delete.self, Status.self, Member.self,
+            Serve.self, Send.self, Receive.self, Work.self, ConsumerCommand.self, ScheduledCommand.self,
+            RecurringCommand.self, Delete.self, Status.self, Member.self,
             Transfer.self, Promote.self, Backup.self, Restore.self, Salvage.self, Retention.self, SecretCommand.self,
             TokenCommand.self, Bench.self, Version.self,
         ]
@@ -102,6 +103,8 @@ struct Tandem: AsyncParsableCommand {
         case is ConsumerCommand.Set.Type: ConsumerCommand.Set.commandLineOnly(in: arguments)
         case is Retention.Set.Type: Set(Retention.Set.commandLineOnly)
         case is Retention.Rule.Set.Type: Set(Retention.Rule.Set.commandLineOnly)
+        case is RecurringCommand.Set.Type: Set(RecurringCommand.Set.commandLineOnly)
+        case is ScheduledCommand.List.Type, is ScheduledCommand.Cancel.Type: Set(ScheduledCommand.commandLineOnly)
         default: []
         }
     }

@@ -15,6 +15,7 @@ import { badge, copyButton } from "./widgets.js"
  * @property {Record<string, string>} [attributes]
  * @property {string} [group]
  * @property {number} [priority]
+ * @property {{name: string, due: string}} [recurring]
  */
 
 /** Laying out more characters than this would freeze the page. */
@@ -54,12 +55,14 @@ function highlight(text) {
 }
 
 /** @param {Message} message */
-function details({ sender, recipient, content, timestamp, expires, contentType, attributes = {}, group, priority }) {
+function details({ sender, recipient, content, timestamp, expires, contentType, attributes = {}, group, priority,
+  recurring }) {
   const isCut = content.length > SHOWN_MAX
   const text = h("pre", { tabindex: "0" },
     isCut || jsonError(content) ? content.slice(0, SHOWN_MAX) : highlight(content))
   const facts = [timestamp, bytes(new Blob([content]).size), contentType, expires && `expires ${time(expires)}`,
-    group && `group ${group}`, priority !== undefined && `priority ${priority}`]
+    group && `group ${group}`, priority !== undefined && `priority ${priority}`,
+    recurring && `recurring ${recurring.name}, due ${time(recurring.due)}`]
   return h("div", "stack tight", text,
     isCut && h("small", "", `Showing the first ${count(SHOWN_MAX)} characters.`),
     h("div", "row optional", ...Object.entries(attributes).map((pair) => badge("neutral", pair.join(": ")))),

@@ -2,25 +2,25 @@
 ///
 /// Years are counted from March, so that the leap day is a year's last and months have a regular length
 /// (the usual arithmetic of calendars in eras of 400 years, 146 097 days each).
-struct CivilDate: Equatable {
-    var year: Int
+package struct CivilDate: Equatable {
+    package var year: Int
     /// 1 to 12.
-    var month: Int
+    package var month: Int
     /// 1 to 31.
-    var day: Int
+    package var day: Int
 
     private static let daysPerEra = 146_097
     /// The number of days from 0000-03-01 to 1970-01-01.
     private static let epochOffset = 719_468
 
-    init(year: Int, month: Int, day: Int) {
+    package init(year: Int, month: Int, day: Int) {
         self.year = year
         self.month = month
         self.day = day
     }
 
     /// Zero or more days after 1970-01-01.
-    init(daysSinceEpoch: Int) {
+    package init(daysSinceEpoch: Int) {
         let (era, dayOfEra) = (daysSinceEpoch + Self.epochOffset).quotientAndRemainder(dividingBy: Self.daysPerEra)
         let leapDays = dayOfEra / 1460 - dayOfEra / 36_524 + dayOfEra / (Self.daysPerEra - 1)
         let yearOfEra = (dayOfEra - leapDays) / 365
@@ -31,7 +31,7 @@ struct CivilDate: Equatable {
         year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
     }
 
-    var daysSinceEpoch: Int {
+    package var daysSinceEpoch: Int {
         let yearFromMarch = month <= 2 ? year - 1 : year
         let (era, yearOfEra) = yearFromMarch.quotientAndRemainder(dividingBy: 400)
         let dayOfYear = (153 * (month > 2 ? month - 3 : month + 9) + 2) / 5 + day - 1

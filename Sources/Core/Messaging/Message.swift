@@ -27,6 +27,8 @@ public struct Message: Hashable, Codable, Identifiable, Sendable {
     public var priority: Int? { extras.fields.priority }
     /// The id that the message had while it was scheduled, or nil if it was sent for immediate delivery.
     public var scheduled: UInt64? { extras.fields.scheduled }
+    /// The name and the planned time, if a recurring message stored this one.
+    public var recurring: Occurrence? { extras.fields.recurring }
     /// Where the message came from, if a consumer moved it to its `deadTo` recipient.
     public var dead: DeadLetter? { extras.fields.dead }
 
@@ -107,7 +109,7 @@ public struct Message: Hashable, Codable, Identifiable, Sendable {
 extension Message {
     private enum CodingKeys: CodingKey {
         case id, sender, recipient, content, timestamp, hlc, expires, contentType, attributes, scheduled, dead
-        case group, priority
+        case group, priority, recurring
     }
 
     /// Decodes a message whose `content` is a string.
@@ -126,7 +128,8 @@ extension Message {
             group: try values.decodeIfPresent(String.self, forKey: .group),
             priority: try values.decodeIfPresent(Int.self, forKey: .priority),
             scheduled: try values.decodeIfPresent(UInt64.self, forKey: .scheduled),
-            dead: try values.decodeIfPresent(DeadLetter.self, forKey: .dead)
+            dead: try values.decodeIfPresent(DeadLetter.self, forKey: .dead),
+            recurring: try values.decodeIfPresent(Occurrence.self, forKey: .recurring)
         )
     }
 
@@ -144,6 +147,7 @@ extension Message {
         try values.encodeIfPresent(group, forKey: .group)
         try values.encodeIfPresent(priority, forKey: .priority)
         try values.encodeIfPresent(scheduled, forKey: .scheduled)
+        try values.encodeIfPresent(recurring, forKey: .recurring)
         try values.encodeIfPresent(dead, forKey: .dead)
         if !attributes.isEmpty { try values.encode(attributes, forKey: .attributes) }
     }

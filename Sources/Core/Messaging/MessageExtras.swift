@@ -19,6 +19,8 @@ package struct MessageExtras: Equatable, Sendable {
         package var deliver: Expiry?
         /// Set if the draft is the copy of a dead letter.
         package var dead: DeadLetter?
+        /// Set if a recurring message stored the draft. A dead letter keeps it, because its handler needs the time.
+        package var recurring: Occurrence?
     }
 
     private final class Box: Sendable {
@@ -99,6 +101,8 @@ extension MessageExtras {
         case group = 6
         /// 1 byte. Written since the fourth format.
         case priority = 7
+        /// Encoded by `Occurrence`. Written since the fourth format.
+        case recurring = 8
 
         static let ofThirdFormat: ClosedRange<UInt8> = json.rawValue...scheduled.rawValue
         /// The tags of the fourth format that a client can set.
@@ -121,6 +125,7 @@ extension MessageExtras {
         if let dead = fields.dead { payload.appendExtension(.dead) { $0 += dead.encoded } }
         if let group = fields.group { payload.appendExtension(.group) { $0.append(group, lengthBytes: 2) } }
         if let priority = fields.priority { payload.appendExtension(.priority) { $0.append(UInt8(priority)) } }
+        if let occurrence = fields.recurring { Command.mark(&payload, as: occurrence) }
     }
 
     mutating func read(_ tag: Tag, from reader: inout ByteReader) throws(ByteCodingError) {
@@ -130,6 +135,7 @@ extension MessageExtras {
             let pairs: [(String, String)] = try reader.attributes().map { ($0.name.text, $0.value.text) }
             fields.attributes = Dictionary(pairs) { $1 }
         case .scheduled: fields.scheduled = try reader.number(bytes: 8)
+        case .recurring: fields.recurring = try Occurrence(decoding: &reader)
         case .dead: fields.dead = try DeadLetter(decoding: &reader)
         case .group: fields.group = try reader.text(lengthBytes: 2)
         case .priority: fields.priority = Int(try reader.number(bytes: 1))
@@ -178,6 +184,10 @@ extension [UInt8] {
         if let scheduled = fields.scheduled {
             append(jsonKey: "scheduled")
             append(decimal: scheduled)
+        }
+        if let occurrence = fields.recurring {
+            append(jsonKey: "recurring")
+            occurrence.appendJSON(to: &self)
         }
         if let dead = fields.dead {
             append(jsonKey: "dead")

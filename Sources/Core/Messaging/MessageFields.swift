@@ -55,7 +55,7 @@ package struct MessageFields: Equatable {
     /// The optional fields that a form can set. It leaves them empty to omit them.
     package static let optionalTextNames = ["contentType", "expires", "deliver", "group", "priority"]
     /// The fields that the server adds to a stored message.
-    package static let serverNames = ["id", "timestamp", "hlc", "scheduled", "dead"]
+    package static let serverNames = ["id", "timestamp", "hlc", "scheduled", "recurring", "dead"]
     package static let jsonType = "application/json"
     package static let example = #"{"sender":"alice","recipient":"bob","content":"hello"}"#
 

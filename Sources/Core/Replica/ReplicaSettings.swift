@@ -1,4 +1,4 @@
-import Consumers
+package import Consumers
 package import Messaging
 package import Raft
 
@@ -20,6 +20,8 @@ package struct ReplicaSettings: Sendable {
     package var seed: UInt64
     /// The maximum number of requests that may wait for a primary. Further ones are rejected as overload.
     package var heldMax: Int
+    /// Looks up a time zone without blocking.
+    package var timeZone: @Sendable (_ name: String) -> ZoneRules.Lookup = { _ in .missing }
     package var tuning = Tuning()
 
     package init(

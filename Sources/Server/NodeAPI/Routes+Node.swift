@@ -45,7 +45,7 @@ extension Routes {
             Route(.post, PeerPath.snapshot, needs: .peer, peers.handle),
             Route(.post, PeerPath.repair, needs: .peer, peers.handle),
             Route(.post, PeerPath.form, needs: .peer, peers.handle),
-        ] + common(health: health, version: version) + consumers(clients)
+        ] + common(health: health, version: version) + consumers(clients) + schedules(clients)
             + retention(RetentionHandler(clients: clients, administration: administration))
     }
 
@@ -67,11 +67,24 @@ extension Routes {
         ]
     }
 
+    private static func schedules(_ clients: ClientHandler) -> [Route] {
+        let filter: [String] = ["recipient", "sender", "after"]
+        return [
+            Route(.get, "/scheduled", needs: .receive, query: filter + ["limit"], clients.listScheduled),
+            Route(.delete, "/scheduled", needs: .send, query: filter + ["copies"], clients.cancelMatchingScheduled),
+            Route(.get, "/scheduled/{id}", needs: .receive, clients.showScheduled),
+            Route(.delete, "/scheduled/{id}", needs: .send, query: ["copies"], clients.cancelScheduled),
+
+            Route(.get, "/recurring", needs: .receive, query: ["prefix", "after", "limit"], clients.listRecurring),
+            Route(.put, "/recurring/{name}", needs: .send, query: ["copies"], clients.setRecurring),
+            Route(.get, "/recurring/{name}", needs: .receive, query: ["from"], clients.showRecurring),
+            Route(.delete, "/recurring/{name}", needs: .send, query: ["copies"], clients.removeRecurring),
+        ]
+    }
+
     private static func consumers(_ clients: ClientHandler) -> [Route] {
         [
             Route(.delete, "/messages/{id}", needs: .send, query: ["copies"], clients.deleteMessage),
-            Route(.get, "/scheduled", needs: .scope(.receive(nil)), query: ["after", "limit"], clients.listScheduled),
-            Route(.delete, "/scheduled/{id}", needs: .send, query: ["copies"], clients.cancelScheduled),
 
             Route(
                 .get,

@@ -59,6 +59,10 @@ class Marked:
             self.survivors.append(stored)
         return stored
 
+    def set_recurring(self, path: str, marker: str) -> None:
+        message = {field: self.name(f"{marker}-{field}") for field in ["sender", "recipient", "content"]}
+        self.node.call("PUT", path, {"every": "1h", "message": message})
+
 
 def send_and_carry(nodes: list[Node], marked: Marked) -> int:
     """Returns the ID of a message whose original entry is gone from every node."""
@@ -92,13 +96,17 @@ def test_removed_content_is_in_no_file_after_the_deadline(sandbox: Sandbox, repo
     consumer, rule = f"/consumers/{marked.name('ERASE-consumer')}", f"/retention/rules/{marked.name('ERASE-rule')}"
     node.call("PUT", consumer, {"recipient": marked.name("ERASE-consumer-recipient")})
     node.call("PUT", rule, {"recipient": marked.name("ERASE-rule-recipient")})
+    recurring = f"/recurring/{marked.name('ERASE-recurring')}"
+    marked.set_recurring(recurring, "ERASE-recurring")
+    marked.set_recurring("/recurring/replaced", "ERASE-replaced")
     marked.send("ERASE-expired", expires=f"{EXPIRY_SECONDS}s")
     expiry = time.monotonic() + EXPIRY_SECONDS
     # A search that can't find the markers now would prove nothing later.
     wait_until("every marker on every node", lambda: all(marked.expected <= set(markers(d)) for d in directories))
 
-    for path in [f"/messages/{carried}", f"/messages/{deleted}", f"/scheduled/{cancelled}", consumer, rule]:
+    for path in [f"/messages/{carried}", f"/messages/{deleted}", f"/scheduled/{cancelled}", consumer, rule, recurring]:
         node.call("DELETE", path)
+    marked.set_recurring("/recurring/replaced", "KEEP-recurring")
     lease = node.call("POST", "/consumers/jobs/lease", {"max": 1}).json()["deliveries"][0]["lease"]
     node.call("POST", "/consumers/jobs/ack", {"leases": [lease]})
     node.call("PUT", "/retention/rules/latest", {"recipient": "ruled.latest", "maxMessages": 1})

@@ -1,5 +1,4 @@
 import APITestSupport
-import Consumers
 import HTTPServer
 import HTTPTransport
 import HTTPTypes
@@ -9,12 +8,19 @@ import OpenAPITestSupport
 import Replica
 import XCTest
 
+@testable import Consumers
 @testable import HTTPAPI
 
 /// How to get each status of the routes for consumers, scheduled messages and deletion.
 extension StatusContractTests {
     private static let time = Timestamp(millisecondsSinceEpoch: 1_800_000_000_000)
     private static let scheduled = Schedule(Draft(sender: "alice", recipient: "bob", content: "later"), due: time)
+
+    private static let recurring = Recurring(
+        name: "1",
+        definition: .init(Draft(sender: "alice", recipient: "bob", content: "again"), timetable: .every(.seconds(60))),
+        progress: .init(state: .active, next: time)
+    )
 
     static func schedule(_ node: ContractNode) throws -> Reply {
         node.replica.update {
@@ -29,11 +35,14 @@ extension StatusContractTests {
             "400": request.way(query: "?luck=1"), "406": request.way(headers: [.accept: "text/html"]),
             "307": request.following(.redirect), "421": request.following(.reject), "504": request.following(.forward),
         ]) { $1 }
-        if operation.path.contains("{") { ways["404"] = request.way(.failure(.noSuchConsumer), exists: false) }
+        if operation.path.contains("{"), operation.name != "PUT /recurring/{name}" {
+            let error: ConsumerError = operation.path.hasPrefix("/recurring") ? .noSuchRecurring : .noSuchConsumer
+            ways["404"] = request.way(.failure(error), exists: false)
+        }
         let readers = [
             "GET /consumers", "GET /consumers/{name}", "GET /consumers/{name}/open", "DELETE /messages/{id}",
-            "GET /scheduled", "DELETE /scheduled/{id}",
-            "GET /consumers/{name}/groups",
+            "GET /scheduled", "DELETE /scheduled/{id}", "GET /scheduled/{id}", "DELETE /scheduled", "GET /recurring",
+            "GET /recurring/{name}", "PUT /recurring/{name}", "GET /consumers/{name}/groups",
         ]
         if readers.contains(operation.name) {
             ways["500"] = request.way(prepare: { $0.replica.update { $0.readFailure = .storage("corrupt") } })
@@ -67,10 +76,16 @@ extension StatusContractTests {
         case "lease": return ["200": request.way(.leased(message))]
         case "acknowledge":
             let body = #"{"leases":["1-1"],"send":[{"sender":"a","recipient":"b","content":"c"}]}"#
-            return ["201": succeed(.sent(ids: 2...2, stamps: [.zero]), body: body), "204": succeed(.done), "409": lost]
+            let later = body.replacing(#""c""#, with: #""c","deliver":"1m""#)
+            return [
+                "201": succeed(.sent(ids: 2...2, stamps: [.zero]), body: body), "204": succeed(.done), "409": lost,
+                "202": succeed(.scheduled([Self.scheduled.decoded(number: 2)]), body: later),
+            ]
+        case "setRecurring":
+            return ["200": false, "201": true].mapValues { succeed(.recurring(Self.recurring, isNew: $0)) }
         case "reject", "release": return ["204": succeed(.done), "409": lost]
         case "extend": return ["200": succeed(.extended(until: Self.time)), "409": lost]
-        case "redrive": return ["200": succeed(.count(1))]
+        case "redrive", "cancelMatchingScheduled": return ["200": succeed(.count(1))]
         default: return ["204": succeed(.done)]
         }
     }
@@ -80,10 +95,13 @@ extension StatusContractTests {
         let method: HTTPRequest.Method
         let path: String
         let example: [UInt8]
+        /// The parameters that the operation requires.
+        let required: String
 
         init(_ operation: OpenAPI.Operation) throws {
             method = try XCTUnwrap(HTTPRequest.Method(operation.method))
             path = operation.path.replacing(/{\w+}/, with: "1")
+            required = operation.name == "DELETE /scheduled" ? "recipient=bob" : ""
             let keys = ["requestBody", "content", "application/json", "example"]
             let value = keys.reduce(operation.object as Any?) { ($0 as? OpenAPI.Object)?[$1] }
             example = try value.map { Array(try JSONSerialization.data(withJSONObject: $0)) } ?? []
@@ -95,6 +113,7 @@ extension StatusContractTests {
                 state.consumers.apply(.create("1", ConsumerSettings(recipient: "bob")))
                 state.consumers.addDeadLetter(1, to: "1")
                 state.consumers.apply(.schedule(scheduled))
+                state.consumers.apply(.recurring(.define(recurring)))
             }
         }
 
@@ -110,6 +129,7 @@ extension StatusContractTests {
                 if exists { Self.populate(node) }
                 if let outcome { node.replica.update { $0.consumers.outcomes = [outcome] } }
                 prepare(node)
+                let query = required.isEmpty ? query : (query.isEmpty ? "?" : query + "&") + required
                 return try node.ask(method, path + query, headers, body.map { Array($0.utf8) } ?? example)
             }
         }

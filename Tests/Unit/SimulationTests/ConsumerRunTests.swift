@@ -1,3 +1,4 @@
+import Messaging
 import Raft
 import XCTest
 
@@ -9,6 +10,7 @@ final class ConsumerRunTests: XCTestCase {
             var scenario = Scenario(seed: 1, topology: try XCTUnwrap(Topology(nodes)), knobs: Knobs())
             (scenario.knobs.workers, scenario.knobs.keepMessages) = (3, keepMessages)
             scenario.knobs.duration = 2_000_000
+            scenario.knobs.recurring = 3
             for (number, id) in scenario.topology.ids.enumerated() {
                 let time = (number + 1) * 500_000
                 scenario.faults.append(TimedFault(at: time, .crash(id, power: nil, operations: 0)))
@@ -17,6 +19,7 @@ final class ConsumerRunTests: XCTestCase {
             let world = World(scenario)
             XCTAssertEqual(world.run(), [], nodes)
             XCTAssertGreaterThan(world.statistics.leased, 10, nodes)
+            XCTAssertGreaterThan(world.prevailing.applied.count { Message($0)?.recurring != nil }, 3, nodes)
         }
     }
 }

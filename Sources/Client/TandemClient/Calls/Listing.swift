@@ -8,7 +8,9 @@ struct Listing<Item: Decodable & Sendable>: Decodable, Sendable {
     /// The request for the next page, if there is one.
     let next: Call?
 
-    private enum CodingKeys: CodingKey { case consumers, deliveries, messages, open, rules, scheduled, next, more }
+    private enum CodingKeys: CodingKey {
+        case consumers, deliveries, messages, open, recurring, rules, scheduled, next, more
+    }
 
     init(from decoder: any Decoder) throws {
         let values = try decoder.container(keyedBy: CodingKeys.self)
@@ -31,10 +33,7 @@ extension TandemClient {
     func listing<Item>(_ first: Call) async throws(TandemError) -> Listing<Item> {
         var call = first
         while true {
-            var response = try await perform(call)
-            // Ignore errors here, because `decode` reports a malformed body.
-            response.body = (try? Self.quotingContent(in: response.body)) ?? response.body
-            let page = try Self.decode(Listing<Item>.self, from: response, of: call)
+            let page: Listing<Item> = try await resultWithMessages(of: call)
             guard page.items.isEmpty, var next = page.next else { return page }
             guard next.target != call.target else {
                 throw TandemError(.unavailable, "GET \(call.target): the node is rebuilding its index; retry later")
@@ -42,6 +41,14 @@ extension TandemClient {
             next.wait = call.wait
             call = next
         }
+    }
+
+    /// Decodes a response in which the content of messages may be embedded JSON.
+    func resultWithMessages<Value: Decodable>(of call: Call) async throws(TandemError) -> Value {
+        var response = try await perform(call)
+        // Ignore errors here, because `decode` reports a malformed body.
+        response.body = (try? Self.quotingContent(in: response.body)) ?? response.body
+        return try Self.decode(Value.self, from: response, of: call)
     }
 
     /// The items of all pages, which are fetched on demand.

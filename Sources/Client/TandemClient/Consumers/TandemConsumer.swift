@@ -132,6 +132,19 @@ public struct TandemConsumer: Sendable {
         try await ack(deliveries, sending: results, key: nil)
     }
 
+    /// Acknowledges deliveries and schedules `messages` in one atomic step, for example the next step of a workflow.
+    ///
+    /// - Throws: `.rejected` with the problem `lease-lost` if a message was leased again. Nothing changes then.
+    @discardableResult
+    public func ack(
+        _ deliveries: [Delivery],
+        scheduling messages: [OutgoingMessage],
+        deliver: TandemClient.DeliveryTime
+    ) async throws(TandemError) -> [TandemClient.ScheduledMessage] {
+        if deliveries.isEmpty, messages.isEmpty { return [] }
+        return try await ack(Body(leases: deliveries.map(\.lease)), sending: messages.delivered(at: deliver))
+    }
+
     /// Returns leases without counting an attempt. Their messages are available again at once, or after `delay`.
     ///
     /// - Throws: `.rejected` with the problem `lease-lost` if a message was leased again, or with `no-such-path` or
@@ -240,11 +253,11 @@ extension TandemConsumer {
         return try await ack(Body(leases: deliveries.map(\.lease)), sending: results, key: key)
     }
 
-    private func ack(
+    private func ack<Receipt: Decodable>(
         _ body: Body,
         sending results: [OutgoingMessage],
         key: String? = nil
-    ) async throws(TandemError) -> [Message] {
+    ) async throws(TandemError) -> [Receipt] {
         guard !results.isEmpty else {
             _ = try await client.perform(write(.post, "/ack", body))
             return []

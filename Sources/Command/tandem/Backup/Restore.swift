@@ -101,6 +101,7 @@ struct Restore: ParsableCommand {
         return "the backup of cluster \(header.clusterID) from \(Timestamp(millisecondsSinceEpoch: header.createdAt)), "
             + "through id \(header.lastIndex): \(count(summary.messages, "message")), "
             + "\(count(summary.consumers, "consumer")), \(summary.scheduled) scheduled"
+            + (summary.recurring > 0 ? ", \(summary.recurring) recurring" : "")
     }
 
     private static func count(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }

@@ -17,7 +17,7 @@ struct Delete: AsyncParsableCommand {
     var id: UInt64
 
     func run() async throws {
-        try await cluster.withClient(look: scheduled ? "GET /scheduled" : "GET /messages/\(id)") { client in
+        try await cluster.withClient(look: scheduled ? "tandem scheduled list" : "GET /messages/\(id)") { client in
             if scheduled { try await client.cancelScheduled(id: id) } else { try await client.deleteMessage(id: id) }
         }
     }

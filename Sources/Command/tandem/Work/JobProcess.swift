@@ -22,7 +22,7 @@ struct JobProcess {
         var isByStopSignal: Bool { [SIGTERM, SIGINT, SIGHUP].contains(signal ?? (status >> 8) - 128) }
     }
 
-    static let variables = ["ID", "ATTEMPT", "SENDER", "RECIPIENT", "ATTRIBUTES", "GROUP", "PRIORITY"].map {
+    static let variables = ["ID", "ATTEMPT", "SENDER", "RECIPIENT", "ATTRIBUTES", "GROUP", "PRIORITY", "DUE"].map {
         "TANDEM_MESSAGE_\($0)"
     }
     static let credentialVariables = ["TANDEM_TOKEN", "TANDEM_TOKEN_FILE", "TANDEM_SECRET"]
@@ -77,7 +77,7 @@ struct JobProcess {
         let attributes = try JSONLine.text(of: message.attributes)
         let values = [
             "\(message.id)", "\(delivery.attempt)", message.sender, message.recipient, attributes,
-            message.lane.group.text, "\(message.lane.priority)",
+            message.lane.group.text, "\(message.lane.priority)", message.recurring?.due.description ?? "",
         ]
         let variables = environment.merging(zip(Self.variables, values)) { $1 }.map { "\($0)=\($1)" }
         let child = Child()

@@ -23,6 +23,7 @@ extension ConsumerDispatcher {
         switch operation {
         case .ack(let leases, _): return leases.allSatisfy { state.open[name]?[$0.id]?.stamp != $0.stamp }
         case .ackThrough(let id, _, _): return id <= consumer.after
+        case .scheduling(_, let ack): return mayBeRetry(.consumer(name, ack, recipients: recipients))
         default: return true
         }
     }
@@ -41,13 +42,18 @@ extension ConsumerDispatcher {
                 return try define(created, nil)
             }
             guard isVisible?(consumer.settings.filter) ?? true else { throw .noSuchConsumer }
-            return try perform(operation, on: consumer, call)
+            return try perform(operation, on: consumer, key: key, call)
         case .schedule(let drafts):
-            try schedule(drafts, key: key, for: call)
+            batch.schedule(try schedules(for: drafts), key: key, isLogged: writesFourthFormat, for: call)
             return nil
         case .cancelScheduled(let number):
             guard state.schedules.contains(number) else { throw .noSuchMessage }
             write(.unschedule([number]))
+        case .cancelSchedules(let numbers):
+            let pending: [UInt64] = Set(numbers).sorted().filter(state.schedules.contains)
+            if !pending.isEmpty { write(.unschedule(pending)) }
+            return .count(pending.count)
+        case .recurring(let request): return try decide(request)
         case .deleteMessage(let id):
             guard id <= lastIndex else { throw .noSuchMessage }
             guard isStored(id) else { break }
@@ -67,9 +73,8 @@ extension ConsumerDispatcher {
         for name in holders { write(.close(name, [id], isAck: false)) }
     }
 
-    private func schedule(_ drafts: [(draft: Draft, deliver: Expiry)], key: IdempotencyKey?, for call: UInt64)
-        throws(ConsumerError)
-    {
+    /// Checks that the drafts can be scheduled, and changes nothing.
+    private func schedules(for drafts: [(draft: Draft, deliver: Expiry)]) throws(ConsumerError) -> [Schedule] {
         // If two clocks disagree, start the delay at the later time, so that the delay is never too short.
         let start = latestNow
         let schedules = drafts.map { Schedule($0.draft, due: $0.deliver.moment(since: start)) }
@@ -86,11 +91,11 @@ extension ConsumerDispatcher {
             }
         }
         try requireStateSpace(bytes)
-        batch.schedule(schedules, key: key, isLogged: writesFourthFormat, for: call)
+        return schedules
     }
 
-    private func perform(_ operation: ConsumerOperation, on consumer: Consumer, _ call: UInt64) throws(ConsumerError)
-        -> ConsumerResult?
+    private func perform(_ operation: ConsumerOperation, on consumer: Consumer, key: IdempotencyKey?, _ call: UInt64)
+        throws(ConsumerError) -> ConsumerResult?
     {
         let name = consumer.name
         switch operation {
@@ -132,6 +137,13 @@ extension ConsumerDispatcher {
                 queue.restart(from: state.lanes[name])
             }
             return send(payloads, call)
+        case .scheduling(let drafts, let ack):
+            // As with `send`, a repeated ack must fail, or the drafts would be scheduled twice.
+            if case .ack(let leases, _) = ack { _ = try holders(of: leases, consumer, closedThrough: 0) }
+            let schedules: [Schedule] = try schedules(for: drafts)
+            _ = try perform(ack, on: consumer, key: nil, call)
+            batch.schedule(schedules, key: key, isLogged: writesFourthFormat, for: call)
+            return nil
         case .nack(let leases, let delay, let reason, let dead):
             let messages = try holders(of: leases, consumer).compactMap {
                 rejected($0, of: consumer, reason: reason, delay: delay, isDead: dead)
@@ -245,7 +257,7 @@ extension ConsumerDispatcher {
         throw .invalid(field: field, rule: "is an id that is not assigned yet; the last message is \(log.lastMessage)")
     }
 
-    private func requireStateSpace(_ bytes: Int = 0) throws(ConsumerError) {
+    func requireStateSpace(_ bytes: Int = 0) throws(ConsumerError) {
         guard state.encodedSize + batch.byteCount + bytes < ConsumerLimits.stateBytesMax else { throw .stateFull }
     }
 }

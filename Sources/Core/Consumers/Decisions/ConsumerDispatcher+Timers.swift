@@ -89,6 +89,7 @@ extension ConsumerDispatcher {
     package func sweep() {
         lacksSpace = false
         sweepSchedules()
+        sweepRecurring()
         checksHolds = log.keepHoldsLog && state.hasKeepingConsumer
         // Keep a queue that has cursors. Otherwise the same lane would get the first turn for each slow worker.
         queues.remove { $0.isUnused && state.lanes[$0.name] == nil }

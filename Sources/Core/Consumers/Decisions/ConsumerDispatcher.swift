@@ -19,6 +19,7 @@ package final class ConsumerDispatcher {
         let sweepInterval: Duration
         let detailedDeadLetters: Int
         let lanesMax: Int
+        package var recurring = RecurringEnvironment()
 
         package init(
             stamp: @escaping () -> HybridTimestamp,
@@ -63,6 +64,7 @@ package final class ConsumerDispatcher {
     var dueSchedules = SortedMap<Deadline, Void>()
     var prefetch = SchedulePrefetch()
     var lostSchedules: [UInt64] = []
+    var agenda: RecurringAgenda
     /// Whether scheduled messages wait for disk space until the next `sweep`.
     var lacksSpace = false
     /// Whether the next `advance` releases the holds of `keep` consumers.
@@ -82,6 +84,7 @@ package final class ConsumerDispatcher {
     package init(_ state: ConsumerState, environment: Environment) {
         self.state = state
         self.environment = environment
+        agenda = RecurringAgenda(state.recurring)
         let gapMax = environment.sweepInterval + Self.clockTolerance
         outages = Outages(lastAvailable: environment.lastAvailable, gapMax: gapMax)
     }
@@ -96,8 +99,8 @@ package final class ConsumerDispatcher {
         let hasRequests = queues.hasPending || !redrives.isEmpty || !batch.isEmpty
         let hasMaintenance = indexing != nil || checksHolds || forgotten < log.keptAfter
         guard !hasRequests, !hasMaintenance, packable.isEmpty || !writesFourthFormat else { return .zero }
-        let expiry = index.expiries.timeUntilFirst(from: trustedNow)
-        return lesser(index.deadlines.timeUntilFirst(from: now), lesser(timeUntilSchedule, expiry))
+        let trusted = lesser(index.expiries.timeUntilFirst(from: trustedNow), timeUntilOccurrence)
+        return lesser(index.deadlines.timeUntilFirst(from: now), lesser(timeUntilSchedule, trusted))
     }
 
     /// Sets the clocks for a turn.
@@ -127,6 +130,7 @@ package final class ConsumerDispatcher {
         closeRemoved()
         guard continueIndexing() else { return }
         handleDeadlines()
+        storeOccurrences()
         continueRedrive()
         packDeadLetters()
         if checksHolds { releaseHolds() }
@@ -182,7 +186,7 @@ package final class ConsumerDispatcher {
             if consumer.settings.keep, state.keeping[consumer.name] == nil { batch.changesProtection = true }
             queues.wake(queues[consumer.name])
             noticeDeadLetters(of: consumer)
-        case .advance, .advanceLanes, .releaseHold, .releaseHolds, .moved, .schedule, .deleteMessage: break
+        case .advance, .advanceLanes, .releaseHold, .releaseHolds, .moved, .schedule, .deleteMessage, .recurring: break
         }
         state.apply(change, at: 0)
         batch.add(change)

@@ -29,7 +29,7 @@ package enum ConsumerLimits {
     static let stateBytesCeiling = 189 << 19
     /// A queue is small while its open messages have at most this size.
     static let smallQueueBytes = 64 << 10
-    /// The part of the state that scheduled messages can use.
+    /// The part of the state that scheduled and recurring messages can use.
     package static let scheduleBytesMax = 72 << 20
     /// This many deletions are accepted even if the state is full.
     static let reservedDeletions = 1_000_000

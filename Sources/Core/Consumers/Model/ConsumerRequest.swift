@@ -7,6 +7,9 @@ package enum ConsumerRequest: Sendable {
     /// Returns `.scheduled` or `.repeated`.
     case schedule([(draft: Draft, deliver: Expiry)])
     case cancelScheduled(UInt64)
+    /// Cancels those that are still pending, and returns `.count`.
+    case cancelSchedules([UInt64])
+    case recurring(RecurringRequest)
     /// The caller checks that the id belongs to a message.
     case deleteMessage(UInt64)
 
@@ -17,7 +20,8 @@ package enum ConsumerRequest: Sendable {
             try ConsumerLimits.requireName(name, "name")
             try operation.validate()
         case .schedule(let drafts): if drafts.isEmpty { throw .invalid(field: "messages", rule: "is empty") }
-        case .cancelScheduled, .deleteMessage: break
+        case .recurring(let request): try request.validate()
+        case .cancelScheduled, .cancelSchedules, .deleteMessage: break
         }
     }
 }
@@ -42,6 +46,8 @@ package enum ConsumerOperation: Sendable {
     /// `send` holds payloads from `Command.unstampedPayloads(of:key:)`. If not empty, returns `.sent` or `.repeated`.
     case ack([Lease], send: [[UInt8]] = [])
     case ackThrough(UInt64, from: UInt64? = nil, send: [[UInt8]] = [])
+    /// Performs an ack that has no `send`, and schedules these drafts atomically. Returns `.scheduled` or `.repeated`.
+    indirect case scheduling([(draft: Draft, deliver: Expiry)], with: ConsumerOperation)
     /// Reports a failed attempt. A long reason is truncated.
     case nack([Lease], delay: Duration? = nil, reason: String? = nil, dead: Bool = false)
     /// Returns the messages to the queue without counting an attempt.
@@ -61,7 +67,7 @@ package enum ConsumerOperation: Sendable {
         .set(start: start) { _ in .success(settings) }
     }
 
-    fileprivate func validate() throws(ConsumerError) {
+    fileprivate func validate(storesMessages: Bool = false) throws(ConsumerError) {
         typealias Limits = ConsumerLimits
         let batch = 1...Limits.batchMax
         switch self {
@@ -70,8 +76,11 @@ package enum ConsumerOperation: Sendable {
             try Limits.require(max, in: batch, "max")
             try Limits.require(duration, atMost: Limits.leaseMax, "for")
         case .ack(let leases, _): try Limits.require(leases.count, in: batch, "leases", of: "items")
+        case .scheduling(let drafts, let ack):
+            try Limits.require(drafts.count, in: 1...Int.max, "send", of: "items")
+            try ack.validate(storesMessages: true)
         case .ackThrough(let through, let from, let send):
-            guard !send.isEmpty else { return }
+            guard storesMessages || !send.isEmpty else { return }
             guard let from else { throw .invalid(field: "from", rule: "is required with through and send") }
             guard through > from else { throw .invalid(field: "through", rule: "must be greater than from with send") }
         case .nack(let leases, let delay, _, _), .release(let leases, let delay, _):
@@ -94,6 +103,7 @@ package enum ConsumerResult: Hashable, Sendable {
     case count(Int)
     case sent(ids: ClosedRange<UInt64>, stamps: [HybridTimestamp])
     case scheduled([ScheduledDraft])
+    case recurring(Recurring, isNew: Bool)
     /// These log entries were already stored under the idempotency key. The caller checks that they match.
     case repeated(ids: ClosedRange<UInt64>)
 }
@@ -115,6 +125,8 @@ package enum ConsumerError: Error, Hashable, Sendable {
     case outdatedRead
     /// The scheduled messages of this recipient have used up their share of the state.
     case schedulesFull(recipient: String)
+    case noSuchRecurring
+    case recurringFull(RecurringLimits.Share)
     /// The closure of a `set` operation rejected the change.
     case updateRejected(UpdateRejection)
 }

@@ -23,6 +23,7 @@ package enum ConsumerChange: Hashable, Sendable {
 
     // The following cases require format 4.
 
+    case recurring(RecurringChange)
     /// Applies `releaseHold` to every `keep` consumer whose hold is exactly at `from`.
     case releaseHolds(from: UInt64, through: UInt64)
     /// These messages were moved to `deadTo`.
@@ -90,6 +91,7 @@ package struct ConsumerRecord: Hashable, Sendable {
         case loggedSchedule = 14
         case pack = 15
         case advanceLanes = 16
+        case recurring = 20
     }
 
     package var changes: [ConsumerChange]
@@ -117,6 +119,7 @@ package struct ConsumerRecord: Hashable, Sendable {
         case .schedule: try .schedule(reader.schedule())
         case .unschedule: try .unschedule(reader.ids())
         case .deleteMessage: try .deleteMessage(reader.id())
+        case .recurring: try .recurring(reader.recurringChange())
         case .releaseHolds: try .releaseHolds(from: reader.id(), through: reader.id())
         case .moved: try .moved(reader.name(), reader.ids())
         case .loggedSchedule: try .schedule(reader.schedule(), isLogged: true)
@@ -161,6 +164,9 @@ package struct ConsumerRecord: Hashable, Sendable {
             begin(.unschedule)
             bytes.append(ids: numbers)
         case .deleteMessage(let id): begin(.deleteMessage, nil, id)
+        case .recurring(let change):
+            begin(.recurring)
+            bytes.append(change: change)
         case .releaseHolds(let from, let through):
             begin(.releaseHolds, nil, from)
             bytes.append(littleEndian: through)

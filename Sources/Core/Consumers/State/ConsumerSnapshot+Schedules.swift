@@ -11,7 +11,7 @@ package struct SchedulePage: Sendable {
     package var more = false
 }
 
-// These queries read the log, and a search by recipient scans all schedules. Do not run them in a replica's turn.
+// These queries read the log, and `scheduledCount` scans all schedules. Do not run them in a replica's turn.
 extension ConsumerSnapshot {
     /// The maximum number of schedule records that `scheduledCount` reads.
     private static let verifiedMax = 100
@@ -23,18 +23,27 @@ extension ConsumerSnapshot {
         return schedule?.decoded(number: number)
     }
 
-    /// Reads up to `limit` schedules, and returns those that match. It ends once their contents have `bytesMax` bytes.
+    /// Returns up to `limit` matching schedules. The work is bounded, so a page may be empty although more follow.
+    ///
+    /// - Parameters:
+    ///   - readsMax: how many records to read at most; by default `limit`.
+    ///   - searchedMax: about how many schedules to search in memory for the recipient's hash.
+    ///   - bytesMax: the page ends once the contents that were read have this size.
     package func scheduled(
         matching filter: MessageFilter? = nil,
         after: UInt64 = 0,
         limit: Int,
+        readsMax: Int? = nil,
+        searchedMax: Int = 250_000,
         bytesMax: Int = CandidateRead.bytesMax,
         record: RecordLookup
     ) throws -> SchedulePage {
-        let numbers = state.schedules.numbers(for: filter?.recipient, after: after, limit: limit + 1)
+        let reads: Int = readsMax ?? limit
+        let end: UInt64 = state.schedules.logged.end(after: after, count: searchedMax)
+        let numbers = state.schedules.numbers(for: filter?.recipient, after: after, through: end, limit: reads + 1)
         var page = SchedulePage(last: after)
         var bytes = 0
-        for number in numbers.prefix(limit) where bytes < bytesMax {
+        for number in numbers.prefix(reads) where bytes < bytesMax && page.drafts.count < limit {
             page.last = number
             guard let entry = try scheduled(number: number, record: record) else { continue }
             bytes += entry.draft.contentBytes
@@ -42,6 +51,7 @@ extension ConsumerSnapshot {
             if isMatch { page.drafts.append(entry) }
         }
         page.more = numbers.last ?? 0 > page.last
+        if !page.more, end < .max { (page.last, page.more) = (end, true) }
         return page
     }
 

@@ -34,11 +34,14 @@ extension ConsumerState {
         return (isSmall ? ConsumerLimits.stateBytesCeiling : ConsumerLimits.stateBytesMax) - encodedSize
     }
 
+    /// The free part of the space that scheduled and recurring messages share.
+    var freeScheduleBytes: Int { ConsumerLimits.scheduleBytesMax - schedules.encodedSize - recurring.encodedSize }
+
     /// Whether the schedules fit the recipient's share, which is at most eight ninths of the space for schedules.
     ///
     /// - Parameter bytes: the size of all schedules that are about to be added.
     func hasSpace(forSchedules bytes: Int, to recipient: String) -> Bool {
-        let free = ConsumerLimits.scheduleBytesMax - schedules.encodedSize - bytes
+        let free = freeScheduleBytes - bytes
         return schedules.bytes(for: recipient) + bytes <= 8 * free
     }
 

@@ -70,6 +70,16 @@ struct PackedIDs: Sendable {
         return found
     }
 
+    /// The end of a range after `id` with about `count` rows; `UInt64.max` if no rows follow that range.
+    func end(after id: UInt64, count: Int) -> UInt64 {
+        var remaining: Int = count
+        for (start, page) in pages.elements(after: Self.start(of: id)) {
+            guard remaining > 0 else { return start - 1 }
+            remaining -= page.words.count
+        }
+        return .max
+    }
+
     /// Returns up to `limit` rows in time order, starting at the row `first`, with times no later than `last`.
     func earliest(from first: Row = Row(second: 0, id: 0), through last: UInt32, limit: Int) -> [Row] {
         var found: [Row] = []

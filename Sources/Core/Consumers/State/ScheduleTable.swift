@@ -40,16 +40,16 @@ struct ScheduleTable: Sendable {
 
     /// Returns up to `limit` schedule numbers greater than `after`, in ascending order. The recipient filter compares
     /// hashes, so the result may include schedules of other recipients.
-    func numbers(for recipient: ExactText?, after: UInt64, limit: Int) -> [UInt64] {
+    func numbers(for recipient: ExactText?, after: UInt64, through: UInt64 = .max, limit: Int) -> [UInt64] {
         let hash = recipient.map { Self.hash($0.text) }
-        var numbers = logged.rows(after: after, tag: hash.map(Self.tag), limit: limit).map(\.id)
+        var numbers = logged.rows(after: after, through: through, tag: hash.map(Self.tag), limit: limit).map(\.id)
         if let hash {
             let entries = inlineByRecipient.elements(after: RecipientEntry(recipientHash: hash, number: after))
             numbers += entries.prefix(limit).prefix { $0.key.recipientHash == hash }.map { $0.key.number }
         } else {
             numbers += inline.elements(after: after).prefix(limit).map { $0.key }
         }
-        return Array(numbers.sorted().prefix(limit))
+        return numbers.sorted().prefix(limit).filter { $0 <= through }
     }
 
     mutating func insert(_ schedule: Schedule, number: UInt64, isLogged: Bool) {

@@ -157,12 +157,12 @@ struct Census: Sendable {
         tally.protected[message.recipient, default: .init()].append(run, recipients: recipients)
     }
 
-    /// Whether a payload that is no longer needed is a message, a schedule or the removal of a consumer.
+    /// Whether a payload that is no longer needed is a message, or removes a consumer, schedule or recurring message.
     private static func hasContent(_ payload: [UInt8]) throws -> Bool {
         guard try Command.parties(of: payload) == nil else { return true }
         return try ConsumerRecord(body: RecordPayload.body(of: payload)).changes.contains { change in
             switch change {
-            case .remove, .unschedule: true
+            case .remove, .unschedule, .recurring(.remove): true
             default: false
             }
         }

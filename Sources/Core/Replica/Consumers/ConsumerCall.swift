@@ -39,12 +39,14 @@ package struct ConsumerCall: Sendable {
     ) {
         var sizes: [Int] = []
         switch request {
-        case .schedule(let drafts): sizes = drafts.map { $0.draft.contentBytes + 2 * Draft.partyBytesMax }
+        case .schedule(let drafts), .consumer(_, .scheduling(let drafts, _), _):
+            sizes = drafts.map { $0.draft.contentBytes + 2 * Draft.partyBytesMax }
         case .consumer(_, .ack(_, let send), _), .consumer(_, .ackThrough(_, _, let send), _): sizes = send.map(\.count)
         case .consumer(_, .redriveMoved(let copies, discard: false, _), _):
             sizes = copies.map { $0.contentBytes + 2 * Draft.partyBytesMax }
         case .consumer(let name, .lease(_, _, let wait), _): lease = (name, now + wait)
-        case .consumer, .cancelScheduled, .deleteMessage: break
+        case .recurring(let request): sizes = request.messageBytes.map { [$0] } ?? []
+        case .consumer, .cancelScheduled, .cancelSchedules, .deleteMessage: break
         }
         self.id = id
         self.request = request
@@ -60,6 +62,7 @@ package struct ConsumerCall: Sendable {
     var addsWork: Bool {
         switch request {
         case .schedule, .consumer(_, .redriveMoved(_, discard: false, _), _): true
+        case .recurring(let request): if case .set(_, isPaused: false, _) = request.action { true } else { false }
         default: false
         }
     }
@@ -67,7 +70,8 @@ package struct ConsumerCall: Sendable {
     /// Whether the request stores a message with a group or a priority.
     var requiresFourthFormat: Bool {
         switch request {
-        case .schedule(let drafts): drafts.contains { $0.draft.requiresFourthFormat }
+        case .schedule(let drafts), .consumer(_, .scheduling(let drafts, _), _):
+            drafts.contains { $0.draft.requiresFourthFormat }
         case .consumer(_, .ack(_, let send), _), .consumer(_, .ackThrough(_, _, let send), _):
             send.contains { (try? Command.requiresFourthFormat($0)) == true }
         default: false

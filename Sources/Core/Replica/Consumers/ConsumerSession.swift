@@ -60,7 +60,7 @@ final class ConsumerSession: ReplicaComponent {
         let now = requests.context.now
         let time = applier.clock.time.millisecondsSinceEpoch
         let seen = lastAvailable.map { time - min(time, now.since($0).wholeNanoseconds / 1_000_000) } ?? 0
-        let environment = ConsumerDispatcher.Environment(
+        var environment = ConsumerDispatcher.Environment(
             stamp: applier.clock.stamp,
             hasSpace: { [disk = requests.disk] bytes, isDeadLetter in
                 isDeadLetter ? disk.hasSpace(forDeadLetters: bytes) : disk.hasSpace(forMessages: bytes)
@@ -72,6 +72,11 @@ final class ConsumerSession: ReplicaComponent {
             detailedDeadLetters: requests.context.settings.tuning.detailedDeadLetters,
             lanesMax: requests.context.settings.tuning.lanesMax
         )
+        environment.recurring.zone = requests.context.settings.timeZone
+        environment.recurring.isRevoked = { $0.isRevoked(by: applier.broker.revocations) }
+        environment.recurring.exceedsQuota = { [cleaner = requests.retention.cleaner] in
+            cleaner.fullRecipient(of: $0, applier) != nil
+        }
         dispatcher = ConsumerDispatcher(applier.consumers, environment: environment)
     }
 
@@ -175,6 +180,9 @@ final class ConsumerSession: ReplicaComponent {
         let hasTooManyLeases = call.lease != nil && calls.count >= Self.waitingMax
         if hasTooManyLeases || replies.count >= Self.waitingMax { return .overloaded }
         if !dispatcher.writesFourthFormat, call.requiresFourthFormat { return .groupsNotKnownToAll }
+        if case .recurring = call.request, !dispatcher.writesFourthFormat {
+            return .notKnownToAll("A recurring message")
+        }
         if call.addsWork, !requests.disk.hasSpace(forMessages: call.messageBytes) { return .diskFull }
         return obstacle(bytes: call.messageBytes, copies: call.copies)
     }

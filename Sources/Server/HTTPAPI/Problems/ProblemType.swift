@@ -53,7 +53,7 @@ package struct ProblemType: CaseIterable, Sendable {
         .tokenMissing, .tokenInvalid, .tokenExpired, .tokenRevoked, .tlsRequired, .peersOnly, .scopeMissing,
         .rateLimited,
         // Consumers.
-        .noSuchConsumer, .consumerDiffers, .positionDiffers, .leaseLost, .stateFull,
+        .noSuchConsumer, .noSuchRecurring, .consumerDiffers, .positionDiffers, .leaseLost, .stateFull,
         // Retention.
         .noSuchRule, .measuring,
         // Gateways.

@@ -99,6 +99,14 @@ extension StatusProblemName {
                 remedy:
                     "Fix the workers, and redrive or discard the dead letters. Give every node the same `--push-to`."
             )
+        case .recurringBlocked:
+            ProblemPage(
+                title: "A recurring message can't be stored",
+                meaning: "A recurring message is due, but its recipient has reached a quota (`recipient-full`), the "
+                    + "disks are full (`disk-full`), or the primary lacks its time zone (`zone-missing`). The primary "
+                    + "retries every second. Other recurring messages are not delayed.",
+                remedy: "Drain the recipient or raise its quota, free disk space, or install `tzdata` on every node."
+            )
         case .stateFilling:
             ProblemPage(
                 title: "The consumer state is nearly full",

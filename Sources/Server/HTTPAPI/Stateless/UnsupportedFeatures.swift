@@ -8,7 +8,7 @@ enum UnsupportedFeatures {
     /// The unsupported endpoints, keyed by the first segment of the path.
     private static let endpoints: [Substring: (feature: String, advice: String?)] = [
         "consumers": ("/consumers", "Use NATS consumers."),
-        "scheduled": ("/scheduled", nil),
+        "scheduled": ("/scheduled", nil), "recurring": ("/recurring", nil),
         "members": ("/members", natsTools), "leader": ("/leader", natsTools), "promote": ("/promote", natsTools),
         "retention": ("/retention", natsTools), "backup": ("/backup", natsTools),
         "revocations": ("/revocations", "Use short-lived tokens, or rotate the secret."),

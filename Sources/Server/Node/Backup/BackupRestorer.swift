@@ -11,6 +11,7 @@ package struct BackupSummary: Sendable {
     package var messages: Int
     package var consumers: Int
     package var scheduled: Int
+    package var recurring: Int
     /// The limits that a restore removes; nil if there were none.
     package var retention: RetentionPolicy?
     /// How many retention rules a restore pauses.
@@ -77,6 +78,7 @@ package struct BackupRestorer {
             messages: Int(state.broker.messageCount) - state.consumers.deleted.count,
             consumers: state.consumers.consumerCount,
             scheduled: state.consumers.scheduledCount,
+            recurring: state.consumers.recurring.count,
             retention: state.broker.retention.flatMap { $0.isUnlimited ? nil : $0 },
             rules: rules.count,
             pushes: pause?.changes.count ?? 0

@@ -68,7 +68,7 @@ extension NodeConfiguration {
 
     /// The part of these settings that the replica itself needs.
     var replica: ReplicaSettings {
-        ReplicaSettings(
+        var replica = ReplicaSettings(
             url: url,
             flagged: Dictionary(members.map { ($0.id, $0.url) }, uniquingKeysWith: { first, _ in first }),
             raft: settings,
@@ -77,5 +77,7 @@ extension NodeConfiguration {
             seed: seed,
             heldMax: heldMax
         )
+        replica.timeZone = TimeZoneDatabase.system.lookUp
+        return replica
     }
 }

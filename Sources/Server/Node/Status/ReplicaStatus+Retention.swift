@@ -28,7 +28,7 @@ extension ReplicaStatus {
 
     /// Conditions that an operator should know, although the node is healthy.
     package var notices: [Problem] {
-        var found: [Problem] = []
+        var found: [Problem] = consumerNotices
         if let full = cleaningAsPrimary?.fullRecipients, !full.isEmpty {
             let names: String = full.prefix(Self.namedMax).map(\.text).joined(separator: ", ")
             let others: String = full.count > Self.namedMax ? " and others" : ""

@@ -116,6 +116,8 @@ package struct ReplicaStatus: Sendable {
     /// the node serves nothing.
     package var historyDiffers = false
     package var problems: [Problem] = []
+    /// The notices that come from the consumer state.
+    package var consumerNotices: [Problem] = []
 
     /// Whether the node has restored its state. False while a log that was corrupt at startup awaits repair.
     package var isRestored: Bool { health.isIntact || appliedIndex > 0 }

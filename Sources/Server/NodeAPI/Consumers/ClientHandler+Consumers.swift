@@ -126,10 +126,12 @@ extension ClientHandler {
 }
 
 extension RoutedRequest {
-    func consumerName() throws(Problem) -> ExactText {
+    func consumerName() throws(Problem) -> ExactText { try name(of: "consumer") }
+
+    func name(of kind: String) throws(Problem) -> ExactText {
         let name = pathValues["name"] ?? ""
         if let rule = Draft.partyViolation(name) {
-            throw Problem(.invalidParameter, "The consumer's name \(rule).", .init(parameter: "name"))
+            throw Problem(.invalidParameter, "The \(kind)'s name \(rule).", .init(parameter: "name"))
         }
         return ExactText(name)
     }

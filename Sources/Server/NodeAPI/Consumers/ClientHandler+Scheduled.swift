@@ -5,6 +5,7 @@ import HTTPServer
 import HTTPTypes
 import MessageQueries
 import Messaging
+import Security
 
 /// Scheduled delivery, and the deletion of scheduled and stored messages.
 extension ClientHandler: MessageScheduler {
@@ -16,48 +17,88 @@ extension ClientHandler: MessageScheduler {
         call.exchange = call.exchange.showingHTTPS(hasMessages: true)
         try begin(call, isRepeatable: key != nil) { step in
             step.schedule(drafts, key: key) { scheduled, copies, isReplay in
-                guard !isReplay || scheduled.elementsEqual(drafts, by: { $0.isStored(from: $1) }) else {
-                    throw Problem(
-                        .keyReused,
-                        "This Idempotency-Key was already used for other messages. Use a new key."
-                    )
-                }
-                step.respond {
-                    var json: [UInt8] = []
-                    json.appendArray(scheduled) { json, entry in json.appendObject { $0.add(entry) } }
-                    var response = Response.json(
-                        text: reply.body.isBatch ? json : Array(json.dropFirst().dropLast()),
-                        status: .accepted
-                    )
-                    if isReplay { response.headers[.idempotencyReplayed] = "true" }
-                    return response.stored(copies: copies)
-                }
+                try step.respond(
+                    with: scheduled,
+                    for: drafts,
+                    isBatch: reply.body.isBatch,
+                    copies: copies,
+                    isReplay: isReplay
+                )
+            }
+        }
+    }
+
+    /// Performs an ack whose `send` has `deliver`.
+    func acknowledge(_ call: RoutedRequest, _ ack: ConsumerOperation, scheduling drafts: [Draft], key: IdempotencyKey?)
+        throws(Problem)
+    {
+        let name: ExactText = try call.consumerName()
+        try begin(call, isRepeatable: key != nil) { step in
+            step.schedule(drafts, key: key) {
+                .consumer(name, .scheduling($0, with: ack), recipients: call.caller.recipients)
+            } then: { scheduled, copies, isReplay in
+                try step.respond(with: scheduled, for: drafts, isBatch: true, copies: copies, isReplay: isReplay)
             }
         }
     }
 
     func listScheduled(_ call: RoutedRequest) throws(Problem) {
-        let (after, limit) = (try call.afterNumber(), try pageLimit(call))
+        let (filter, after, limit) = (try call.scheduleFilter(), try call.afterNumber(), try pageLimit(call))
+        guard call.caller.mayReadPending(from: filter.sender) else {
+            throw .scopeMissing(filter.sender.map { .sent($0) } ?? .receive(nil))
+        }
         try readConsumers(call) { [self] step, snapshot in
             step.reserve(MessageQuery.usualBytesMax, in: configuration.server.memory, for: .responses) { reservation in
                 step.readSchedules { record in
                     try snapshot.scheduled(
+                        matching: filter,
                         after: after,
                         limit: limit,
+                        readsMax: max(limit, ConsumerLimits.batchMax),
                         bytesMax: MessageQuery.usualBytesMax,
                         record: record
                     )
                 } then: { page in
                     let response = call.page(after: "\(page.last)", more: page.more) { json in
-                        json.add("scheduled", objects: page.drafts) { json, entry in
-                            json.add(entry)
-                            json.append(jsonKey: "message")
-                            json.append(json: entry.submitted, embeddingJSON: true)
-                        }
+                        json.add("scheduled", objects: page.drafts) { $0.add(withMessage: $1) }
                     }
                     step.respond { response.holding(reservation) }
                 }
             }
+        }
+    }
+
+    func showScheduled(_ call: RoutedRequest) throws(Problem) {
+        let number: UInt64 = try call.messageID()
+        let bytesMax: Int = configuration.contentBytesMax
+        try readConsumers(call) { [self] step, snapshot in
+            step.reserve(bytesMax, in: configuration.server.memory, for: .responses) { reservation in
+                step.readSchedules { record in
+                    try snapshot.scheduled(number: number, record: record)
+                } then: { entry in
+                    guard let entry, call.caller.mayReadPending(from: ExactText(entry.draft.sender)) else {
+                        throw Problem(ConsumerError.noSuchMessage)
+                    }
+                    step.respond { Response.json(text: .object { $0.add(withMessage: entry) }).holding(reservation) }
+                }
+            }
+        }
+    }
+
+    /// Cancels one page of the matching schedules, and links to the next one.
+    func cancelMatchingScheduled(_ call: RoutedRequest) throws(Problem) {
+        let (filter, after) = (try call.scheduleFilter(), try call.afterNumber())
+        guard filter.recipient != nil || filter.sender != nil else {
+            throw Problem(
+                .invalidParameter,
+                "Choose the messages to cancel with recipient=NAME, sender=NAME or both.",
+                .init(parameter: "recipient")
+            )
+        }
+        try call.caller.require(.send(filter.sender))
+        try MediaType.requireAcceptsJSON(call.exchange.request)
+        try begin(call, isRepeatable: true) { step in
+            step.onPrimary { step.read { step.cancelSchedules(matching: filter, after: after, in: $0, for: call) } }
         }
     }
 
@@ -93,6 +134,70 @@ extension ClientHandler: MessageScheduler {
                 }
             }
         }
+    }
+}
+
+extension ConsumerAttempt {
+    fileprivate func respond(
+        with scheduled: [ScheduledDraft],
+        for drafts: [Draft],
+        isBatch: Bool,
+        copies: Int,
+        isReplay: Bool
+    ) throws(Problem) {
+        guard !isReplay || scheduled.elementsEqual(drafts, by: { $0.isStored(from: $1) }) else {
+            throw Problem(.keyReused, "This Idempotency-Key was already used for other messages. Use a new key.")
+        }
+        respond {
+            var json: [UInt8] = []
+            json.appendArray(scheduled) { json, entry in json.appendObject { $0.add(entry) } }
+            var response = Response.json(text: isBatch ? json : Array(json.dropFirst().dropLast()), status: .accepted)
+            if isReplay { response.headers[.idempotencyReplayed] = "true" }
+            return response.stored(copies: copies)
+        }
+    }
+
+    fileprivate func cancelSchedules(
+        matching filter: ConsumerFilter,
+        after: UInt64,
+        in snapshot: ConsumerSnapshot,
+        for call: RoutedRequest
+    ) {
+        readSchedules { record in
+            let page: SchedulePage = try snapshot.scheduled(
+                matching: filter,
+                after: after,
+                limit: ConsumerLimits.batchMax,
+                bytesMax: MessageQuery.usualBytesMax,
+                record: record
+            )
+            let numbers: [UInt64] = page.drafts.filter { caller.denial(of: $0.draft) == nil }.map(\.number)
+            return (numbers: numbers, last: page.last, more: page.more)
+        } then: { page in
+            perform(.cancelSchedules(page.numbers)) { result, copies in
+                guard case .count(let count) = result else { preconditionFailure("a cancellation returns a count") }
+                respond {
+                    call.page(after: "\(page.last)", more: page.more) { $0.add("count", count) }.stored(copies: copies)
+                }
+            }
+        }
+    }
+}
+
+extension RoutedRequest {
+    fileprivate func scheduleFilter() throws(Problem) -> ConsumerFilter {
+        ConsumerFilter(
+            recipient: try MessageFilter.party("recipient", query).map { ExactText($0) },
+            sender: try MessageFilter.party("sender", query).map { ExactText($0) }
+        )
+    }
+}
+
+extension [UInt8] {
+    fileprivate mutating func add(withMessage entry: ScheduledDraft) {
+        add(entry)
+        append(jsonKey: "message")
+        append(json: entry.submitted, embeddingJSON: true)
     }
 }
 

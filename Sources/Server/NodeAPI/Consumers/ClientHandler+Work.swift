@@ -50,13 +50,7 @@ extension ClientHandler {
         guard let source, !source.dropFirst().dropLast().allSatisfy(\.isJSONWhitespace) else {
             return try perform(operation([]), for: call, isRepeatable: from == nil)
         }
-        let body: MessageBody
-        do throws(Problem) {
-            body = try MessageBody(Array(source), format: .json, messages.bodyLimits)
-        } catch {
-            // Remove the advice about raw bodies, which an ack does not support.
-            throw Problem(error.type, error.detail.replacing(" \(BodyFormat.advice)", with: ""), error.members)
-        }
+        let body = try MessageBody(nested: source, messages.bodyLimits)
         try acknowledge(call, sending: body, key: key, operation)
     }
 
@@ -67,12 +61,12 @@ extension ClientHandler {
         _ operation: ([[UInt8]]) -> ConsumerOperation
     ) throws(Problem) {
         let request = call.exchange.request
-        guard !body.isScheduled else {
-            throw .invalidField("deliver", "is not supported in an ack; use POST /messages, or a nack with a delay")
-        }
         try call.caller.requireSend(body)
         try authorizer?.charge(call, messages: body.payloads.count, bodyBytes: request.body.count)
         if key == nil, let overdue = body.overdue(at: replica.time) { throw overdue }
+        guard !body.isScheduled else {
+            return try acknowledge(call, operation([]), scheduling: body.drafts(), key: key)
+        }
         let payloads = Command.adding(key, to: body.payloads)
         let change = ConsumerRequest.consumer(
             try call.consumerName(),

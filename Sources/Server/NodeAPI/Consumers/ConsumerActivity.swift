@@ -42,7 +42,8 @@ final class ConsumerActivity: Sendable {
         case (_, .leased(let deliveries)):
             counts.withLock { $0.leased += deliveries.count }
             leasedFrom.withLock { if $0.count < Self.workQueuesMax { $0.insert(name) } }
-        case (.ack(let leases, _), _): counts.withLock { $0.acknowledged += leases.count }
+        case (.ack(let leases, _), _), (.scheduling(_, with: .ack(let leases, _)), _):
+            counts.withLock { $0.acknowledged += leases.count }
         case (.nack(let leases, _, _, _), _): counts.withLock { $0.rejected += leases.count }
         default: break
         }

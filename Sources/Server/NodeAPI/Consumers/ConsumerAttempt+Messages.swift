@@ -99,13 +99,15 @@ extension ConsumerAttempt {
         }
     }
 
+    /// - Parameter request: makes the request that schedules the drafts.
     func schedule(
         _ drafts: [Draft],
         key: IdempotencyKey?,
+        by request: @escaping @Sendable ([(draft: Draft, deliver: Expiry)]) -> ConsumerRequest = { .schedule($0) },
         then next: @escaping @Sendable ([ScheduledDraft], _ copies: Int, _ isReplay: Bool) throws -> Void
     ) {
         admit(bytes: drafts.reduce(0) { $0 + $1.contentBytes }) { admission in
-            perform(.schedule(drafts.map { ($0, $0.deliver ?? .after(.zero)) }), key: key) { result, copies in
+            perform(request(drafts.map { ($0, $0.deliver ?? .after(.zero)) }), key: key) { result, copies in
                 admission?.correct(to: 0)
                 if case .scheduled(let scheduled) = result { return try next(scheduled, copies, false) }
                 guard case .repeated(let numbers) = result else { preconditionFailure("a schedule is new or repeated") }

@@ -52,6 +52,7 @@ struct ConsumerReport: Sendable {
             let detail = "The consumer state is nearly full. \(snapshot.usageAdvice)"
             status.problems.append(.init(name: .stateFilling, detail: detail))
         }
+        status.consumerNotices += RecurringReport(snapshot.state.recurring).notices
         let removals = status.metrics.unhandledRemovals.recent.sorted { $0.key < $1.key }
         for (name, count) in removals.prefix(Self.namedMax) {
             let detail =
@@ -72,6 +73,7 @@ struct ConsumerReport: Sendable {
         let summary = summary
         metrics.add("consumers", .gauge, "Consumers in the cluster.", Double(summary.count))
         metrics.add("scheduled_messages", .gauge, "Messages that are not due yet.", Double(summary.scheduled))
+        RecurringReport(replica.recentConsumers.state.recurring).add(to: &metrics, now: replica.time)
         metrics.add(
             "consumer_state_bytes",
             .gauge,
@@ -103,7 +105,7 @@ extension ConsumerSnapshot {
             switch largest.part {
             case .consumers: "consumers. Remove unused ones."
             case .openMessages: "open messages. Discard or redrive dead letters; tandem consumer list counts them."
-            case .schedules: "scheduled messages. Cancel some, or wait until they are due."
+            case .schedules: "scheduled and recurring messages. Cancel some, or wait until they are due."
             case .deletions: "the IDs of deleted messages. Set a retention policy that removes those messages."
             }
         let limit = ConsumerLimits.stateBytesMax >> 20

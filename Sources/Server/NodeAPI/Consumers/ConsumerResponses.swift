@@ -17,7 +17,7 @@ extension ConsumerAttempt {
                 case .extended(let until): .json(text: .object { $0.add("until", until.description) })
                 case .count(let count): .json(text: .object { $0.add("count", count) })
                 case .done: Response(status: .noContent)
-                case .leased, .sent, .scheduled, .repeated: preconditionFailure("the result has messages")
+                case .leased, .sent, .scheduled, .recurring, .repeated: preconditionFailure("the result has messages")
                 }
             return response.stored(copies: copies)
         }
@@ -131,6 +131,9 @@ extension Problem {
                 .stateFull,
                 "The scheduled messages for \(recipient) have no space left. Cancel some, or wait until they are due."
             )
+        case .noSuchRecurring:
+            self.init(.noSuchRecurring, "The recurring message does not exist. GET /recurring lists the existing ones.")
+        case .recurringFull(let share): self.init(.stateFull, share.explanation)
         case .updateRejected(let rejection):
             self = rejection.error as? Problem ?? .invalidField("settings", "are invalid: \(rejection.error)")
         case .stateFull:

@@ -28,6 +28,7 @@ final class ConsumerWorkload {
     private var keyedSchedules: [Attempt] = []
     private var position: UInt64 = 0
     private var isDraining = false
+    private let recurring: RecurringWorkload
     private(set) var history = ConsumerHistory()
 
     private static let mailbox: ExactText = "mailbox"
@@ -42,6 +43,7 @@ final class ConsumerWorkload {
     init(_ world: World) {
         self.world = world
         random = world.seeds.random(.swarm, 31)
+        recurring = RecurringWorkload(world)
     }
 
     func start() {
@@ -58,6 +60,7 @@ final class ConsumerWorkload {
         }
         for _ in 0..<world.knobs.workers { think() }
         sendDuringHangs()
+        recurring.start()
     }
 
     private func drawSettings(recipient: ExactText, sender: ExactText? = nil) -> ConsumerSettings {
@@ -195,6 +198,12 @@ final class ConsumerWorkload {
         world.schedule(.action(action), in: .microseconds(microseconds))
     }
 
+    /// Sends a request once, to the primary if there is one.
+    func sendInBackground(_ request: ConsumerRequest) {
+        target = world.leader?.number ?? target
+        send(Attempt(request: request, blocksWorker: false))
+    }
+
     private func send(_ attempt: Attempt) {
         lastCall += 1
         let id = lastCall
@@ -272,12 +281,15 @@ final class ConsumerWorkload {
 
     // MARK: Liveness
 
-    func drain() { isDraining = true }
+    func drain() {
+        isDraining = true
+        recurring.drain()
+    }
 
     /// Whether every message is handled or dead, and every schedule that is due by all clocks is delivered.
     var isDrained: Bool {
         let now: Timestamp = world.timeBounds.earliestTime(at: world.now)
-        return world.prevailing.state.consumers.hasNoSchedule(dueBy: now) && backlog == nil
+        return world.prevailing.state.consumers.hasNoSchedule(dueBy: now) && recurring.isDrained && backlog == nil
     }
 
     /// A queue that has work left.

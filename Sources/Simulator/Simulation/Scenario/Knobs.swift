@@ -65,6 +65,8 @@ package struct Knobs: Hashable, Sendable {
     package var keyPermille = 0
     /// The number of clients that use consumers.
     package var workers = 0
+    /// The number of recurring messages. They require `workers`.
+    package var recurring = 0
     package var hold = 300_000
     package var requestTimeout = 800_000
 
@@ -101,7 +103,7 @@ package struct Knobs: Hashable, Sendable {
         ("duplicatePermille", \.duplicatePermille), ("lateAnswers", \.lateAnswers), ("appendStall", \.appendStall),
         ("clients", \.clients), ("thinkMax", \.thinkMax), ("readPermille", \.readPermille), ("batchMax", \.batchMax),
         ("contentBytesMax", \.contentBytesMax), ("copiesPermille", \.copiesPermille), ("keyPermille", \.keyPermille),
-        ("hold", \.hold), ("joinRetry", \.joinRetry), ("workers", \.workers),
+        ("hold", \.hold), ("joinRetry", \.joinRetry), ("workers", \.workers), ("recurring", \.recurring),
         ("requestTimeout", \.requestTimeout), ("spares", \.spares), ("duration", \.duration),
     ]
 }

@@ -327,6 +327,7 @@ extension World {
             if knobs.workers > 0 {
                 ConsumerChecker.check(workers.history, in: line, times: timeBounds, scenario: scenario)
             }
+            if knobs.recurring > 0 { RecurringChecker.check(line, times: timeBounds) }
             if knobs.compacts { CarryChecker.check(line, times: timeBounds) }
             let history = oracle.history.judged(
                 by: line.number,

@@ -117,6 +117,8 @@ final class RouteAccessTests: SecuredClusterTestCase {
             if ["/messages/{id}", "/scheduled/{id}"].contains(operation.path) { expected = "no-such-message" }
             // ConsumerAccessTests sends valid bodies to these routes.
             if path.hasPrefix("/consumers/") { return }
+            // So does SchedulingAccessTests.
+            if path.hasPrefix("/recurring") || operation.name == "DELETE /scheduled" { return }
         }
         for (target, headers) in forms {
             let reply = try await request(api, method, target, headers)

@@ -53,8 +53,12 @@ final class AuthorizationTests: SecuredTestCase {
         }
         // The handlers check the scopes for these routes.
         let consumers = router.routes.map { "\($0.method) \($0.path)" }.filter { $0.contains("/consumers/{name}") }
-        let reads = Set(consumers + ["GET /messages", "GET /messages/{id}"])
-        let writes = ["POST /messages", "DELETE /messages/{id}", "DELETE /scheduled/{id}"]
+        let pending = ["GET /scheduled", "GET /scheduled/{id}", "GET /recurring", "GET /recurring/{name}"]
+        let reads = Set(consumers + pending + ["GET /messages", "GET /messages/{id}"])
+        let writes = [
+            "POST /messages", "DELETE /messages/{id}", "DELETE /scheduled/{id}", "DELETE /scheduled",
+            "PUT /recurring/{name}", "DELETE /recurring/{name}",
+        ]
         XCTAssertEqual(routes(.tls, try user("bob")), reads.union(writes))
         XCTAssertEqual(routes(.peer, try user("bob") + [.forwardedBy: "b"]), reads.union(writes))
         XCTAssertEqual(routes(.tls, try staff(.revoke)), reads.union(["POST /revocations"]))

@@ -26,6 +26,11 @@ package struct MessageBody: Sendable {
     package struct Limits: Sendable {
         let batchMax: Int
         let contentBytesMax: Int
+
+        package init(batchMax: Int, contentBytesMax: Int) {
+            self.batchMax = batchMax
+            self.contentBytesMax = contentBytesMax
+        }
     }
 
     /// Keep one member more than there are fields, which is enough to find an unknown or repeated one.
@@ -49,6 +54,16 @@ package struct MessageBody: Sendable {
             }
         }
         guard !payloads.isEmpty else { throw Self.noMessage }
+    }
+
+    /// Parses the messages in a field of another JSON body.
+    package init(nested source: ArraySlice<UInt8>, _ limits: Limits) throws(Problem) {
+        do {
+            try self.init(Array(source), format: .json, limits)
+        } catch {
+            // Remove the advice about raw bodies, which applies only to `POST /messages`.
+            throw Problem(error.type, error.detail.replacing(" \(BodyFormat.advice)", with: ""), error.members)
+        }
     }
 
     /// The problem for a message that has already expired. It does not apply to the retry of a stored write.

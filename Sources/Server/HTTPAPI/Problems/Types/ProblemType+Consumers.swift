@@ -10,6 +10,14 @@ extension ProblemType {
         remedy: "Create it with `PUT /consumers/NAME`. `GET /consumers` lists the existing ones."
     )
 
+    package static let noSuchRecurring = ProblemType(
+        "no-such-recurring-message",
+        .notFound,
+        "No such recurring message",
+        means: "No recurring message has this name, or the token may not use it.",
+        remedy: "Create it with `PUT /recurring/NAME`. `GET /recurring` lists the existing ones."
+    )
+
     package static let consumerDiffers = ProblemType(
         "consumer-differs",
         .conflict,
@@ -40,8 +48,9 @@ extension ProblemType {
         "state-full",
         diskFull.status,
         "The consumer state is full",
-        means: "Consumers, their open messages, scheduled messages and deletions together use 80 MiB or more.",
-        remedy: "Remove unused consumers, discard dead letters, or cancel scheduled messages. Retention frees the "
-            + "space of deletions."
+        means: "Consumers, their open messages, scheduled messages and deletions together use 80 MiB or more. "
+            + "Or the scheduled or recurring messages have reached the limit that `detail` names.",
+        remedy: "Remove unused consumers, discard dead letters, or remove scheduled or recurring messages. "
+            + "Retention frees the space of deletions."
     )
 }

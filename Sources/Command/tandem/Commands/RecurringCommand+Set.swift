@@ -1,0 +1,102 @@
+import ArgumentParser
+import CommandSupport
+import Messaging
+import TandemClient
+
+extension RecurringCommand {
+    /// `tandem recurring set`
+    struct Set: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Create or replace a recurring message.",
+            discussion: """
+                  tandem recurring set report --cron '30 2 * * MON-FRI' --time-zone Europe/Berlin \\
+                      --from cron --to reports daily
+                  tandem recurring set ping --every 30s --from cron --to probes ping
+
+                Each planned time stores exactly one message. Times that are missed during an outage become one \
+                message. Repeating the command keeps the planned times.
+                """
+        )
+
+        /// Options that are never read from the environment.
+        static let commandLineOnly: [String] = ["cron", "time-zone", "every", "paused"]
+
+        @OptionGroup var target: Target
+
+        @Option("Five fields (minute, hour, day, month, day of the week), or @daily and the like.", valueName: "text")
+        var cron: String?
+
+        @Option("The IANA time zone of --cron. (default: UTC)", valueName: "zone")
+        var timeZone: String?
+
+        @Option("An interval instead of --cron, from 1s to 365d.", valueName: "duration")
+        var every: Duration?
+
+        @Flag(help: "Store no messages until it is resumed.")
+        var paused = false
+
+        @Option("The sender.", valueName: "name")
+        var from: String?
+
+        @Option("The recipient.", valueName: "name")
+        var to: String?
+
+        @Option("How long each message lasts, such as 10m.", valueName: "duration")
+        var expires: Duration?
+
+        @Option(help: ArgumentHelp("Add an attribute; repeatable.", valueName: "name=value"))
+        var attribute: [String] = []
+
+        @Option("The group of each message.", valueName: "name")
+        var group: String?
+
+        @Option(
+            help: ArgumentHelp("The priority of each message. (default: 4)", valueName: "0-9"),
+            transform: MessageFields.priority
+        )
+        var priority: Int?
+
+        @Flag(help: "Send the text as a JSON value.")
+        var contentJson = false
+
+        @Argument(help: ArgumentHelp("The message content.", valueName: "text"))
+        var content: String
+
+        func validate() throws { _ = try (timetable(), message()) }
+
+        func run() async throws {
+            let recurring = RecurringMessage(name: target.name, try timetable(), message: try message(), paused: paused)
+            try await target.cluster.withClient(look: look) { client in
+                try StandardOutput.print(table(of: [try await client.setRecurring(recurring)]))
+            }
+        }
+
+        private func timetable() throws -> RecurringMessage.Timetable {
+            switch (cron, every) {
+            case (let expression?, nil): return .cron(expression, timeZone: timeZone ?? "UTC")
+            case (nil, let interval?) where timeZone == nil: return .every(interval)
+            case (nil, _?): throw ValidationError("--time-zone requires --cron.")
+            default: throw ValidationError("Specify either --cron or --every.")
+            }
+        }
+
+        private func message() throws -> OutgoingMessage {
+            guard let from, let to else { throw ValidationError("--from and --to are required.") }
+            var message = OutgoingMessage(
+                sender: from,
+                recipient: to,
+                content: content,
+                expires: expires.map { .after($0) }
+            )
+            message.group = group
+            message.priority = priority
+            if contentJson { message.contentType = MessageFields.jsonType }
+            do throws(MessageFields.Invalid) {
+                if !attribute.isEmpty { message.attributes = try MessageFields.attributes(pairs: attribute) }
+            } catch {
+                throw ValidationError("--attribute: \(PlainText.line(error.description))")
+            }
+            return message
+        }
+    }
+}

@@ -1,0 +1,197 @@
+import Coding
+import Messaging
+
+/// A cron expression with five fields, as in crontab(5). Times are in seconds since 1970.
+package struct CronExpression: Hashable, Sendable {
+    private struct Field {
+        let name: String
+        let range: ClosedRange<Int>
+        /// The names of the values, from the lowest one.
+        var names: [String] = []
+
+        static let minute = Field(name: "minute", range: 0...59)
+        static let hour = Field(name: "hour", range: 0...23)
+        static let day = Field(name: "day of the month", range: 1...31)
+        static let month = Field(
+            name: "month",
+            range: 1...12,
+            names: ["JAN", "FEB", "MAR", "APR", "MAY", "JUN", "JUL", "AUG", "SEP", "OCT", "NOV", "DEC"]
+        )
+        /// Both 0 and 7 are Sunday.
+        static let weekday = Field(
+            name: "day of the week",
+            range: 0...7,
+            names: ["SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT", "SUN"]
+        )
+    }
+
+    package let text: String
+    // Each field has one bit for each of its values.
+    private let minutes: UInt64
+    private let hours: UInt64
+    private let days: UInt64
+    private let months: UInt64
+    private let weekdays: UInt64
+    /// If neither day field starts with `*`, a day needs to match only one of them.
+    private let matchesEitherDay: Bool
+
+    private static let bytesMax: Int = 512
+    private static let secondsPerDay: Int = 86_400
+    /// The rarest day, 29 February on one day of the week, recurs within 40 years.
+    private static let searchedDays: Int = 41 * 366
+    /// More than any clock change.
+    private static let shiftMax: Int = 2 * secondsPerDay
+    private static let macros: KeyValuePairs<String, String> = [
+        "@hourly": "0 * * * *", "@daily": "0 0 * * *", "@midnight": "0 0 * * *", "@weekly": "0 0 * * 0",
+        "@monthly": "0 0 1 * *", "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *",
+    ]
+
+    // MARK: Parsing
+
+    package init(_ text: String) throws(ConsumerError) {
+        guard text.utf8.count <= Self.bytesMax else { throw Self.invalid("is longer than \(Self.bytesMax) bytes") }
+        let fields: [Substring] = try Self.fields(of: text)
+        self.text = text
+        minutes = try Self.values(fields[0], of: .minute)
+        hours = try Self.values(fields[1], of: .hour)
+        days = try Self.values(fields[2], of: .day)
+        months = try Self.values(fields[3], of: .month)
+        let week: UInt64 = try Self.values(fields[4], of: .weekday)
+        weekdays = week | week >> 7
+        matchesEitherDay = !fields[2].hasPrefix("*") && !fields[4].hasPrefix("*")
+        guard firstLocalTime(from: 0) != nil else {
+            throw Self.invalid("never fires, because none of its months has such a day")
+        }
+    }
+
+    private static func invalid(_ rule: String) -> ConsumerError { .invalid(field: "cron", rule: rule) }
+
+    private static func fields(of text: String) throws(ConsumerError) -> [Substring] {
+        let words: [Substring] = text.split(whereSeparator: \.isWhitespace)
+        if words.count == 1, words[0].hasPrefix("@") {
+            guard let macro = macros.first(where: { $0.key == words[0].lowercased() }) else {
+                throw invalid("is not one of \(macros.map(\.key).joined(separator: ", "))")
+            }
+            return macro.value.split(separator: " ")
+        }
+        guard words.count == 5 else {
+            throw invalid(
+                "must have 5 fields (minute, hour, day of the month, month, day of the week), such as "
+                    + "\"30 2 * * MON-FRI\", but has \(words.count); for an interval such as 30s, use every"
+            )
+        }
+        return words
+    }
+
+    private static func values(_ list: Substring, of field: Field) throws(ConsumerError) -> UInt64 {
+        var bits: UInt64 = 0
+        for item in list.split(separator: ",", omittingEmptySubsequences: false) {
+            let parts: [Substring] = item.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+            let hasStep: Bool = parts.count == 2
+            guard let step = hasStep ? number(parts[1]) : 1, (1...field.range.count).contains(step) else {
+                throw invalid(
+                    "has \"\(String(item).excerpt)\" as the \(field.name); a step must be from 1 to "
+                        + "\(field.range.count), so use every for a longer interval"
+                )
+            }
+            let range: ClosedRange<Int> = try range(parts[0], of: field, hasStep: hasStep)
+            for value in stride(from: range.lowerBound, through: range.upperBound, by: step) { bits |= 1 << value }
+        }
+        return bits
+    }
+
+    private static func range(_ text: Substring, of field: Field, hasStep: Bool) throws(ConsumerError)
+        -> ClosedRange<Int>
+    {
+        guard text != "*" else { return field.range }
+        let ends: [Substring] = text.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
+        let first: Int = try value(ends[0], of: field)
+        guard ends.count == 2 else { return first...(hasStep ? field.range.upperBound : first) }
+        var last: Int = try value(ends[1], of: field)
+        // FRI-SUN ends with the second Sunday.
+        if last < first, last == 0, field.range == Field.weekday.range { last = 7 }
+        guard first <= last else {
+            throw invalid("has the descending range \"\(String(text).excerpt)\" as the \(field.name); list two ranges")
+        }
+        return first...last
+    }
+
+    private static func value(_ text: Substring, of field: Field) throws(ConsumerError) -> Int {
+        if let value = number(text), field.range.contains(value) { return value }
+        if let position = field.names.firstIndex(of: text.uppercased()) { return field.range.lowerBound + position }
+        let names: String = field.names.isEmpty ? "" : ", or a name such as \(field.names[1])"
+        let bounds: String = "\(field.range.lowerBound) to \(field.range.upperBound)"
+        throw invalid("has \"\(String(text).excerpt)\" as the \(field.name); use * or \(bounds)\(names)")
+    }
+
+    private static func number(_ text: Substring) -> Int? { text.allSatisfy(\.isNumber) ? Int(text) : nil }
+
+    // MARK: Searching
+
+    /// The first time after `time` at which the expression fires.
+    ///
+    /// A local time that a clock change skips fires at the change, and one that it repeats fires only the first time.
+    /// An expression for every hour names no time of day, so it keeps its rhythm through a change instead.
+    func next(after time: Int, in zone: ZoneRules) -> Int? {
+        let namesTimeOfDay: Bool = hours.nonzeroBitCount < Field.hour.range.count
+        var earliest: Int = time + 1
+        while true {
+            let period: ZoneRules.Period = zone.period(at: earliest)
+            var local: Int = earliest + period.offset
+            if namesTimeOfDay, let start = period.start {
+                // The local time that the clocks had reached before they changed.
+                let reached: Int = start + zone.period(at: start - 1).offset
+                local = earliest == start ? reached : max(local, reached)
+            }
+            guard let match = firstLocalTime(from: max(local, 0)) else { return nil }
+            let candidate: Int = max(match - period.offset, earliest)
+            guard let end = period.end, candidate >= end else { return candidate }
+            // Skip the periods before a distant match, unless the next change may repeat local times before `local`.
+            earliest = end - earliest > Self.shiftMax ? max(end, candidate - Self.shiftMax) : end
+        }
+    }
+
+    /// The first matching minute that starts at `local` or later.
+    private func firstLocalTime(from local: Int) -> Int? {
+        var (day, minute) = ((local + 59) / 60).quotientAndRemainder(dividingBy: 24 * 60)
+        let lastDay: Int = day + Self.searchedDays
+        while day <= lastDay {
+            let date = CivilDate(daysSinceEpoch: day)
+            if !months.has(date.month) {
+                day = date.startOfNextMonth.daysSinceEpoch
+            } else if matches(date), let found = firstMinuteOfDay(from: minute) {
+                return day * Self.secondsPerDay + found * 60
+            } else {
+                day += 1
+            }
+            minute = 0
+        }
+        return nil
+    }
+
+    private func matches(_ date: CivilDate) -> Bool {
+        let (isDay, isWeekday) = (days.has(date.day), weekdays.has(date.weekday))
+        return matchesEitherDay ? isDay || isWeekday : isDay && isWeekday
+    }
+
+    private func firstMinuteOfDay(from start: Int) -> Int? {
+        let (hour, minute) = start.quotientAndRemainder(dividingBy: 60)
+        if hours.has(hour), let found = minutes.firstBit(from: minute) { return hour * 60 + found }
+        return hours.firstBit(from: hour + 1).map { $0 * 60 + minutes.trailingZeroBitCount }
+    }
+}
+
+extension UInt64 {
+    fileprivate func has(_ bit: Int) -> Bool { self >> bit & 1 == 1 }
+
+    fileprivate func firstBit(from bit: Int) -> Int? {
+        self >> bit == 0 ? nil : bit + (self >> bit).trailingZeroBitCount
+    }
+}
+
+extension CivilDate {
+    /// 0 is Sunday. 1970 began on a Thursday.
+    var weekday: Int { (daysSinceEpoch % 7 + 7 + 4) % 7 }
+
+    var startOfNextMonth: CivilDate { CivilDate(year: year + month / 12, month: month % 12 + 1, day: 1) }
+}

@@ -1,0 +1,155 @@
+import Coding
+import Consumers
+import HTTPAPI
+import HTTPServer
+import HTTPTypes
+import MessageQueries
+import Messaging
+import Node
+
+/// Creates, inspects and removes recurring messages.
+extension ClientHandler {
+    /// A page ends once its recurring messages have this size. Escaping can make the JSON six times as large.
+    private static let recurringPageBytes: Int = MessageQuery.usualBytesMax / 8
+
+    func setRecurring(_ call: RoutedRequest) throws(Problem) {
+        let name: ExactText = try call.name(of: "recurring message")
+        let body = try RecurringBody(
+            fields(
+                of: call,
+                RecurringBody.names,
+                ignoring: RecurringBody.readOnlyNames,
+                example: RecurringBody.example
+            ),
+            contentBytesMax: configuration.contentBytesMax
+        )
+        if let denial = call.caller.denial(of: body.draft) { throw denial }
+        let definition = Recurring.Definition(body.draft, timetable: body.timetable, creator: call.caller.creator)
+        let request: Request = call.exchange.request
+        let (mustExist, mustBeNew) = (request.header(.ifMatch) == "*", request.header(.ifNoneMatch) == "*")
+        let authorize: @Sendable (Recurring?) throws -> Void = { current in
+            try call.caller.requireChange(of: name, from: current)
+            guard current == nil ? mustExist : mustBeNew else { return }
+            throw Problem(.preconditionFailed, "The recurring message \(current == nil ? "does not exist" : "exists").")
+        }
+        try begin(call, isRepeatable: true) { step in
+            // The primary's zone data counts, because it computes the times.
+            step.onPrimary {
+                step.loadZone(of: definition.timetable) { zone in
+                    let action = RecurringRequest.Action.set(definition, isPaused: body.isPaused, zone: zone)
+                    step.perform(.recurring(RecurringRequest(name, action, authorize: authorize))) { result, copies in
+                        guard case .recurring(let recurring, let isNew) = result else {
+                            preconditionFailure("setting a recurring message returns it")
+                        }
+                        step.respond {
+                            let json = [UInt8].object { step.describe(recurring, in: zone, to: &$0) }
+                            return Response.json(text: json, status: isNew ? .created : .ok).stored(copies: copies)
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    func removeRecurring(_ call: RoutedRequest) throws(Problem) {
+        try MediaType.requireAcceptsJSON(call.exchange.request)
+        let request = RecurringRequest(try call.name(of: "recurring message"), .remove) { current in
+            // Another user's recurring message is reported like a missing one.
+            guard let current, call.caller.mayChange(current) else { throw Problem(ConsumerError.noSuchRecurring) }
+        }
+        try begin(call) { $0.perform(.recurring(request), then: $0.respond(with:copies:)) }
+    }
+
+    func showRecurring(_ call: RoutedRequest) throws(Problem) {
+        let name: ExactText = try call.name(of: "recurring message")
+        let preview: Timestamp? = try call.query.one("from").map { text throws(Problem) in
+            guard let time = Timestamp(lenient: text) else {
+                throw Query.invalid("from", text, "a time such as 2027-03-28T00:00:00Z")
+            }
+            return time
+        }
+        try readConsumers(call) { step, snapshot in
+            guard let recurring = snapshot.state.recurring[name], call.caller.maySee(recurring) else {
+                throw Problem(ConsumerError.noSuchRecurring)
+            }
+            step.readSchedules { _ in
+                [UInt8].object { step.describe(recurring, in: recurring.zone, after: preview, to: &$0) }
+            } then: { json in
+                step.respond { .json(text: json) }
+            }
+        }
+    }
+
+    func listRecurring(_ call: RoutedRequest) throws(Problem) {
+        let (prefix, after) = (try call.query.one("prefix") ?? "", try call.query.one("after") ?? "")
+        let limit: Int = try pageLimit(call)
+        try readConsumers(call) { [self] step, snapshot in
+            step.reserve(MessageQuery.usualBytesMax, in: configuration.server.memory, for: .responses) { reservation in
+                step.readSchedules { _ in
+                    let found = snapshot.state.recurring.all(after: ExactText(after)).lazy.filter {
+                        $0.name.text.utf8.starts(with: prefix.utf8) && call.caller.maySee($0)
+                    }
+                    let candidates = Array(found.prefix(limit + 1))
+                    var bytes: Int = 0
+                    let page: [Recurring] = candidates.prefix(limit).prefix { recurring in
+                        defer { bytes += recurring.encodedSize }
+                        return bytes < Self.recurringPageBytes
+                    }.map { $0 }
+                    return call.page(after: page.last?.name.text ?? after, more: candidates.count > page.count) {
+                        $0.add("recurring", objects: page) { step.describe($1, in: $1.zone, to: &$0) }
+                    }
+                } then: { response in
+                    step.respond { response.holding(reservation) }
+                }
+            }
+        }
+    }
+}
+
+extension Recurring {
+    /// Nil if this node lacks the zone's data. It may block.
+    fileprivate var zone: ZoneRules? { try? TimeZoneDatabase.system.load(definition.timetable.zoneName) }
+}
+
+extension ConsumerAttempt {
+    private static let shownTimes: Int = 3
+
+    fileprivate func loadZone(of timetable: Timetable, then next: @escaping @Sendable (ZoneRules) -> Void) {
+        guard let name = timetable.zoneName else { return next(.utc) }
+        readSchedules { _ in
+            Result { () throws(ConsumerError) in try TimeZoneDatabase.system.load(name) }
+        } then: { result in
+            next(try result.mapError { Problem($0) }.get())
+        }
+    }
+
+    fileprivate func describe(
+        _ stored: Recurring,
+        in zone: ZoneRules?,
+        after preview: Timestamp? = nil,
+        to json: inout [UInt8]
+    ) {
+        var recurring: Recurring = stored
+        let definition: Recurring.Definition = recurring.definition
+        // The primary records a revocation a little later, but obeys it at once.
+        if stored.progress.state.isRunning, definition.creator?.isRevoked(by: replica.revocations.list) == true {
+            recurring.progress.state = .revoked
+        }
+        json.add("name", recurring.name.text)
+        switch definition.timetable {
+        case .cron(let expression, let zone):
+            json.add("cron", expression.text)
+            json.add("timeZone", zone)
+        case .every(let interval): json.add("every", interval.shortForm)
+        }
+        json.add("paused", recurring.progress.state == .paused)
+        json.append(jsonKey: "message")
+        json.append(json: definition.draft, embeddingJSON: true)
+        json.add("state", recurring.progress.state.name)
+        json.add("next", recurring.upcoming(Self.shownTimes, now: now, after: preview, in: zone).map(\.description))
+        json.add("last", orNull: recurring.progress.last?.description)
+        if let creator = definition.creator {
+            json.add("creator", ["issuer": creator.issuer, "subject": creator.subject.text])
+        }
+    }
+}
