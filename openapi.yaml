@@ -1077,10 +1077,13 @@ paths:
       operationId: acknowledge
       tags: [consumers]
       security: [{ bearer: [] }, { basic: [] }, {}]
-      summary: Acknowledge messages, and optionally send others atomically.
+      summary: Acknowledge messages, and optionally send others atomically and lease the next ones.
       description: |
         Workers give `leases`, and mailboxes give `through`. The request is all or nothing. Repeating it returns 204;
         with `send`, it returns 409 and stores nothing, unless an `Idempotency-Key` replays the first response.
+
+        With `next`, the request also leases messages, without waiting for any. The status describes the ack alone: if
+        nothing can be leased, `deliveries` is empty. A rejected or replayed ack leases nothing.
 
         ```
         curl -i http://127.0.0.1:12345/consumers/jobs/ack -d '{"leases":["3-019ab1f3c2580000"]}'
@@ -1097,21 +1100,27 @@ paths:
             schema: { $ref: '#/components/schemas/AckRequest' }
             example: { leases: [3-019ab1f3c2580000] }
       responses:
+        '200':
+          description: The acknowledgement is stored, and these messages are leased for `next`.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/NextDeliveries' }
         '201':
-          description: The acknowledgement and the messages in `send` are stored.
+          description: The acknowledgement and the messages in `send` are stored. With `next`, the body is an object.
           headers: *sentHeaders
           content:
             application/json:
               schema:
-                type: array
-                items:
-                  anyOf: [{ $ref: '#/components/schemas/Message' }, { $ref: '#/components/schemas/MessageID' }]
+                anyOf: [{ $ref: '#/components/schemas/AckResults' }, { $ref: '#/components/schemas/NextDeliveries' }]
         '202':
-          description: The acknowledgement is stored, and the messages in `send` are scheduled.
+          description: >-
+            The acknowledgement is stored, and the messages in `send` are scheduled. With `next`, the body is an object.
           headers: *sentHeaders
           content:
             application/json:
-              schema: { type: array, items: { $ref: '#/components/schemas/Scheduled' } }
+              schema:
+                anyOf: [{ $ref: '#/components/schemas/AckSchedules' }, { $ref: '#/components/schemas/NextDeliveries' }]
         '204': { $ref: '#/components/responses/Done' }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '400': { $ref: '#/components/responses/BadRequest' }
@@ -3386,6 +3395,20 @@ components:
           type: array
           items: { $ref: '#/components/schemas/Draft' }
           description: Messages to store with the acknowledgement. Either all have `deliver`, or none.
+        next: { $ref: '#/components/schemas/LeaseRequest', description: Also lease messages. Requires `leases`. }
+    AckResults:
+      type: array
+      items:
+        anyOf: [{ $ref: '#/components/schemas/Message' }, { $ref: '#/components/schemas/MessageID' }]
+    AckSchedules: { type: array, items: { $ref: '#/components/schemas/Scheduled' } }
+    NextDeliveries:
+      type: object
+      additionalProperties: false
+      required: [deliveries]
+      properties:
+        deliveries: { type: array, items: { $ref: '#/components/schemas/Delivery' } }
+        sent:
+          anyOf: [{ $ref: '#/components/schemas/AckResults' }, { $ref: '#/components/schemas/AckSchedules' }]
     NackRequest:
       type: object
       additionalProperties: false

@@ -138,7 +138,9 @@ package final class HTTPServer: Sendable {
 
     private func startLoops(_ configuration: HTTPServerConfiguration) throws(HTTPServerError) {
         let kinds =
-            [HTTPServerMetrics.LoopKind](repeating: .requests, count: configuration.requestLoops) + [.streams, .peers]
+            [HTTPServerMetrics.LoopKind.requests, .streams].flatMap {
+                repeatElement($0, count: configuration.requestLoops)
+            } + [.peers]
         // Peers have a separate budget, so that clients can never block replication.
         let peerMemory = MemoryBudget(limit: configuration.memory.limit)
         peerMemory.onPressure { [weak self] in self?.reportMemoryPressure(toPeerLoop: true) }

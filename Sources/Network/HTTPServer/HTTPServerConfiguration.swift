@@ -6,7 +6,7 @@ package struct HTTPServerConfiguration: Sendable {
     package var host: String
     /// 0 selects any free port, which ``HTTPServer/start()`` returns.
     package var port: UInt16
-    /// The number of threads that serve ordinary requests.
+    /// The number of threads that serve ordinary requests. As many serve long polls and streams.
     package var requestLoops = 2
     /// The maximum number of open connections. Further ones get ``Refusal/tooManyConnections`` and are closed.
     package var connectionsMax = 12_000

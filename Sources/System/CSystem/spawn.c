@@ -72,14 +72,14 @@ int cprocess_start_guard(void) {
 }
 
 // Runs in the child of vfork. Returns an error number if the program does not start.
-static __attribute__((noinline)) int execute(pid_t worker, int input, const char *path, char *const *arguments,
-                                             char *const *environment) {
+static __attribute__((noinline)) int execute(pid_t worker, int input, int errors, const char *path,
+                                             char *const *arguments, char *const *environment) {
   // The death signal ends at least the command itself if the guard is killed too. posix_spawn can't set it.
   if (setpgid(0, 0) != 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) return errno;
   if (getppid() != worker) return ESRCH;
   // This child still holds the guard's pipe open, so the guard can't miss the entry.
   if (!replace_command(0, getpid())) return EAGAIN;
-  if (dup2(input, STDIN_FILENO) < 0) return errno;
+  if (dup2(input, STDIN_FILENO) < 0 || dup2(errors, STDERR_FILENO) < 0) return errno;
   closefrom(STDERR_FILENO + 1);
   for (int number = 1; number < NSIG; number++) signal(number, SIG_DFL);
   sigset_t none;
@@ -90,7 +90,7 @@ static __attribute__((noinline)) int execute(pid_t worker, int input, const char
 }
 
 int cprocess_spawn(pid_t *id, const char *path, char *const *arguments, char *const *environment, const void *input,
-                   size_t size) {
+                   size_t size, int errors) {
   const int file = memfd_create("message", MFD_CLOEXEC);
   if (file < 0) return errno;
   const ssize_t written = pwrite(file, input, size, 0);
@@ -101,7 +101,7 @@ int cprocess_spawn(pid_t *id, const char *path, char *const *arguments, char *co
     const sigset_t mask = block_signals();
     const pid_t child = vfork();
     if (child == 0) {
-      error = execute(worker, file, path, arguments, environment);
+      error = execute(worker, file, errors, path, arguments, environment);
       _exit(127);
     }
     if (child < 0) error = errno;
@@ -111,6 +111,12 @@ int cprocess_spawn(pid_t *id, const char *path, char *const *arguments, char *co
   }
   close(file);
   return error;
+}
+
+int cprocess_pipe(int ends[2]) {
+  if (pipe2(ends, O_CLOEXEC) != 0) return errno;
+  fcntl(ends[0], F_SETFL, O_NONBLOCK);
+  return 0;
 }
 
 int cprocess_reap(pid_t id) {

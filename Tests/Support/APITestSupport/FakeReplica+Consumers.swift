@@ -59,6 +59,7 @@ extension FakeReplica {
         key: IdempotencyKey?,
         copies: Int,
         hold: Duration,
+        next: NextLease?,
         completion: @escaping @Sendable (ConsumerOutcome) -> Void
     ) -> UInt64 {
         var outcome: ConsumerOutcome?
@@ -68,6 +69,10 @@ extension FakeReplica {
             outcome = state.consumers.outcomes.removeFirst()
         }
         if let outcome { completion(outcome) }
+        if let next, case .consumer(let name, _, _) = request {
+            let lease = ConsumerRequest.consumer(name, next.operation)
+            return perform(lease, key: nil, copies: copies, hold: hold, next: nil, completion: next.completion)
+        }
         return UInt64(read(\.consumers.requests.count))
     }
 

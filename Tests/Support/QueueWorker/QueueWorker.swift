@@ -12,8 +12,10 @@ enum QueueWorker {
         }
         while true {
             do throws(TandemError) {
-                let deliveries = try await jobs.lease(max: batch, wait: .seconds(5))
-                try await jobs.ack(deliveries, sending: deliveries.map(handle))
+                var deliveries = try await jobs.lease(max: batch, wait: .seconds(5))
+                while !deliveries.isEmpty {
+                    deliveries = try await jobs.ackAndLease(deliveries, sending: deliveries.map(handle), max: batch)
+                }
             } catch {
                 guard error.code != .rejected || error.problem?.name == "lease-lost" else { throw error }
             }

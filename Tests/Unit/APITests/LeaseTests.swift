@@ -116,6 +116,43 @@ final class LeaseTests: SecuredTestCase {
         XCTAssertEqual(released.map(\.id), [1])
     }
 
+    private func ackAndLease(_ outcomes: [ConsumerOutcome]) throws -> FakeExchange {
+        replica.update { $0.consumers.outcomes = outcomes }
+        return try post("/consumers/bob/ack", user("bob"), #"{"leases":["1-1"],"next":{"max":1}}"#)
+    }
+
+    func testStoredAckSucceedsEvenIfItsNextLeaseFails() throws {
+        for failure in [ConsumerOutcome.notAccepted(.overloaded), .notAccepted(.notPrimary(.b)), .failure(.stateFull)] {
+            let exchange = try ackAndLease([.success(.done, copies: 2), failure])
+            XCTAssertEqual(exchange.outcome + exchange.text, #"200{"deliveries":[]}"#)
+        }
+    }
+
+    func testNextLeaseIsReleasedIfItsAckFails() throws {
+        XCTAssertEqual(try ackAndLease([.notAccepted(.overloaded), job("next")]).outcome, "overloaded")
+        XCTAssertEqual(released.map(\.id), [1])
+    }
+
+    func testLargeNextLeaseIsReleasedInsteadOfWaitingForMemory() throws {
+        let memory = configuration.server.memory
+        let held = memory.charge(memory.limit, to: .responses)
+        defer { withExtendedLifetime(held) {} }
+        let exchange = try ackAndLease([.success(.done, copies: 2), job(Self.large)])
+        XCTAssertEqual(exchange.outcome + exchange.text, #"200{"deliveries":[]}"#)
+        XCTAssertEqual(released.map(\.id), [1])
+    }
+
+    func testNextLeaseIsReleasedOnlyIfTheResponseDoesNotReachTheClient() throws {
+        let done = ConsumerOutcome.success(.done, copies: 2)
+        XCTAssertTrue(try ackAndLease([done, job("next")]).text.contains(#""content":"next""#))
+        XCTAssertEqual(released, [])
+        try ackAndLease([done]).expire()
+        var completion: (@Sendable (ConsumerOutcome) -> Void)?
+        replica.update { completion = $0.consumers.unanswered.popLast() }
+        completion.take()?(job("late"))
+        XCTAssertEqual(released.map(\.id), [1])
+    }
+
     func testAForwardingNodeReleasesOnlyTheLeasesThatItsClientDidNotGet() throws {
         let leases = try ["7-a1", "9-a1", "12-b2"].map { try XCTUnwrap(Lease($0)) }
         let headers: HTTPFields = [.leases: LeaseReturn.header(for: leases, of: "b/. b")]

@@ -9,7 +9,7 @@ final class ScheduleSearchTests: XCTestCase {
     }
 
     /// Follows all pages, and returns the numbers that each has found.
-    private func pages(of filter: ConsumerFilter, count: UInt64, _ schedule: (UInt64) -> Schedule) throws -> [[UInt64]]
+    private func pages(of filter: MessageFilter, count: UInt64, _ schedule: (UInt64) -> Schedule) throws -> [[UInt64]]
     {
         var state = ConsumerState()
         for number in 1...count { state.apply(.schedule(schedule(number), isLogged: true), at: number) }
@@ -32,14 +32,14 @@ final class ScheduleSearchTests: XCTestCase {
 
     func testSearchForARareRecipientTakesSeveralPagesAndMissesNothing() throws {
         let (rare, usual) = (schedule(to: "bob"), schedule(to: "jobs"))
-        let found = try pages(of: ConsumerFilter(recipient: "bob"), count: 17_000) {
+        let found = try pages(of: MessageFilter(recipient: "bob"), count: 17_000) {
             [8191, 8192, 17_000].contains($0) ? rare : usual
         }
         XCTAssertEqual(found, [[8191], [8192], [17_000]])
     }
 
     func testSearchForASenderEndsAtTheLimitOrAfterItsReads() throws {
-        let found = try pages(of: ConsumerFilter(sender: "eve"), count: 25) {
+        let found = try pages(of: MessageFilter(sender: "eve"), count: 25) {
             schedule(from: [1, 2, 3, 25].contains($0) ? "eve" : "shop", to: "jobs")
         }
         XCTAssertEqual(found, [[1, 2], [3], [], [25]])

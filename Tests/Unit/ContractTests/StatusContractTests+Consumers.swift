@@ -77,9 +77,13 @@ extension StatusContractTests {
         case "acknowledge":
             let body = #"{"leases":["1-1"],"send":[{"sender":"a","recipient":"b","content":"c"}]}"#
             let later = body.replacing(#""c""#, with: #""c","deliver":"1m""#)
+            let next = request.way(body: #"{"leases":["1-1"],"next":{}}"#) { node in
+                node.replica.update { $0.consumers.outcomes = [.success(.done, copies: 2), .leased(message)] }
+            }
             return [
-                "201": succeed(.sent(ids: 2...2, stamps: [.zero]), body: body), "204": succeed(.done), "409": lost,
+                "200": next, "201": succeed(.sent(ids: 2...2, stamps: [.zero]), body: body),
                 "202": succeed(.scheduled([Self.scheduled.decoded(number: 2)]), body: later),
+                "204": succeed(.done), "409": lost,
             ]
         case "setRecurring":
             return ["200": false, "201": true].mapValues { succeed(.recurring(Self.recurring, isNew: $0)) }

@@ -128,7 +128,7 @@ final class CarriedReadTests: XCTestCase {
         let replica = try XCTUnwrap(cluster.primary().running?.replica)
         let rare = try XCTUnwrap(survivors.first { $0.recipient == "rare" })
         _ = try cluster.wait {
-            replica.perform(.deleteMessage(rare.id), key: nil, copies: 1, hold: .seconds(5), completion: $0)
+            replica.perform(.deleteMessage(rare.id), key: nil, copies: 1, hold: .seconds(5), next: nil, completion: $0)
         }
         try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 3000)))
 

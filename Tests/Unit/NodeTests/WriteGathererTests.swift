@@ -1,3 +1,4 @@
+import Consumers
 import Raft
 import Replica
 import XCTest
@@ -16,7 +17,9 @@ final class WriteGathererTests: XCTestCase {
             gatherer.add(ClientWrite(payloads: [[added]], key: nil, copies: 1, holdUntil: now) { _ in }, now: now)
         }
         var released: [UInt8] = []
-        gatherer.release(proposed: proposed, now: now) { released += $0.payloads[0] }
+        gatherer.release(proposed: proposed.map { ($0, 0) }, now: now) { input in
+            if case .write(let write) = input { released += write.payloads[0] }
+        }
         return released
     }
 
@@ -41,6 +44,17 @@ final class WriteGathererTests: XCTestCase {
         XCTAssertEqual(turn(adding: 0, proposed: 0), [1, 2])
         now = now + .milliseconds(50)
         XCTAssertEqual(turn(adding: 1, proposed: 0), [3])
+    }
+
+    func testRequestsOfSixteenWorkersAreReleasedInHalves() {
+        var batches: [Int] = []
+        for proposed in (0..<16).reversed() {
+            gatherer.add(ConsumerCall(id: 1, request: .deleteMessage(1), now: now, hold: .zero) { _ in }, now: now)
+            var count = 0
+            gatherer.release(proposed: (0, proposed), now: now) { _ in count += 1 }
+            if count > 0 { batches.append(count) }
+        }
+        XCTAssertEqual(batches, [8, 8])
     }
 
     func testLosingLeadershipReleasesAllGatheredWrites() {

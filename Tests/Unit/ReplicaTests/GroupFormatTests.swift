@@ -7,7 +7,7 @@ import XCTest
 
 final class GroupFormatTests: XCTestCase {
     func testGroupAndPriorityAreRefusedOnEveryPathInFormat3() throws {
-        let replica = try ReplicaOnPaper(["a"], format: .third)
+        var replica = try ReplicaOnPaper(["a"], format: .third)
         replica.core.campaign()
         for _ in 0..<3 {
             replica.turn()
@@ -43,7 +43,7 @@ final class GroupFormatTests: XCTestCase {
                 replica.turn(.consumers(.call(call)))
             }
         }
-        XCTAssertEqual(writes.all, Array(repeating: .notAccepted(.groupsNotKnownToAll), count: 2))
+        XCTAssertEqual(writes.all.count { if case .notAccepted(.groupsNotKnownToAll) = $0 { true } else { false } }, 2)
         XCTAssertEqual(calls.all.count { if case .notAccepted(.groupsNotKnownToAll) = $0 { true } else { false } }, 4)
     }
 }

@@ -43,24 +43,33 @@ final class WorkerTests: TandemClientTestCase {
     /// Requests such as `lease` and `ack L1`.
     private let requests = Record()
     private let events = Record()
+    /// How many messages each ack asked for.
+    private let nexts = Record()
 
-    private static func delivery(_ lease: String) -> Answer {
-        let message = Message.example(id: 7)
-        let fields = #""lease":"\#(lease)","attempt":1,"until":"\#(message.timestamp)","message":\#(message.json)"#
-        return .json(#"{"deliveries":[{\#(fields)}]}"#)
+    private static func delivery(_ lease: String) -> Answer { deliveries([lease: 7]) }
+
+    /// - Parameter ids: the message id for each lease.
+    private static func deliveries(_ ids: KeyValuePairs<String, UInt64>) -> Answer {
+        let objects = ids.map { lease, id in
+            let message = Message.example(id: id)
+            return #"{"lease":"\#(lease)","attempt":1,"until":"\#(message.timestamp)","message":\#(message.json)}"#
+        }
+        return .json(#"{"deliveries":[\#(objects.joined(separator: ","))]}"#)
     }
 
-    /// Starts a worker with two slots.
+    /// Starts a worker.
     ///
     /// - Parameter script: gets a request and how often it has been made. If it returns nil, the request succeeds.
     private func startWorker(
+        slots: Int = 2,
         script: @escaping @Sendable (String, Int) -> Answer?,
         handler: @escaping @Sendable (TandemConsumer.Delivery) async throws -> Void
     ) throws -> Task<Void, any Error> {
-        let node = try node { [requests] _, request in
+        let node = try node { [requests, nexts] _, request in
             let action = request.line.firstMatch(of: #/jobs/(\w+)/#).map { String($0.1) } ?? "status"
-            let lease = String(decoding: request.body, as: UTF8.self).firstMatch(of: #/L\d/#).map { " \($0.0)" }
-            let name = action + (lease ?? "")
+            let body = String(decoding: request.body, as: UTF8.self)
+            let name = action + body.matches(of: #/L\d/#).map { " \($0.0)" }.sorted().joined()
+            if action == "ack" { nexts.add(body.firstMatch(of: #/"max":(\d+)/#).map { String($0.1) } ?? "none") }
             if let answer = script(name, requests.add(name)) { return answer }
             switch action {
             case "status":
@@ -72,11 +81,12 @@ final class WorkerTests: TandemClientTestCase {
                 usleep(20_000)
                 return .json(#"{"deliveries":[]}"#)
             case "extend": return .json(#"{"until":"2026-01-01T00:00:00.000Z"}"#)
+            case "ack" where body.contains("next"): return .json(#"{"deliveries":[]}"#)
             default: return .respond("204 No Content")
             }
         }
         let jobs = client(node.url).consumer("jobs")
-        let options = TandemConsumer.WorkOptions(concurrency: 2) { [events] error, _ in events.add("\(error)") }
+        let options = TandemConsumer.WorkOptions(concurrency: slots) { [events] error, _ in events.add("\(error)") }
         return Task { try await jobs.work(options, handler: handler) }
     }
 
@@ -180,6 +190,76 @@ final class WorkerTests: TandemClientTestCase {
         events.add("cancelled")
         let outcomes = try await stop(worker, after: "release L1")
         XCTAssertEqual(outcomes, ["release L1"])
+    }
+
+    func testBusyWorkerGetsItsNextJobFromTheAck() async throws {
+        let worker = try startWorker(slots: 1) { request, count in
+            switch (request, count) {
+            case ("lease", 1): Self.deliveries(["L1": 1])
+            case ("ack L1", _): Self.deliveries(["L2": 2])
+            default: nil
+            }
+        } handler: { _ in
+        }
+        _ = try await stop(worker, after: "ack L2")
+        XCTAssertEqual(requests.all.filter { !$0.hasPrefix("extend") }.prefix(4), ["status", "lease", "ack L1", "ack L2"])
+    }
+
+    func testJobsThatFinishDuringAnAckShareTheNextOneAndSurviveEachOthersLostLeases() async throws {
+        let worker = try startWorker(slots: 3) { [events] request, count in
+            switch (request, count) {
+            case ("lease", 1): return Self.deliveries(["L1": 1, "L2": 2, "L3": 3])
+            case ("ack L1", _):
+                for lease in ["L2", "L3"] { events.wait(for: "finished \(lease)") }
+                // The worker can't be observed between a handler's end and its ack.
+                usleep(300_000)
+                return nil
+            case ("ack L2 L3", _): return .problem(409, "lease-lost", members: #","leases":["L2"]"#)
+            default: return nil
+            }
+        } handler: { [requests, events] delivery in
+            if delivery.lease != "L1" { await requests.event("ack L1") }
+            events.add("finished \(delivery.lease)")
+        }
+        let outcomes = try await stop(worker, after: "ack L3")
+        XCTAssertEqual(outcomes, ["ack L1", "ack L2 L3", "ack L3"])
+        XCTAssertEqual(nexts.all, ["1", "2", "1"])
+    }
+
+    func testNextJobIsReleasedIfItArrivesDuringShutdown() async throws {
+        let worker = try startWorker(slots: 1) { [events] request, count in
+            switch (request, count) {
+            case ("lease", 1): return Self.deliveries(["L1": 1])
+            case ("ack L1", _):
+                events.wait(for: "cancelled")
+                usleep(300_000)
+                return Self.deliveries(["L2": 2])
+            default: return nil
+            }
+        } handler: {
+            XCTAssertEqual($0.lease, "L1")
+        }
+        await requests.event("ack L1")
+        worker.cancel()
+        events.add("cancelled")
+        try await worker.value
+        XCTAssertEqual(requests.all.last, "release L2")
+    }
+
+    func testAcksOmitNextAfterAnOldClusterRejectsIt() async throws {
+        let worker = try startWorker(slots: 1) { request, count in
+            switch (request, count) {
+            case ("lease", 1): Self.deliveries(["L1": 1])
+            case ("ack L1", 1): .problem(422, "invalid-field", members: #","field":"next""#)
+            case ("lease", 2): Self.deliveries(["L2": 2])
+            default: nil
+            }
+        } handler: { _ in
+        }
+        let outcomes = try await stop(worker, after: "ack L2")
+        XCTAssertEqual(outcomes, ["ack L1", "ack L1", "ack L2"])
+        XCTAssertEqual(nexts.all, ["1", "none", "none"])
+        XCTAssertEqual(events.all, [])
     }
 
     func testReleaseBecomesANackIfTheClusterIsTooOld() async throws {

@@ -145,6 +145,19 @@ public struct TandemConsumer: Sendable {
         return try await ack(Body(leases: deliveries.map(\.lease)), sending: messages.delivered(at: deliver))
     }
 
+    /// Like `ack`, but also leases up to `max` more messages in the same request. It does not wait for any.
+    ///
+    /// - Throws: The errors of `ack`, and `.rejected` if the cluster has not been upgraded to version 0.3.0.
+    public func ackAndLease(
+        _ deliveries: [Delivery],
+        sending results: [OutgoingMessage] = [],
+        max: Int = 1,
+        for duration: Duration? = nil
+    ) async throws(TandemError) -> [Delivery] {
+        if deliveries.isEmpty, results.isEmpty { return try await lease(max: max, for: duration) }
+        return try await ackAndLease(deliveries, sending: results, key: nil, max: max, for: duration)
+    }
+
     /// Returns leases without counting an attempt. Their messages are available again at once, or after `delay`.
     ///
     /// - Throws: `.rejected` with the problem `lease-lost` if a message was leased again, or with `no-such-path` or
@@ -210,6 +223,12 @@ extension TandemConsumer {
         var dead: Bool?
         var ids: [UInt64]?
         var discard: Bool?
+        var next: Next?
+    }
+
+    private struct Next: Encodable {
+        var max: Int
+        var `for`: String?
     }
 
     private struct Placement: Encodable {
@@ -251,6 +270,20 @@ extension TandemConsumer {
     ) async throws(TandemError) -> [Message] {
         if deliveries.isEmpty, results.isEmpty { return [] }
         return try await ack(Body(leases: deliveries.map(\.lease)), sending: results, key: key)
+    }
+
+    func ackAndLease(
+        _ deliveries: [Delivery],
+        sending results: [OutgoingMessage],
+        key: String?,
+        max: Int,
+        for duration: Duration?
+    ) async throws(TandemError) -> [Delivery] {
+        let next = Next(max: max, for: duration?.shortForm)
+        let body = Body(leases: deliveries.map(\.lease), send: results.isEmpty ? nil : results, next: next)
+        var call = try write(.post, "/ack", body)
+        if !results.isEmpty { call.useKey(key) }
+        return try await client.listing(call).items
     }
 
     private func ack<Receipt: Decodable>(

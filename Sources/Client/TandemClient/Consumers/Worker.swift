@@ -1,5 +1,8 @@
 /// Leases as many messages as it has free slots, and runs a handler for each.
 ///
+/// An ack also leases the next message for its job's slot, so a busy worker makes no lease requests. Jobs that finish
+/// during an ack share the next one.
+///
 /// An attempt counts only if the handler failed, so the worker releases every lease that it ends for another reason.
 actor Worker {
     typealias Delivery = TandemConsumer.Delivery
@@ -49,13 +52,24 @@ actor Worker {
         case release(Release)
     }
 
+    private typealias Request = Task<Result<Int, TandemError>, Never>
+
     private let consumer: TandemConsumer
     private let options: TandemConsumer.WorkOptions
     private let handler: Handler
     /// The latest job for each message id. A job starts only after the previous job for that id has ended.
     private var jobs: [UInt64: Job] = [:]
     /// The latest lease request. It ends once its deliveries are in `jobs`, and returns their number.
-    private var leaseRequest: Task<Result<Int, TandemError>, Never>?
+    private var leaseRequest: Request?
+    /// The acks in flight. Each ends like a lease request.
+    private var acks: Set<Request> = []
+    /// The latest combined ack, and its deliveries until it is sent.
+    private var combinedAck: Task<Result<Void, TandemError>, Never>?
+    private var unsentAcks: [Delivery] = []
+    /// An explicit duration for all leases, so that renewals do not depend on the local clock.
+    private var duration: Duration = Worker.leaseMin
+    /// When the cluster last rejected `next`, because a node runs version 0.2.0.
+    private var nextRejectedAt: ContinuousClock.Instant?
     private let freedSlots = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
     private var isStopping = false
     private var isGracePeriodOver = false
@@ -68,6 +82,8 @@ actor Worker {
     private static let leaseWait = Duration.seconds(1)
     /// How long a stopping worker waits for the response to its last lease request.
     private static let lastResponseTimeout = Duration.seconds(3)
+    /// How often to check whether an old cluster has been upgraded.
+    private static let upgradeCheckInterval = Duration.seconds(60)
 
     init(consumer: TandemConsumer, options: TandemConsumer.WorkOptions, handler: @escaping Handler) {
         self.consumer = consumer
@@ -95,7 +111,8 @@ actor Worker {
             for job in jobs.values { job.cancel(as: .interrupted) }
         }
         let failure = await leasing.value
-        for supervisor in jobs.values.compactMap(\.supervisor) { await supervisor.value }
+        // An ack in flight may still add jobs, which release their messages.
+        while let supervisor = jobs.values.first?.supervisor { await supervisor.value }
         responseTimer.cancel()
         graceTimer.cancel()
         if let failure { throw failure }
@@ -119,8 +136,7 @@ actor Worker {
     }
 
     private func leaseUntilDone() async throws(TandemError) {
-        // Request an explicit duration, so that renewals do not depend on the local clock.
-        let duration = max(try await consumer.status().settings.lease ?? .zero, Self.leaseMin)
+        duration = max(try await consumer.status().settings.lease ?? .zero, Self.leaseMin)
         var wait = Duration.zero
         while !Task.isCancelled {
             let free = min(options.concurrency - jobs.count, Self.leasesMax)
@@ -128,7 +144,7 @@ actor Worker {
                 for await _ in freedSlots.stream { break }
                 continue
             }
-            let request = Task { [wait] in await lease(max: free, for: duration, wait: wait) }
+            let request = Task { [wait] in await lease(max: free, wait: wait) }
             leaseRequest = request
             let count = try await request.value.get()
             wait = options.untilEmpty && count > 0 ? .zero : Self.leaseWait
@@ -139,7 +155,8 @@ actor Worker {
         }
     }
 
-    private func lease(max: Int, for duration: Duration, wait: Duration) async -> Result<Int, TandemError> {
+    private func lease(max: Int, wait: Duration) async -> Result<Int, TandemError> {
+        let duration = duration
         do throws(TandemError) {
             let deliveries = try await consumer.lease(max: max, for: duration, wait: wait)
             for delivery in deliveries { accept(delivery, leasedFor: duration) }
@@ -205,7 +222,9 @@ actor Worker {
 
     /// Whether this worker itself leased the message again. The new lease may arrive after the old one is rejected.
     private func hasNewLease(_ job: Job, after lost: Delivery) async -> Bool {
-        if job.needsLease, job.delivery.lease == lost.lease { _ = await leaseRequest?.value }
+        for request in [leaseRequest] + acks.map(Optional.some) where job.needsLease && job.delivery.lease == lost.lease {
+            _ = await request?.value
+        }
         return job.delivery.lease != lost.lease
     }
 
@@ -254,13 +273,63 @@ actor Worker {
 
     private func send(_ outcome: Outcome, for delivery: Delivery) async throws(TandemError) {
         switch outcome {
-        case .ack(let results):
-            // Use the lease as the idempotency key, so that a retried ack succeeds instead of reporting a lost lease.
-            try await consumer.ack([delivery], sending: results, key: delivery.lease)
+        case .ack(let results) where results.isEmpty: try await acknowledgeWithOthers(delivery)
+        case .ack(let results): try await acknowledge([delivery], sending: results).get()
         case .nack(let failure):
             try await consumer.nack([delivery], reason: failure.description, delay: failure.delay, dead: failure.dead)
         case .release(let release):
             try await consumer.release([delivery], delay: release.delay)
+        }
+    }
+
+    /// Adds the delivery to the next combined ack. One is in flight at a time, so no timer is needed.
+    private func acknowledgeWithOthers(_ delivery: Delivery) async throws(TandemError) {
+        guard unsentAcks.count < Self.leasesMax else { return try await acknowledge([delivery]).get() }
+        if unsentAcks.isEmpty {
+            combinedAck = Task { [previous = combinedAck] in
+                _ = await previous?.value
+                let deliveries = unsentAcks
+                unsentAcks = []
+                return await acknowledge(deliveries)
+            }
+        }
+        unsentAcks.append(delivery)
+        guard case .failure(let error)? = await combinedAck?.value else { return }
+        // An ack is atomic, so the lost lease of another job makes it fail too.
+        guard error.isLeaseLost, error.problem?.leases?.contains(delivery.lease) == false else { throw error }
+        try await acknowledgeWithOthers(delivery)
+    }
+
+    private func acknowledge(_ deliveries: [Delivery], sending results: [OutgoingMessage] = []) async
+        -> Result<Void, TandemError>
+    {
+        let request = Task { await acknowledgeAndLease(deliveries, sending: results) }
+        acks.insert(request)
+        defer { acks.remove(request) }
+        return await request.value.map { _ in }
+    }
+
+    /// Acknowledges deliveries, and leases as many to replace them.
+    private func acknowledgeAndLease(_ deliveries: [Delivery], sending results: [OutgoingMessage]) async
+        -> Result<Int, TandemError>
+    {
+        // Use the lease as the idempotency key, so that a retried ack succeeds instead of reporting a lost lease.
+        let key = deliveries[0].lease
+        let duration = duration
+        let isClusterOld = nextRejectedAt.map { .now < $0 + Self.upgradeCheckInterval } ?? false
+        do throws(TandemError) {
+            guard !isStopping, !isClusterOld else {
+                try await consumer.ack(deliveries, sending: results, key: key)
+                return .success(0)
+            }
+            let count = deliveries.count
+            let next = try await consumer.ackAndLease(deliveries, sending: results, key: key, max: count, for: duration)
+            for delivery in next { accept(delivery, leasedFor: duration) }
+            return .success(next.count)
+        } catch {
+            guard error.problem?.field == "next" else { return .failure(error) }
+            nextRejectedAt = .now
+            return await acknowledgeAndLease(deliveries, sending: results)
         }
     }
 

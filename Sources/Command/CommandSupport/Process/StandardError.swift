@@ -3,8 +3,16 @@ import Glibc
 /// A command's diagnostic output.
 package enum StandardError {
     package static func write(_ line: String, ending: String = "\n") {
-        let bytes = Array((line + ending).utf8)
-        // If standard error is gone, there is nowhere left to report that.
-        _ = Glibc.write(STDERR_FILENO, bytes, bytes.count)
+        Array((line + ending).utf8).withUnsafeBytes { write(bytes: $0) }
+    }
+
+    package static func write(bytes: UnsafeRawBufferPointer) {
+        var rest = bytes
+        while !rest.isEmpty {
+            let count = Glibc.write(STDERR_FILENO, rest.baseAddress, rest.count)
+            // If standard error is gone, there is nowhere left to report that.
+            guard count >= 0 || errno == EINTR else { return }
+            rest = UnsafeRawBufferPointer(rebasing: rest.dropFirst(max(count, 0)))
+        }
     }
 }

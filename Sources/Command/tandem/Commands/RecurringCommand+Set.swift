@@ -29,7 +29,7 @@ extension RecurringCommand {
         @Option("The IANA time zone of --cron. (default: UTC)", valueName: "zone")
         var timeZone: String?
 
-        @Option("An interval instead of --cron, from 1s to 365d.", valueName: "duration")
+        @Option("An interval instead of --cron, from 1s to 365d.")
         var every: Duration?
 
         @Flag(help: "Store no messages until it is resumed.")
@@ -41,7 +41,7 @@ extension RecurringCommand {
         @Option("The recipient.", valueName: "name")
         var to: String?
 
-        @Option("How long each message lasts, such as 10m.", valueName: "duration")
+        @Option("How long each message lasts, such as 10m.")
         var expires: Duration?
 
         @Option(help: ArgumentHelp("Add an attribute; repeatable.", valueName: "name=value"))

@@ -88,7 +88,8 @@ struct ScheduledCommand: AsyncParsableCommand {
                 let count: Int
                 do throws(TandemError) {
                     count = try await client.cancelScheduled(recipient: filter.to, sender: filter.from)
-                } catch  where error.code == .unavailable {
+                } catch {
+                    guard error.code == .unavailable else { throw error }
                     // Earlier requests may have succeeded, so the status must not claim that nothing changed.
                     let advice: String = "Some messages may already be cancelled. Run the command again."
                     throw CommandFailure(status: .uncertain, message: "\(error.message)\n\(advice)")

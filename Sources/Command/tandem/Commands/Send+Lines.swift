@@ -16,6 +16,7 @@ extension Send {
         var batch = LineBatch()
         var messages = MessageInput(isJSON: json, sender: from, recipient: to, expires: expires)
         var expired = 0
+        var count = 0
         var isAtEnd = false
         while !isAtEnd {
             let lines = try input.next()
@@ -25,6 +26,7 @@ extension Send {
             let items = messages.read(lines)
             while !messages.warnings.isEmpty { StandardError.write(messages.warnings.removeFirst()) }
             for (line, result) in items {
+                count += 1
                 let message: OutgoingMessage
                 do throws(CommandFailure) {
                     message = applyingOptions(to: try result.get())
@@ -37,7 +39,7 @@ extension Send {
                 if !batch.hasSpace(for: message) {
                     try await send(&batch, with: client, &tally, &progress, &expired, interrupted)
                 }
-                batch.add(message, of: line)
+                batch.add(message, of: line, key: idempotencyKey.map { "\($0):\(count)" })
             }
             try await send(&batch, with: client, &tally, &progress, &expired, interrupted)
             guard !messages.isOverfull else {
@@ -62,7 +64,7 @@ extension Send {
             interrupted.sends(through: part[part.count - 1].line)
             let stored: [Receipt]
             do throws(TandemError) {
-                stored = try await send(part.map(\.message), with: client)
+                stored = try await send(part.map(\.message), key: first.key, with: client)
             } catch {
                 if batch.splits(after: error) { continue }
                 // Skip saved messages that have expired since, according to the cluster's clock.

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CommandSupport
+import Messaging
 import TandemClient
 
 /// `tandem send`
@@ -59,6 +60,14 @@ struct Send: AsyncParsableCommand {
     )
     var priority: Int?
 
+    @Option(
+        help: ArgumentHelp(
+            "Store nothing twice if the command is run again. Message N of standard input gets the key KEY:N.",
+            valueName: "key"
+        )
+    )
+    var idempotencyKey: String?
+
     @Flag(help: "Send the text, or each line, as a JSON value.")
     var contentJson = false
 
@@ -79,6 +88,9 @@ struct Send: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("The message content. If omitted, read from standard input.", valueName: "text"))
     var content: String?
 
+    /// Leaves space for the number of a message.
+    private static let keyBytesMax: Int = IdempotencyKey.bytesMax - 15
+
     /// A stored or scheduled message.
     typealias Receipt = (id: UInt64, value: any Encodable)
 
@@ -98,6 +110,9 @@ struct Send: AsyncParsableCommand {
             throw ValidationError("--from and --to are required.")
         }
         if let copies, copies < 1 { throw ValidationError("--copies must be at least 1.") }
+        if let key = idempotencyKey, key.utf8.count > Self.keyBytesMax || IdempotencyKey(key) == nil {
+            throw ValidationError("--idempotency-key must have 1 to \(Self.keyBytesMax) printable ASCII characters.")
+        }
     }
 
     func run() async throws {
@@ -108,7 +123,7 @@ struct Send: AsyncParsableCommand {
                 )
                 let stored: [Receipt]
                 do throws(TandemError) {
-                    stored = try await send([message], with: client)
+                    stored = try await send([message], key: idempotencyKey, with: client)
                 } catch {
                     throw failure(error, sending: message)
                 }
@@ -131,12 +146,15 @@ struct Send: AsyncParsableCommand {
     }
 
     /// Sends the messages. A single one is not sent as a batch, so that every release accepts it.
-    func send(_ messages: [OutgoingMessage], with client: TandemClient) async throws(TandemError) -> [Receipt] {
+    func send(_ messages: [OutgoingMessage], key: String?, with client: TandemClient) async throws(TandemError)
+        -> [Receipt]
+    {
         if let deliver = messages[0].deliver {
-            return try await client.schedule(messages, deliver: deliver, copies: copies).map { ($0.id, $0) }
+            let scheduled = try await client.schedule(messages, deliver: deliver, copies: copies, idempotencyKey: key)
+            return scheduled.map { ($0.id, $0) }
         }
         guard messages.count == 1 else { return try await client.send(messages, copies: copies).map { ($0.id, $0) } }
-        return [try await client.send(messages[0], copies: copies)].map { ($0.id, $0) }
+        return [try await client.send(messages[0], copies: copies, idempotencyKey: key)].map { ($0.id, $0) }
     }
 
     func failure(_ error: TandemError, sending message: OutgoingMessage, count: Int = 1) -> CommandFailure {

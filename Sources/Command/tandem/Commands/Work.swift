@@ -13,8 +13,9 @@ struct Work: AsyncParsableCommand {
               tandem work thumbnails --jobs 4 -- ./resize.sh
 
             The command runs without a shell, and reads the content from standard input. Exit status 0 acknowledges \
-            the message; any other status retries it after the consumer's backoff. The lease is extended while the \
-            command runs. It inherits the worker's environment, including any token, and also gets \
+            the message; any other status retries it after the consumer's backoff, and stores the end of standard \
+            error as the reason. The lease is extended while the command runs. \
+            It inherits the worker's environment, including any token, and also gets \
             \(JobProcess.variables.joined(separator: ", ")).
             """
     )
@@ -30,6 +31,9 @@ struct Work: AsyncParsableCommand {
     @Option("How long running commands may continue after SIGTERM or Ctrl-C.", default: "20s")
     var grace = Duration.seconds(20)
 
+    @Option(help: ArgumentHelp("An exit status that makes the message a dead letter at once; repeatable.", valueName: "status"))
+    var deadStatus: [Int] = []
+
     @Flag(help: "Remove \(JobProcess.credentialVariables.joined(separator: ", ")) from the command's environment.")
     var hideCredentials = false
 
@@ -40,6 +44,9 @@ struct Work: AsyncParsableCommand {
         if command.isEmpty { throw ValidationError("Put the command after two dashes: tandem work NAME -- COMMAND") }
         guard 1...JobProcess.countMax ~= jobs else {
             throw ValidationError("--jobs must be from 1 to \(JobProcess.countMax).")
+        }
+        guard deadStatus.allSatisfy((1...255).contains) else {
+            throw ValidationError("--dead-status must be from 1 to 255.")
         }
     }
 
@@ -62,7 +69,7 @@ struct Work: AsyncParsableCommand {
         try await target.withConsumer { consumer in
             let worker = Task {
                 defer { stop.request() }
-                try await consumer.work(options) { try await Self.handle($0, with: job, stop: stop) }
+                try await consumer.work(options) { try await handle($0, with: job, stop: stop) }
             }
             await stop.wait()
             worker.cancel()
@@ -72,7 +79,7 @@ struct Work: AsyncParsableCommand {
     }
 
     /// Runs the command, and decides whether its end counts as a failed attempt.
-    private static func handle(_ delivery: TandemConsumer.Delivery, with job: JobProcess, stop: Stop) async throws {
+    private func handle(_ delivery: TandemConsumer.Delivery, with job: JobProcess, stop: Stop) async throws {
         do {
             try await job.run(delivery)
         } catch let failure as CommandFailure {
@@ -82,7 +89,9 @@ struct Work: AsyncParsableCommand {
         } catch let exit as JobProcess.Exit {
             // systemd signals the worker and its commands together. Wait briefly, in case the command reacted first.
             if exit.isByStopSignal, !stop.isRequested { try await Task.sleep(for: .seconds(1)) }
-            guard stop.isRequested else { throw TandemConsumer.Failure(exit.description) }
+            // A command that asks for no retry has judged its message, even if the worker is stopping.
+            let isDead = exit.code.map(deadStatus.contains) ?? false
+            guard stop.isRequested, !isDead else { throw TandemConsumer.Failure(exit.reason, dead: isDead) }
             throw TandemConsumer.Release("the command ended while the worker was stopping (\(exit))")
         }
     }
@@ -90,7 +99,8 @@ struct Work: AsyncParsableCommand {
     private static func report(_ error: any Error, of delivery: TandemConsumer.Delivery?) {
         let subject = delivery.map { "message \($0.message.id), attempt \($0.attempt): " } ?? ""
         let text = (error as? TandemError)?.message ?? "\(error)"
-        let consequence = error is TandemConsumer.Release ? "; releasing the message" : ""
+        let isDead = (error as? TandemConsumer.Failure)?.dead ?? false
+        let consequence = error is TandemConsumer.Release ? "; releasing the message" : isDead ? "; not retrying" : ""
         StandardError.write("tandem: \(subject)\(PlainText.line(text))\(consequence)")
     }
 

@@ -8,6 +8,7 @@ struct LineBatch {
     struct Item {
         var line: TextLines.Line
         var message: OutgoingMessage
+        var key: String?
     }
 
     private var items: [Item] = []
@@ -24,13 +25,15 @@ struct LineBatch {
 
     func hasSpace(for message: OutgoingMessage) -> Bool {
         guard let first = items.first else { return true }
+        // Send a message with a key alone. Batches depend on timing, so another run would form different ones.
+        guard first.key == nil else { return false }
         // Don't mix scheduled and immediate messages in one request.
         return (first.message.deliver == nil) == (message.deliver == nil) && items.count < Self.countMax
             && bytes + message.contentBytes <= Self.bytesMax
     }
 
-    mutating func add(_ message: OutgoingMessage, of line: TextLines.Line) {
-        items.append(Item(line: line, message: message))
+    mutating func add(_ message: OutgoingMessage, of line: TextLines.Line, key: String? = nil) {
+        items.append(Item(line: line, message: message, key: key))
         bytes += message.contentBytes
     }
 

@@ -13,6 +13,26 @@ struct JobProcess {
     struct Exit: Error, CustomStringConvertible {
         /// The status that `waitpid` returned.
         fileprivate let status: Int32
+        /// The end of the command's standard error.
+        fileprivate let errors: String
+
+        /// The size of a reason that the cluster stores without cutting it.
+        private static let reasonBytesMax: Int = 256
+
+        /// The exit status; nil if a signal ended the command.
+        var code: Int? { signal == nil ? Int(status >> 8) : nil }
+
+        /// The description, and as much of the end of the standard error as fits, on one line.
+        var reason: String {
+            var text = errors.split(whereSeparator: \.isWhitespace).joined(separator: " ").unicodeScalars[...]
+            guard !text.isEmpty else { return description }
+            let start = "\(description): "
+            var excess = start.utf8.count + Substring(text).utf8.count - Self.reasonBytesMax
+            guard excess > 0 else { return start + Substring(text) }
+            excess += "…".utf8.count
+            while excess > 0, let scalar = text.popFirst() { excess -= UTF8.width(scalar) }
+            return start + "…" + Substring(text)
+        }
 
         private var signal: Int32? { status & 0x7F == 0 ? nil : status & 0x7F }
 
@@ -81,12 +101,15 @@ struct JobProcess {
         ]
         let variables = environment.merging(zip(Self.variables, values)) { $1 }.map { "\($0)=\($1)" }
         let child = Child()
-        let status: Int32 = try await withTaskCancellationHandler {
+        let errors = try ErrorRelay()
+        let exit: Exit = try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
                 // One thread starts the command and waits for it, because the command is killed when that thread ends.
                 WorkerThread(name: "job").start {
-                    let id = Result { try spawn(input: Array(message.content.utf8), environment: variables) }
-                    continuation.resume(with: id.map { child.wait(for: $0) })
+                    let content = Array(message.content.utf8)
+                    let id = Result { try spawn(input: content, errors: errors.input, environment: variables) }
+                    close(errors.input)
+                    continuation.resume(with: id.map { Exit(status: child.wait(for: $0), errors: errors.finish()) })
                 }
             }
         } onCancel: {
@@ -95,14 +118,14 @@ struct JobProcess {
         }
         // Check for cancellation, because a command that handles SIGTERM may exit with 0 without having finished.
         try Task.checkCancellation()
-        guard status == 0 else { throw Exit(status: status) }
+        guard exit.status == 0 else { throw exit }
     }
 
-    private func spawn(input: [UInt8], environment: [String]) throws(CommandFailure) -> pid_t {
+    private func spawn(input: [UInt8], errors: Int32, environment: [String]) throws(CommandFailure) -> pid_t {
         let (words, variables) = (arguments.map { strdup($0) }, environment.map { strdup($0) })
         defer { for string in words + variables { free(string) } }
         var id: pid_t = 0
-        let code = cprocess_spawn(&id, path, words + [nil], variables + [nil], input, input.count)
+        let code = cprocess_spawn(&id, path, words + [nil], variables + [nil], input, input.count, errors)
         guard code != 0 else { return id }
         let advice = [ENOEXEC, ENOENT].contains(code) ? "; a script needs a valid first line, such as #!/bin/sh" : ""
         throw CommandFailure(

@@ -23,7 +23,7 @@ extension ConsumerDispatcher {
         switch operation {
         case .ack(let leases, _): return leases.allSatisfy { state.open[name]?[$0.id]?.stamp != $0.stamp }
         case .ackThrough(let id, _, _): return id <= consumer.after
-        case .scheduling(_, let ack): return mayBeRetry(.consumer(name, ack, recipients: recipients))
+        case .scheduling(_, let ack): return mayBeRetry(.consumer(name, ack, visible: isVisible))
         default: return true
         }
     }

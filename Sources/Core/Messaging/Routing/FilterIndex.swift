@@ -6,18 +6,18 @@ import Coding
 /// conditions. A lookup tests only the filters that are listed under the message's recipient, sender and attributes.
 /// The order of results depends only on the preceding calls, so it is the same in every process.
 package struct FilterIndex<Value> {
-    private enum Recipients: Hashable {
+    fileprivate enum Recipients: Hashable {
         case all
         case name(ExactText)
         case prefix(ExactText)
     }
 
-    private enum Condition: Hashable {
+    fileprivate enum Condition: Hashable {
         case sender(ExactText)
         case attribute(Envelope.Attribute)
     }
 
-    private struct Entry {
+    fileprivate struct Entry {
         let filter: MessageFilter
         /// The entry is listed under each combination of these two. A message has at most one of each, so a lookup
         /// finds the entry at most once.
@@ -160,3 +160,4 @@ package struct FilterIndex<Value> {
 }
 
 extension FilterIndex: Sendable where Value: Sendable {}
+extension FilterIndex.Entry: Sendable where Value: Sendable {}

@@ -11,6 +11,21 @@ package enum ConsumerOutcome: Sendable {
     case notAccepted(NotAccepted)
 }
 
+/// A lease request that accompanies another request to the same consumer, usually an ack.
+///
+/// It is decided directly after that request, so the two normally share a commit. It ends without messages if that
+/// request is rejected or replayed. Once decided, the two complete independently and in any order.
+package struct NextLease: Sendable {
+    package let operation: ConsumerOperation
+    package let completion: @Sendable (ConsumerOutcome) -> Void
+
+    /// - Parameter operation: a valid `.lease`.
+    package init(_ operation: ConsumerOperation, completion: @escaping @Sendable (ConsumerOutcome) -> Void) {
+        self.operation = operation
+        self.completion = completion
+    }
+}
+
 /// A client's validated consumer request.
 package struct ConsumerCall: Sendable {
     /// Unique in this process. Waiting lease requests are served in this order.
@@ -22,12 +37,14 @@ package struct ConsumerCall: Sendable {
     /// When to refuse the request if no primary is known by then.
     package private(set) var holdUntil: Instant
     private let hold: Duration
-    package let completion: @Sendable (ConsumerOutcome) -> Void
+    private let handler: @Sendable (ConsumerOutcome) -> Void
+    private var next: NextLease?
     /// The approximate size of the request's messages in the log.
     let messageBytes: Int
     /// For a lease request, the consumer and the end of the wait.
     private(set) var lease: (consumer: ExactText, until: Instant)?
 
+    /// - Parameter next: takes the id that follows `id`.
     package init(
         id: UInt64,
         request: ConsumerRequest,
@@ -35,6 +52,7 @@ package struct ConsumerCall: Sendable {
         copies: Int = 1,
         now: Instant,
         hold: Duration,
+        next: NextLease? = nil,
         completion: @escaping @Sendable (ConsumerOutcome) -> Void
     ) {
         var sizes: [Int] = []
@@ -53,7 +71,8 @@ package struct ConsumerCall: Sendable {
         self.key = sizes.isEmpty ? nil : key
         self.copies = copies
         self.hold = hold
-        self.completion = completion
+        self.next = next
+        handler = completion
         holdUntil = now + hold
         messageBytes = sizes.reduce(0) { $0 + $1 + Entry.overhead }
     }
@@ -83,6 +102,21 @@ package struct ConsumerCall: Sendable {
         var call = self
         if let lease { call.holdUntil = max(holdUntil, min(now, lease.until) + hold) }
         return call
+    }
+
+    /// The id of the accompanying lease request, until it is detached.
+    var nextID: UInt64? { next == nil ? nil : id + 1 }
+
+    /// Turns the accompanying lease request into a call of its own, which the caller must complete.
+    mutating func detachNext(at now: Instant) -> ConsumerCall? {
+        guard case .consumer(let name, _, let isVisible) = request, let next = next.take() else { return nil }
+        let lease = ConsumerRequest.consumer(name, next.operation, visible: isVisible)
+        return ConsumerCall(id: id + 1, request: lease, copies: copies, now: now, hold: hold, completion: next.completion)
+    }
+
+    package func completion(_ outcome: ConsumerOutcome) {
+        next?.completion(.success(.leased([]), copies: 1))
+        handler(outcome)
     }
 
     /// Completes a lease request without messages.

@@ -29,6 +29,9 @@ package final class ConsumerCoordinator: ReplicaComponent {
 
     package var snapshot: ConsumerSnapshot { ConsumerSnapshot(applier.consumers, log: LogExtent(applier.broker)) }
 
+    /// The number of client requests whose changes are proposed, but not applied yet.
+    package var proposedCallCount: Int { session?.proposedCallCount ?? 0 }
+
     private var isUnused: Bool { held.isEmpty && session == nil && published.isEmpty && applier.consumers.isEmpty }
 
     func handle(_ input: ConsumerInput) {
@@ -39,6 +42,8 @@ package final class ConsumerCoordinator: ReplicaComponent {
             session?.cancelLease(id)
             if let position = held.firstIndex(where: { $0.id == id && $0.lease != nil }) {
                 held.remove(at: position).completeEmpty()
+            } else if let position = held.firstIndex(where: { $0.nextID == id }) {
+                held[position].detachNext(at: now)?.completeEmpty()
             }
         case .inspect(let completion): completion(snapshot)
         case .candidates(let token, let candidates): session?.completeRead(token, with: candidates)

@@ -1,4 +1,5 @@
 import Consumers
+import DequeModule
 import HeapModule
 import Messaging
 import Raft
@@ -33,6 +34,10 @@ final class ConsumerSession: ReplicaComponent {
     private var reads: [UInt64: (read: CandidateRead, applied: UInt64)] = [:]
     private(set) var lastRead: UInt64
     private(set) var lastProposed: UInt64
+    /// The batches that are not applied yet: the last index of each, and how many client requests it includes.
+    private var proposed: Deque<(index: UInt64, calls: Int)> = []
+    /// The client requests that were decided since the last batch.
+    private var decidedCount = 0
     private var observed: UInt64
     private var nextSweep = Instant.zero
     /// When the dispatcher may try again, after the cluster could not accept its work.
@@ -93,6 +98,8 @@ final class ConsumerSession: ReplicaComponent {
         }
     }
 
+    var proposedCallCount: Int { proposed.reduce(0) { $0 + $1.calls } }
+
     /// The requests that are safe to decide again.
     var unfinishedCalls: [ConsumerCall] { (calls.values + replies.unconfirmedCalls).sorted { $0.id < $1.id } }
 
@@ -108,6 +115,7 @@ final class ConsumerSession: ReplicaComponent {
         guard !wasRejected else { return false }
         let submitted = requests.waiting.submittedCount
         observeApplied()
+        while let first = proposed.first, first.index <= observed { proposed.removeFirst() }
         dispatcher.writesFourthFormat = node.membership.format >= .fourth
         let clock = applier.clock
         dispatcher.setTime(clock.time, trusted: clock.trustedTime, latest: clock.latestTime, isAvailable: isAvailable)
@@ -162,16 +170,29 @@ final class ConsumerSession: ReplicaComponent {
             let rule = "was already used for a request that did not acknowledge these messages; use a new key"
             replies.hold([(call, .failure(.invalid(field: "Idempotency-Key", rule: rule)))], until: lastProposed)
         case .new:
-            if let reason = obstacle(to: call) {
-                releaseKey(of: call)
-                call.completion(.notAccepted(reason))
-                break
-            }
-            calls[call.id] = call
-            if let lease = call.lease { waits.insert(WaitDeadline(at: max(lease.until, now), call: call.id)) }
-            if !dispatcher.decide(call.request, key: call.key, for: call.id) { releaseKey(of: call) }
+            var call = call
+            let next = call.detachNext(at: now)
+            decidedCount += 1
+            let isAccepted = decide(call)
+            guard let next else { break }
+            if isAccepted { decide(next) } else { next.completeEmpty() }
         }
         return true
+    }
+
+    /// Returns whether the dispatcher accepted the request.
+    @discardableResult
+    private func decide(_ call: ConsumerCall) -> Bool {
+        if let reason = obstacle(to: call) {
+            releaseKey(of: call)
+            call.completion(.notAccepted(reason))
+            return false
+        }
+        calls[call.id] = call
+        if let lease = call.lease { waits.insert(WaitDeadline(at: max(lease.until, now), call: call.id)) }
+        let isAccepted = dispatcher.decide(call.request, key: call.key, for: call.id)
+        if !isAccepted { releaseKey(of: call) }
+        return isAccepted
     }
 
     private func releaseKey(of call: ConsumerCall) { requests.hold(applier.keys.release(key: call.key)) }
@@ -198,6 +219,8 @@ final class ConsumerSession: ReplicaComponent {
     private func propose() {
         guard !wasRejected, let batch = dispatcher.takeBatch() else { return }
         let decided = batch.replies.compactMap { id, result in calls.removeValue(forKey: id).map { ($0, result) } }
+        let callCount = min(decidedCount, decided.count)
+        decidedCount = 0
         guard !batch.payloads.isEmpty else { return replies.hold(decided, until: lastProposed) }
         if let reason = obstacle(bytes: batch.payloads.reduce(0) { $0 + $1.count + Entry.overhead }, copies: 1) {
             abandon(decided)
@@ -211,6 +234,7 @@ final class ConsumerSession: ReplicaComponent {
         // reports the rejection.
         guard node.lastIndex > previous else { return abandon(decided) }
         lastProposed = node.lastIndex.rawValue
+        proposed.append((lastProposed, callCount))
         requests.retention.cleaner.recordProposed(batch.payloads, applier)
         if batch.changesProtection { requests.retention.cleaner.recordProtectionChange() }
     }

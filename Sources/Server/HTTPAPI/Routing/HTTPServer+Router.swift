@@ -14,7 +14,7 @@ extension HTTPServer {
         server.bodyBytesMax = configuration.bodyBytesMax
         server.bodyCopies = APIConfiguration.bodyCopies
         server.probePaths = ["/livez", "/readyz", "/metrics"]
-        // Serve long polls and streams on a separate loop, because a loop visits all its waiting connections after each
+        // Serve long polls and streams on separate loops, because a loop visits all its waiting connections after each
         // response.
         server.isStream = { target, accept in router.mayLast(target, accept: accept) }
         if router.authorizer != nil { server.admit = { router.admit($0) } }

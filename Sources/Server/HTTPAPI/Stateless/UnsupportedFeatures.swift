@@ -1,6 +1,7 @@
 import HTTPServer
 import HTTPTypes
 import MessageQueries
+import Messaging
 import TandemAPI
 
 /// Rejects the features that need a single ordered log or cluster state, with an error that names the feature.

@@ -10,14 +10,16 @@ package protocol ConsumerService: Sendable {
     /// - Parameters:
     ///   - key: applies to a schedule, or to an ack with messages, whose first payload must have the same key.
     ///   - hold: how long to wait for a primary if none is known.
+    ///   - next: a lease request to decide together with this request.
     ///   - completion: not called if the outcome is unknown, so the caller needs a deadline.
-    /// - Returns: an identifier for `cancelLease`.
+    /// - Returns: an identifier for `cancelLease`, which refers to `next` if there is one.
     @discardableResult
     func perform(
         _ request: ConsumerRequest,
         key: IdempotencyKey?,
         copies: Int,
         hold: Duration,
+        next: NextLease?,
         completion: @escaping @Sendable (ConsumerOutcome) -> Void
     ) -> UInt64
 

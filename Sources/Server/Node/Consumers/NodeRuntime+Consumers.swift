@@ -12,28 +12,34 @@ extension NodeRuntime: ConsumerService {
         key: IdempotencyKey?,
         copies: Int,
         hold: Duration,
+        next: NextLease?,
         completion: @escaping @Sendable (ConsumerOutcome) -> Void
     ) -> UInt64 {
-        let id = lastConsumerCall.add(1, ordering: .relaxed).newValue
+        // Every call takes two ids. The second is for `next`.
+        let id = lastConsumerCall.add(2, ordering: .relaxed).newValue
+        let call = ConsumerCall(
+            id: id,
+            request: request,
+            key: key,
+            copies: copies,
+            now: Clocks.monotonic(),
+            hold: hold,
+            next: next.map { NextLease($0.operation, completion: deferring($0.completion)) },
+            completion: deferring(completion)
+        )
         do {
             try request.validate()
-            let call = ConsumerCall(
-                id: id,
-                request: request,
-                key: key,
-                copies: copies,
-                now: Clocks.monotonic(),
-                hold: hold
-            ) { [answers] outcome in
-                // After a success, publishing the progress is enough, as for a committed write.
-                let need: DeferredCompletions.Need = if case .success = outcome { .progress } else { .everything }
-                answers.holding(completion, needs: need)(outcome)
-            }
             inbox.send(.replica(.consumers(.call(call))))
         } catch {
-            completion(.failure(error))
+            call.completion(.failure(error))
         }
-        return id
+        return next == nil ? id : id + 1
+    }
+
+    private func deferring(_ completion: @escaping @Sendable (ConsumerOutcome) -> Void)
+        -> @Sendable (ConsumerOutcome) -> Void
+    {
+        { [answers] in answers.add($0, for: completion) }
     }
 
     package func cancelLease(_ call: UInt64) { inbox.send(.replica(.consumers(.cancelLease(call)))) }

@@ -46,6 +46,11 @@ final class DeferredCompletions: WriteCompletionQueue {
         hold(.write(handler, outcome), need)
     }
 
+    func add(_ outcome: ConsumerOutcome, for handler: @escaping @Sendable (ConsumerOutcome) -> Void) {
+        let need: Need = if case .success = outcome { .progress } else { .everything }
+        hold(.other { handler(outcome) }, need)
+    }
+
     private func hold(_ completion: Completion, _ need: Need) {
         let isHeld = state.withLock { state in
             guard state.isTurn else { return false }

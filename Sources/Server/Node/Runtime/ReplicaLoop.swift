@@ -111,17 +111,16 @@ final class ReplicaLoop {
         for input in inputs {
             switch input {
             case .replica(.write(let write)): gatherer.add(write, now: now)
+            case .replica(.consumers(.call(let call))): gatherer.add(call, now: now)
             case .replica(let input):
-                if !input.mayOvertakeWrites { releaseWrites(proposed: nil) }
+                if !input.mayOvertakeWrites { releaseWrites(isForced: true) }
                 core.handle(input)
             case .stop: isOver = true
             case .formed, .bootstrapProblems: break
             }
         }
         inputs.removeAll(keepingCapacity: true)
-        releaseWrites(
-            proposed: isOver || core.context.node.role != .leader ? nil : core.requests.waiting.submittedWriteCount
-        )
+        releaseWrites(isForced: isOver || core.context.node.role != .leader)
         wakes.collect { core.endTurn() }
         published.revocations.update(from: core)
         shell.throttle.setCleanerBehind(core.isCleanerBehind)
@@ -134,8 +133,10 @@ final class ReplicaLoop {
         wakes.collect { answers.endTurn() }
     }
 
-    private func releaseWrites(proposed: Int?) {
-        gatherer.release(proposed: proposed, now: core.context.now) { [core] in core.handle(.write($0)) }
+    private func releaseWrites(isForced: Bool) {
+        guard gatherer.deadline != nil else { return }
+        let proposed = isForced ? nil : (core.requests.waiting.submittedWriteCount, core.consumers.proposedCallCount)
+        gatherer.release(proposed: proposed, now: core.context.now) { [core] in core.handle($0) }
     }
 
     private func recordLeaderContact() {
@@ -185,7 +186,7 @@ extension ReplicaInput {
     /// Whether this input is frequent, and its order relative to new writes does not matter.
     fileprivate var mayOvertakeWrites: Bool {
         switch self {
-        case .rpcCompletion, .persisted, .inboundRPC, .read: true
+        case .rpcCompletion, .persisted, .inboundRPC, .read, .consumers(.candidates), .consumers(.inspect): true
         default: false
         }
     }

@@ -2,6 +2,7 @@ import HTTPAPI
 import HTTPServer
 import HTTPTypes
 import Logging
+import MessageQueries
 import Messaging
 import Node
 import Raft

@@ -16,7 +16,7 @@ extension ClientHandler: MessageScheduler {
         var call = call
         call.exchange = call.exchange.showingHTTPS(hasMessages: true)
         try begin(call, isRepeatable: key != nil) { step in
-            step.schedule(drafts, key: key) { scheduled, copies, isReplay in
+            step.schedule(drafts, key: key) { step, scheduled, copies, isReplay in
                 try step.respond(
                     with: scheduled,
                     for: drafts,
@@ -29,14 +29,18 @@ extension ClientHandler: MessageScheduler {
     }
 
     /// Performs an ack whose `send` has `deliver`.
-    func acknowledge(_ call: RoutedRequest, _ ack: ConsumerOperation, scheduling drafts: [Draft], key: IdempotencyKey?)
-        throws(Problem)
-    {
+    func acknowledge(
+        _ call: RoutedRequest,
+        _ ack: ConsumerOperation,
+        scheduling drafts: [Draft],
+        key: IdempotencyKey?,
+        next: ConsumerOperation?
+    ) throws(Problem) {
         let name: ExactText = try call.consumerName()
         try begin(call, isRepeatable: key != nil) { step in
-            step.schedule(drafts, key: key) {
-                .consumer(name, .scheduling($0, with: ack), recipients: call.caller.recipients)
-            } then: { scheduled, copies, isReplay in
+            step.schedule(drafts, key: key, lease: next) {
+                .consumer(name, .scheduling($0, with: ack), visible: call.caller.visibleFilters)
+            } reply: { step, scheduled, copies, isReplay in
                 try step.respond(with: scheduled, for: drafts, isBatch: true, copies: copies, isReplay: isReplay)
             }
         }
@@ -158,7 +162,7 @@ extension ConsumerAttempt {
     }
 
     fileprivate func cancelSchedules(
-        matching filter: ConsumerFilter,
+        matching filter: MessageFilter,
         after: UInt64,
         in snapshot: ConsumerSnapshot,
         for call: RoutedRequest
@@ -185,10 +189,10 @@ extension ConsumerAttempt {
 }
 
 extension RoutedRequest {
-    fileprivate func scheduleFilter() throws(Problem) -> ConsumerFilter {
-        ConsumerFilter(
-            recipient: try MessageFilter.party("recipient", query).map { ExactText($0) },
-            sender: try MessageFilter.party("sender", query).map { ExactText($0) }
+    fileprivate func scheduleFilter() throws(Problem) -> MessageFilter {
+        MessageFilter(
+            recipient: try MessageFilter.party("recipient", query),
+            sender: try MessageFilter.party("sender", query)
         )
     }
 }

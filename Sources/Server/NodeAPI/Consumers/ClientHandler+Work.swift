@@ -13,12 +13,11 @@ extension ClientHandler {
 
     func lease(_ call: RoutedRequest) throws(Problem) {
         let name = try call.consumerName()
-        let fields = try fields(of: call, ["max", "for"], example: nil)
+        let fields = try fields(of: call, JSONFields.leaseRequestNames, example: nil)
         guard call.exchange.request.header(.idempotencyKey) == nil else {
             throw Problem(.invalidKey, "A lease can't be replayed. Remove Idempotency-Key.")
         }
-        let count = try fields.number("max", in: 1...ConsumerLimits.batchMax) ?? 1
-        let duration = try fields.leaseDuration("for")
+        let (count, duration) = try fields.leaseRequest()
         // Safe to repeat: the leases of a lost response are released or expire, and the messages are delivered again.
         try begin(call, isRepeatable: true) { step in
             step.lease(from: name, max: count, for: duration, wait: step.wait) { deliveries in
@@ -33,12 +32,14 @@ extension ClientHandler {
     }
 
     func acknowledge(_ call: RoutedRequest) throws(Problem) {
-        let fields = try fields(of: call, ["leases", "through", "from", "send"], example: Self.leasesExample)
+        let fields = try fields(of: call, ["leases", "through", "from", "send", "next"], example: Self.leasesExample)
         let (through, from) = (try fields.id("through"), try fields.id("from"))
         guard (through == nil) != (fields["leases"] == nil) else {
             throw Problem(.invalidBody, "Give either leases (for a work queue) or through (for a mailbox).")
         }
         if from != nil, through == nil { throw .invalidField("from", "requires through") }
+        let next = try fields.nextLease()
+        if next != nil, through != nil { throw .invalidField("next", "requires leases") }
         let leases = through == nil ? try fields.leases() : []
         let operation: @Sendable ([[UInt8]]) -> ConsumerOperation = { send in
             through.map { .ackThrough($0, from: from, send: send) } ?? .ack(leases, send: send)
@@ -48,16 +49,20 @@ extension ClientHandler {
             if case .array(let text) = $0 { text } else { nil }
         }
         guard let source, !source.dropFirst().dropLast().allSatisfy(\.isJSONWhitespace) else {
-            return try perform(operation([]), for: call, isRepeatable: from == nil)
+            let ack = ConsumerRequest.consumer(try call.consumerName(), operation([]), visible: call.caller.visibleFilters)
+            return try begin(call, isRepeatable: from == nil) { step in
+                step.acknowledge(ack, next: next) { $0.respond(with: $1, copies: $2) }
+            }
         }
         let body = try MessageBody(nested: source, messages.bodyLimits)
-        try acknowledge(call, sending: body, key: key, operation)
+        try acknowledge(call, sending: body, key: key, next: next, operation)
     }
 
     private func acknowledge(
         _ call: RoutedRequest,
         sending body: MessageBody,
         key: IdempotencyKey?,
+        next: ConsumerOperation?,
         _ operation: ([[UInt8]]) -> ConsumerOperation
     ) throws(Problem) {
         let request = call.exchange.request
@@ -65,7 +70,7 @@ extension ClientHandler {
         try authorizer?.charge(call, messages: body.payloads.count, bodyBytes: request.body.count)
         if key == nil, let overdue = body.overdue(at: replica.time) { throw overdue }
         guard !body.isScheduled else {
-            return try acknowledge(call, operation([]), scheduling: body.drafts(), key: key)
+            return try acknowledge(call, operation([]), scheduling: body.drafts(), key: key, next: next)
         }
         let payloads = Command.adding(key, to: body.payloads)
         let change = ConsumerRequest.consumer(
@@ -76,12 +81,12 @@ extension ClientHandler {
         let reply = SendResponse(body: body, preference: Preferences(request.header(.prefer)).return, reservation: nil)
         try begin(call, isRepeatable: key != nil) { [self] step in
             step.admit(bytes: body.payloadBytes) { [self] admission in
-                step.perform(change, key: key) { [self] result, copies in
+                step.acknowledge(change, key: key, next: next) { [self] step, result, copies in
                     admission?.correct(to: 0)
                     switch result {
                     case .sent(let ids, let stamps):
                         step.respond { reply.response(ids: ids, .synced(copies: copies)) { stamps[$0] } }
-                    case .repeated(let ids): log.replay(reply, ids: ids, copies: copies, to: call.exchange)
+                    case .repeated(let ids): log.replay(reply, ids: ids, copies: copies, to: step.pending.exchange)
                     default: preconditionFailure("an ack with messages is new or repeated")
                     }
                 }

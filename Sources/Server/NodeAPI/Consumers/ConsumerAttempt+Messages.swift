@@ -31,20 +31,26 @@ extension ConsumerAttempt {
         perform(.consumer(name, operation, visible: caller.visibleFilters)) { result, copies in
             guard case .leased(let deliveries) = result else { preconditionFailure("a lease returns deliveries") }
             guard !deliveries.isEmpty else { return respond { render([]).stored(copies: copies) } }
-            let leases = deliveries.map(\.lease)
-            // Dropping the receipt releases the leases. Only this closure and the response hold it, which covers every
-            // error path.
-            let receipt = handler.leaseReturn.receipt(for: leases, of: name, request: request)
+            let attachLeases = tracking(deliveries, of: name)
             deliver(deliveries) { deliveries in
                 var response = render(deliveries).stored(copies: copies)
-                response.receipt = receipt
-                if request.isForwarded, request.header(.leases) != nil {
-                    response.headers[.leases] = LeaseReturn.header(for: leases, of: name)
-                }
+                attachLeases(&response)
                 return response
             }
         } submitted: { id in
             hangUp.onCancel { [replica] in replica.cancelLease(id) }
+        }
+    }
+
+    /// Returns a function that makes a response responsible for these leases. They are released unless that response
+    /// reaches the client. Dropping the function releases them too, which covers every error path.
+    func tracking(_ deliveries: [LeasedMessage], of name: ExactText) -> @Sendable (inout Response) -> Void {
+        let leases = deliveries.map(\.lease)
+        let receipt = handler.leaseReturn.receipt(for: leases, of: name, request: request)
+        let listsLeases = request.isForwarded && request.header(.leases) != nil
+        return { response in
+            response.receipt = receipt
+            if listsLeases { response.headers[.leases] = LeaseReturn.header(for: leases, of: name) }
         }
     }
 
@@ -85,7 +91,7 @@ extension ConsumerAttempt {
         if let problem = drafts.lazy.compactMap(caller.denial).first { throw problem }
         let key = try IdempotencyKey.read(from: request, scope: caller.token?.owner ?? "")
         guard drafts.allSatisfy({ $0.deliver == nil }) else {
-            return schedule(drafts, key: key) { scheduled, _, _ in try next(scheduled.map(\.number)) }
+            return schedule(drafts, key: key) { _, scheduled, _, _ in try next(scheduled.map(\.number)) }
         }
         let payloads = Command.unstampedPayloads(of: drafts, key: key)
         admit(bytes: drafts.reduce(0) { $0 + $1.contentBytes }) { admission in
@@ -99,27 +105,41 @@ extension ConsumerAttempt {
         }
     }
 
-    /// - Parameter request: makes the request that schedules the drafts.
+    /// - Parameters:
+    ///   - lease: the `next` of an ack that schedules the drafts.
+    ///   - request: makes the request that schedules the drafts.
+    ///   - reply: sends the response through the given attempt.
     func schedule(
         _ drafts: [Draft],
         key: IdempotencyKey?,
+        lease: ConsumerOperation? = nil,
         by request: @escaping @Sendable ([(draft: Draft, deliver: Expiry)]) -> ConsumerRequest = { .schedule($0) },
-        then next: @escaping @Sendable ([ScheduledDraft], _ copies: Int, _ isReplay: Bool) throws -> Void
+        reply: @escaping @Sendable (ConsumerAttempt, [ScheduledDraft], _ copies: Int, _ isReplay: Bool) throws -> Void
     ) {
         admit(bytes: drafts.reduce(0) { $0 + $1.contentBytes }) { admission in
-            perform(request(drafts.map { ($0, $0.deliver ?? .after(.zero)) }), key: key) { result, copies in
+            let change: ConsumerRequest = request(drafts.map { ($0, $0.deliver ?? .after(.zero)) })
+            acknowledge(change, key: key, next: lease) { step, result, copies in
                 admission?.correct(to: 0)
-                if case .scheduled(let scheduled) = result { return try next(scheduled, copies, false) }
+                if case .scheduled(let scheduled) = result { return try reply(step, scheduled, copies, false) }
                 guard case .repeated(let numbers) = result else { preconditionFailure("a schedule is new or repeated") }
-                replica.schedules(numbers) { result in
-                    // Report a timeout, not a failure, because the drafts are stored.
-                    guard case .success(let scheduled) = result else { return pending.refuse(.timedOut) }
-                    guard scheduled.count < numbers.count else { return run { try next(scheduled, copies, true) } }
-                    replica.stub(at: numbers.lowerBound) { result in
-                        guard case .success(let stub) = result else { return pending.refuse(.timedOut) }
-                        run { try next(stub?.restoring(scheduled, from: drafts) ?? scheduled, copies, true) }
-                    }
-                }
+                readRepeated(numbers, of: drafts) { try reply(step, $0, copies, true) }
+            }
+        }
+    }
+
+    /// Reads the schedules that an earlier request with the same key stored.
+    private func readRepeated(
+        _ numbers: ClosedRange<UInt64>,
+        of drafts: [Draft],
+        then next: @escaping @Sendable ([ScheduledDraft]) throws -> Void
+    ) {
+        replica.schedules(numbers) { result in
+            // Report a timeout, not a failure, because the drafts are stored.
+            guard case .success(let scheduled) = result else { return pending.refuse(.timedOut) }
+            guard scheduled.count < numbers.count else { return run { try next(scheduled) } }
+            replica.stub(at: numbers.lowerBound) { result in
+                guard case .success(let stub) = result else { return pending.refuse(.timedOut) }
+                run { try next(stub?.restoring(scheduled, from: drafts) ?? scheduled) }
             }
         }
     }

@@ -6,7 +6,7 @@ import MessageQueries
 package import Messaging
 import Node
 import Raft
-import Replica
+package import Replica
 import Security
 import Threads
 
@@ -16,7 +16,7 @@ import Threads
 /// the primary. An error that a continuation throws becomes the response.
 package struct ConsumerAttempt: Sendable {
     let handler: ClientHandler
-    let pending: PendingRequest
+    var pending: PendingRequest
     package let caller: Caller
     let copies: Int
     /// How long the request may wait for messages, from its arrival.
@@ -126,12 +126,13 @@ package struct ConsumerAttempt: Sendable {
     package func perform(
         _ change: ConsumerRequest,
         key: IdempotencyKey? = nil,
+        leasing lease: NextLease? = nil,
         then next: @escaping @Sendable (ConsumerResult, _ copies: Int) throws -> Void,
         otherwise recover: @escaping @Sendable (ConsumerError) throws -> Void = { throw Problem($0) },
         submitted: @escaping @Sendable (UInt64) -> Void = { _ in }
     ) {
         authorize(change) {
-            let id = replica.perform(change, key: key, copies: copies, hold: pending.hold) { outcome in
+            let id = replica.perform(change, key: key, copies: copies, hold: pending.hold, next: lease) { outcome in
                 handler.activity.record(change, outcome)
                 switch outcome {
                 case .success(let result, let copies): run { try next(result, copies) }

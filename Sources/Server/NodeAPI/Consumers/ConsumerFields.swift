@@ -134,6 +134,18 @@ extension JSONFields {
         try duration(name, in: .zero...ConsumerLimits.leaseMax)
     }
 
+    static let leaseRequestNames = ["max", "for"]
+
+    func leaseRequest() throws(Problem) -> (count: Int, duration: Duration?) {
+        (try number("max", in: 1...ConsumerLimits.batchMax) ?? 1, try leaseDuration("for"))
+    }
+
+    /// The `next` of an ack.
+    func nextLease() throws(Problem) -> ConsumerOperation? {
+        guard let request = try object("next", names: Self.leaseRequestNames)?.leaseRequest() else { return nil }
+        return .lease(max: request.count, duration: request.duration)
+    }
+
     func leases() throws(Problem) -> [Lease] {
         let expected = "lease values from deliveries"
         let leases = try list("leases", count: 1...ConsumerLimits.batchMax, of: expected) {

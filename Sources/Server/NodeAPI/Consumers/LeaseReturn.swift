@@ -48,7 +48,7 @@ struct LeaseReturn: Sendable {
 
     private func release(_ leases: [Lease], of name: ExactText, authorization: String?) {
         let request = ConsumerRequest.consumer(name, .release(leases))
-        relay.replica.perform(request, key: nil, copies: 1, hold: relay.configuration.hold) { outcome in
+        relay.replica.perform(request, key: nil, copies: 1, hold: relay.configuration.hold, next: nil) { outcome in
             switch outcome {
             case .success: break
             case .failure(.leaseLost(let lost)):

@@ -106,7 +106,8 @@ struct Forwarder: Sendable {
         if request.path == "/" {
             for name in [HTTPField.Name.adapterOperation, .adapterOrigin] { headers[name] = request.header(name) }
         }
-        if request.path == "/" || request.path.hasSuffix("/lease") { headers[.leases] = "1" }
+        let mayLease = request.path == "/" || request.path.hasSuffix("/lease") || request.path.hasSuffix("/ack")
+        if mayLease { headers[.leases] = "1" }
         if request.isFromPeer { headers[.forwardedForPeer] = "1" }
         for name in Self.passedRequestHeaders {
             if let value = request.header(name) { headers[name] = value }

@@ -6,7 +6,7 @@ import Threads
 
 /// A client request that only the primary can serve.
 struct PendingRequest: Sendable {
-    let exchange: any Responder
+    var exchange: any Responder
     let begun: MonotonicInstant
     /// The deadline for finding a primary.
     var holdUntil: MonotonicInstant

@@ -5,6 +5,7 @@ import HTTPTransport
 import HTTPTypes
 import Logging
 import Messaging
+import Node
 import Replica
 import Synchronization
 
@@ -94,7 +95,7 @@ extension Pusher {
         if result.kind == .gone { pause(name, url: url) }
         let reason = flow.hold == nil || result.kind == .gone ? result.reason : "consumer held: \(result.reason)"
         switch verdict {
-        case .ack: store(.ack([lease]), on: name)
+        case .ack: acknowledge(lease, of: name)
         case .nack: store(.nack([lease], delay: result.retryAfter, reason: reason), on: name)
         case .release(let delay): store(.release([lease], delay: delay, reason: reason), on: name)
         }
@@ -130,11 +131,22 @@ extension Pusher {
 
     // MARK: Storing results
 
+    /// Stores an ack, and leases more messages in the same commit unless a lease request is already waiting.
+    private func acknowledge(_ lease: Lease, of name: ExactText) {
+        let ack = ConsumerOperation.ack([lease])
+        if let consumer = replica.recentConsumers[name], origin(of: consumer) != nil {
+            let isSubmitted = poll(consumer) { store(ack, on: name, next: $0) }
+            if isSubmitted { return }
+        }
+        store(ack, on: name)
+    }
+
     /// Stores a result, retrying while this node is the primary. Unstored results can't pile up, because leasing stalls
     /// whenever storing does.
-    private func store(_ operation: ConsumerOperation, on name: ExactText) {
+    @discardableResult
+    private func store(_ operation: ConsumerOperation, on name: ExactText, next: NextLease? = nil) -> UInt64 {
         lastResultNumber += 1
-        submit(UnstoredResult(name: name, operation: operation), as: lastResultNumber)
+        return submit(UnstoredResult(name: name, operation: operation), as: lastResultNumber, next: next)
     }
 
     func retryUnstored(at now: ContinuousClock.Instant) {
@@ -142,10 +154,11 @@ extension Pusher {
         for (number, result) in unstored where result.deadline == nil { submit(result, as: number) }
     }
 
-    private func submit(_ result: UnstoredResult, as number: UInt64) {
+    @discardableResult
+    private func submit(_ result: UnstoredResult, as number: UInt64, next: NextLease? = nil) -> UInt64 {
         unstored[number] = result
         unstored[number]?.deadline = .now + Self.leaseMargin
-        perform(result.operation, on: result.name) { [self] outcome in
+        return perform(result.operation, on: result.name, next: next) { [self] outcome in
             Task { await finishStoring(number, outcome) }
         }
     }

@@ -165,26 +165,42 @@ actor Pusher {
     }
 
     private func poll(_ consumer: Consumer) {
+        poll(consumer) { perform($0.operation, on: consumer.name, completion: $0.completion) }
+    }
+
+    /// Starts a lease request, if the consumer has none and may send more.
+    ///
+    /// - Parameter submit: passes the request to the replica, and returns its identifier.
+    /// - Returns: whether `submit` was called.
+    @discardableResult
+    func poll(_ consumer: Consumer, submit: (NextLease) -> UInt64) -> Bool {
         let name = consumer.name
         let subscription = subscription(of: consumer)
-        guard polls[name] == nil, maySend else { return }
+        guard polls[name] == nil, maySend else { return false }
         let capacity = subscription.flow.capacity(at: .now)
-        guard capacity > 0 else { return budget.dequeue(name) }
+        guard capacity > 0 else {
+            budget.dequeue(name)
+            return false
+        }
         let allowance = budget.allowance(for: name, size: subscription.requestBytes)
-        guard allowance > 0 else { return budget.enqueue(name) }
+        guard allowance > 0 else {
+            budget.enqueue(name)
+            return false
+        }
         // Don't long-poll while queued for the budget, which would block the consumers behind this one.
         let wait = budget.waiting.contains(name) ? .zero : Self.pollWait
         let deadline = ContinuousClock.now + wait + configuration.requestTimeout
         let duration = min(consumer.settings.lease + Self.leaseMargin, ConsumerLimits.leaseMax)
         let operation = ConsumerOperation.lease(max: min(capacity, allowance), duration: duration, wait: wait)
-        let call = perform(operation, on: name) { [self] outcome in
+        let request = NextLease(operation) { [self] outcome in
             // Get the settings again, because they may have changed during the wait.
             replica.consumers { [self] snapshot in
                 let consumer = snapshot?[name]
                 Task { await finishPoll(of: name, due: deadline, outcome, consumer) }
             }
         }
-        polls[name] = Poll(call: call, deadline: deadline)
+        polls[name] = Poll(call: submit(request), deadline: deadline)
+        return true
     }
 
     private func finishPoll(
@@ -207,12 +223,25 @@ actor Pusher {
     func perform(
         _ operation: ConsumerOperation,
         on name: ExactText,
+        next: NextLease? = nil,
         completion: @escaping @Sendable (ConsumerOutcome) -> Void
     ) -> UInt64 {
-        let request = ConsumerRequest.consumer(name, operation)
-        return replica.perform(request, key: nil, copies: configuration.copiesMin, hold: .zero) { [activity] outcome in
-            activity.record(request, outcome)
-            completion(outcome)
+        func counting(
+            _ operation: ConsumerOperation,
+            _ completion: @escaping @Sendable (ConsumerOutcome) -> Void
+        ) -> @Sendable (ConsumerOutcome) -> Void {
+            { [activity] outcome in
+                activity.record(.consumer(name, operation), outcome)
+                completion(outcome)
+            }
         }
+        return replica.perform(
+            .consumer(name, operation),
+            key: nil,
+            copies: configuration.copiesMin,
+            hold: .zero,
+            next: next.map { NextLease($0.operation, completion: counting($0.operation, $0.completion)) },
+            completion: counting(operation, completion)
+        )
     }
 }

@@ -13,6 +13,8 @@ final class ConsumerWorkload {
         var known: [Int] = []
         /// Whether a worker waits for the reply before its next request.
         var blocksWorker: Bool = true
+        /// Whether this is the lease request of an ack.
+        var isNext: Bool = false
     }
 
     private unowned let world: World
@@ -205,7 +207,8 @@ final class ConsumerWorkload {
     }
 
     private func send(_ attempt: Attempt) {
-        lastCall += 1
+        // Every call takes two ids. The second is for `next`.
+        lastCall += 2
         let id = lastCall
         var attempt = attempt
         attempt.count = attempt.count + 1
@@ -222,7 +225,8 @@ final class ConsumerWorkload {
             key: attempt.key,
             copies: random.hits(permille: world.knobs.copiesPermille / 4) ? world.scenario.topology.voters : 1,
             now: machine.clock.read(at: world.now),
-            hold: .microseconds(world.knobs.hold)
+            hold: .microseconds(world.knobs.hold),
+            next: nextLease(after: attempt, id: id + 1, on: replica)
         ) { [completions = replica.completions] in completions.enqueue(.consumer(id, $0)) }
         replica.receive(.replica(.consumers(.call(call))))
         after(microseconds: world.knobs.requestTimeout) { [self] in
@@ -232,6 +236,16 @@ final class ConsumerWorkload {
             if case .schedule = attempt.request, attempt.key == nil { attempts[id]?.count = .max }
             retry(id, at: nil)
         }
+    }
+
+    /// Adds a lease request to some acks. Its messages are handled beside those of the worker's own loop.
+    private func nextLease(after ack: Attempt, id: UInt64, on replica: SimulatedReplica) -> NextLease? {
+        guard case .consumer(let name, .ack, _) = ack.request, !isDraining, random.hits(permille: 400) else {
+            return nil
+        }
+        let lease = ConsumerOperation.lease(max: random.pick([1, 3]), wait: .milliseconds(random.pick([0, 0, 50])))
+        attempts[id] = Attempt(request: .consumer(name, lease), known: ack.known, blocksWorker: false, isNext: true)
+        return NextLease(lease) { [completions = replica.completions] in completions.enqueue(.consumer(id, $0)) }
     }
 
     private func retry(_ id: UInt64, at primary: Int?) {
@@ -258,6 +272,10 @@ final class ConsumerWorkload {
             )
         )
         let followUp: Attempt? = followUp(attempt.request, outcome)
+        if attempt.isNext, var finish = followUp {
+            finish.blocksWorker = false
+            after(microseconds: 100) { [self, finish] in send(finish) }
+        }
         guard attempt.blocksWorker else { return }
         guard let next = followUp else { return think() }
         after(microseconds: isDraining ? 100 : random.pick([100, 2000, 30_000])) { [self] in send(next) }

@@ -1,6 +1,7 @@
 import Consumers
 import Messaging
 import Raft
+import Replica
 
 /// A client that keeps changing a few recurring messages. After the faults, it removes each once it has caught up.
 final class RecurringWorkload {

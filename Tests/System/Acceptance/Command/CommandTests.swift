@@ -22,6 +22,23 @@ final class CommandTests: CommandTestCase {
         XCTAssertEqual(try contents(received.output), ["one", "two", "five"], "blank lines are no messages")
     }
 
+    func testSendWithAnIdempotencyKeyStoresNothingTwice() throws {
+        func send(_ input: String) throws -> Result {
+            try tandem("send", "--from", "a", "--to", party, "--idempotency-key", party, input: input)
+        }
+        func send(text: String) throws -> Result {
+            try tandem("send", "--from", "a", "--to", party, "--idempotency-key", party, text)
+        }
+        XCTAssertEqual(try send(text: "one").output, try send(text: "one").output)
+        XCTAssertEqual(try send(text: "other").status, 1)
+        let interrupted = try send("two\nthree\n")
+        let repeated = try send("two\nthree\nfour\n")
+        XCTAssertTrue(repeated.output.hasPrefix(interrupted.output), repeated.errors)
+        XCTAssertEqual(try contents(tandem("receive", "--to", party, "--json").output), ["one", "two", "three", "four"])
+        let invalid = try tandem("send", "--from", "a", "--to", party, "--idempotency-key", "é", "five")
+        XCTAssertTrue(invalid.errors.contains("printable ASCII"), invalid.errors)
+    }
+
     func testJSONOutputOfReceiveIsValidInputForSend() throws {
         _ = try tandem("send", "--from", "alice", "--to", party, input: "one\ntwo\n")
         let received = try tandem("receive", "--to", party, "--json")

@@ -60,6 +60,45 @@ final class WorkCommandTests: CommandTestCase {
         )
     }
 
+    func testStandardErrorIsPassedThroughAndItsEndBecomesTheReason() throws {
+        try expect(
+            #"""
+            t work $PARTY --until-empty -- sh -c 'seq 100000 >&2; printf "caf\351\n" >&2; exit 3' 2>errors
+            grep -ac '^[0-9]*$' errors
+            t consumer dead $PARTY | grep -oE '\(attempt 1: exit status 3: …|99999 100000 caf.*'
+            """#,
+            prints: ["100000", "(attempt 1: exit status 3: …", "99999 100000 caf\u{FFFD})"]
+        )
+    }
+
+    func testBackgroundProcessThatKeepsStandardErrorOpenDoesNotDelayTheAck() throws {
+        try expect(
+            """
+            mkfifo go
+            start -- sh -c '(cat go; echo late) >&2 & echo $$ >ids'
+            handled() { t consumer show $PARTY --json | grep -q '"leased":0'; }
+            await handled; : >go; await grep -q late errors; cat errors
+            """,
+            prints: ["late"]
+        )
+    }
+
+    func testOnlyAChosenExitStatusEndsTheRetries() throws {
+        try expect(
+            """
+            t consumer set $PARTY --attempts 2 --backoff 0s >log
+            run() { t work $PARTY --until-empty "$@" -- sh -c 'echo bad >&2; exit 65' 2>errors; said; }
+            run; t consumer seek $PARTY 0; run --dead-status 64 --dead-status 65
+            t consumer dead $PARTY | grep -o '(attempt.*'
+            t work $PARTY --dead-status 0 -- true 2>&1 | grep -o 'from 1 to 255'
+            """,
+            prints: [
+                "exit status 65: bad", "exit status 65: bad", "exit status 65: bad; not retrying",
+                "(attempt 1: exit status 65: bad)", "from 1 to 255",
+            ]
+        )
+    }
+
     func testSecondSignalKillsTheCommandAndReleasesTheJob() throws {
         try expect(
             """

@@ -156,6 +156,26 @@ final class ConsumerRouteTests: AcceptanceTestCase {
         XCTAssertEqual("\(page.messages.items.map(\.content))", "[1, 2]")
     }
 
+    func testAckLeasesTheNextMessageOnAnyNode() async throws {
+        try await create(#","ordered":true"#)
+        for number in 0...nodes.count { try await node.expect(201, "POST /messages", draft("\(number)")) }
+        var job = try await lease(from: node)
+        for (number, node) in nodes.enumerated() {
+            job = try await node.expect(200, "POST \(path)/ack", #"{"leases":["\#(job.lease)"],"next":{"for":"1h"}}"#)
+                .deliveries[0]
+            XCTAssertEqual("\(job.attempt) \(job.message.content)", "1 \(number + 1)")
+        }
+        let body = #"{"leases":["\#(job.lease)"],"send":[\#(draft("9"))],"next":{"max":5}}"#
+        for node in nodes {
+            let response = try await node.expect(201, "POST \(path)/ack", body, headers: ["Idempotency-Key": party])
+            XCTAssertEqual("\(response.sent[0].content) \(response.deliveries.items.count)", "9 0")
+        }
+        for next in ["1", #"{"max":0}"#, #"{"wait":"1s"}"#] {
+            try await last.expect(422, "POST \(path)/ack", #"{"leases":["\#(job.lease)"],"next":\#(next)}"#)
+        }
+        try await last.expect(422, "POST \(path)/ack", #"{"through":1,"next":{}}"#)
+    }
+
     func testScheduledMessagesAreDeliveredReplayedAndCancelled() async throws {
         try await create()
         let (body, key) = (draft("1", #","deliver":"1h""#), ["Idempotency-Key": party])

@@ -1,0 +1,83 @@
+import Coding
+import Consumers
+import HTTPAPI
+import HTTPServer
+import HTTPTypes
+import MessageQueries
+import Messaging
+import Replica
+import Synchronization
+
+/// `next` in an ack.
+///
+/// The ack alone decides the status, so a client can always tell whether it was stored. If the lease request fails for
+/// any reason, the response only lacks deliveries.
+extension ConsumerAttempt {
+    /// Performs an ack, and the lease request `next` if there is one.
+    ///
+    /// - Parameter reply: sends the response to the ack through the given attempt, which adds the deliveries.
+    func acknowledge(
+        _ ack: ConsumerRequest,
+        key: IdempotencyKey? = nil,
+        next: ConsumerOperation?,
+        reply: @escaping @Sendable (ConsumerAttempt, ConsumerResult, _ copies: Int) throws -> Void
+    ) {
+        guard let next, case .consumer(let name, _, _) = ack else {
+            return perform(ack, key: key) { try reply(self, $0, $1) }
+        }
+        let results = Rendezvous<(result: ConsumerResult, copies: Int), Amendment> { acknowledged, amendment in
+            var amended = self
+            amended.pending.exchange = TransformingResponder(exchange: pending.exchange, amend: amendment)
+            run { try reply(amended, acknowledged.result, acknowledged.copies) }
+        }
+        let lease = NextLease(next) { outcome in
+            handler.activity.record(.consumer(name, next), outcome)
+            let deliveries: [LeasedMessage] = if case .success(.leased(let leased), _) = outcome { leased } else { [] }
+            results.provide(second: amendment(adding: deliveries, of: name))
+        }
+        perform(ack, key: key, leasing: lease) { results.provide(first: ($0, $1)) }
+    }
+
+    private typealias Amendment = @Sendable (inout Response) -> Void
+
+    private func amendment(adding deliveries: [LeasedMessage], of name: ExactText) -> Amendment {
+        let attachLeases = deliveries.isEmpty ? nil : tracking(deliveries, of: name)
+        let size = deliveries.map(\.message).approximateBytes
+        let isLarge = size > MemoryBudget.exemptBytesMax
+        let reservation = isLarge ? handler.configuration.server.memory.reserve(size, for: .responses) : nil
+        // Release the leases instead of waiting for memory, which would delay the ack's response.
+        if isLarge, reservation == nil { return amendment(adding: [], of: name) }
+        return { response in
+            guard response.status.kind == .successful else { return }
+            let sent = response.body
+            response.body = .object { json in
+                json.add("deliveries", objects: deliveries) { $0.add($1) }
+                guard !sent.isEmpty else { return }
+                json.append(jsonKey: "sent")
+                json += sent
+            }
+            if response.status == .noContent {
+                response.status = .ok
+                response.headers[.contentType] = MediaType.json
+            }
+            response.reservation = reservation
+            attachLeases?(&response)
+        }
+    }
+}
+
+/// Calls a function once two values have arrived, in any order and from any threads.
+private final class Rendezvous<First: Sendable, Second: Sendable>: Sendable {
+    private let values = Mutex<(first: First?, second: Second?)>((nil, nil))
+    private let body: @Sendable (First, Second) -> Void
+
+    init(_ body: @escaping @Sendable (First, Second) -> Void) { self.body = body }
+
+    func provide(first: First? = nil, second: Second? = nil) {
+        let known = values.withLock { values in
+            values = (first ?? values.first, second ?? values.second)
+            return values
+        }
+        if let first = known.first, let second = known.second { body(first, second) }
+    }
+}
