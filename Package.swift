@@ -40,7 +40,10 @@ let package = Package(
         library("Sources/Core/Replica", ["Coding", "Consumers", "Messaging", "Raft", "Storage", deque, heap]),
 
         library("Sources/Server/MessageQueries", ["Messaging"]),
-        library("Sources/Server/MessageIndex", ["CIndexVFS", "Coding", "Messaging", "Raft", "Storage", grdb, heap, sqlite]),
+        library(
+            "Sources/Server/MessageIndex",
+            ["CIndexVFS", "Coding", "Messaging", "Raft", "Storage", grdb, heap, sqlite]
+        ),
         library("Sources/Server/Security", ["CGnuTLS", "Coding", "Messaging", "TandemAPI"]),
         library(
             "Sources/Server/Node",

@@ -1,10 +1,12 @@
 import GRDB
 package import Messaging
 
-/// A search of the index by recipient, sender, or both. With neither, the matches come in no particular order.
+/// A search of the index by recipients, sender and lane. Without a name, the matches come in no particular order.
 package struct IndexQuery {
-    var recipient: String?
-    var sender: String?
+    /// Any of these; nil sets no condition.
+    package var recipients: [ExactText]?
+    var sender: ExactText?
+    package var lane: LaneKey?
     var after: UInt64
     var through: UInt64
     var newestFirst: Bool
@@ -32,8 +34,8 @@ package struct IndexQuery {
         limit: Int,
         now: Timestamp? = nil
     ) {
-        self.recipient = recipient
-        self.sender = sender
+        recipients = recipient.map { [ExactText($0)] }
+        self.sender = sender.map { ExactText($0) }
         self.after = after
         self.through = through
         self.newestFirst = newestFirst
@@ -41,29 +43,42 @@ package struct IndexQuery {
         self.now = now.map { Int64(clamping: $0.millisecondsSinceEpoch) } ?? -1
     }
 
-    /// Appends the matches in one file. This is a leapfrog join: each list skips to the other's next id.
+    var onlyPlain: Bool { lane?.isPlain == true }
+    /// The name of the lane's list. The plain lane has none.
+    var laneName: ExactText? { onlyPlain ? nil : lane?.indexName }
+
+    /// Appends the matches in one file. This is a leapfrog join: each condition skips to the next id of the others.
     func run(in database: Database, into result: inout IndexMatches) throws {
         var cursors: [PartyCursor] = []
-        for (table, name) in [(IndexTable.received, recipient), (.sent, sender)] {
-            guard let name else { continue }
-            let found = try Int64.fetchOne(database, sql: "SELECT id FROM party WHERE name = ?", arguments: [name])
-            guard let party = found else { return }
-            cursors.append(PartyCursor(table: table, party: party))
+        // A condition is met by the ids of any of its cursors.
+        var conditions: [Range<Int>] = []
+        let lists: [(IndexTable, [ExactText]?)] = [
+            (.received, laneName.map { [$0] }), (.received, recipients), (.sent, sender.map { [$0] }),
+        ]
+        let find = try database.cachedStatement(sql: "SELECT id FROM party WHERE name = ?")
+        for case (let table, let names?) in lists {
+            let parties: [Int64] = try names.compactMap { try Int64.fetchOne(find, arguments: [$0.text]) }
+            guard !parties.isEmpty else { return }
+            conditions.append(cursors.count..<cursors.count + parties.count)
+            cursors += parties.map { PartyCursor(table: table, party: $0) }
         }
         guard !cursors.isEmpty else { return try scan(database, into: &result) }
         let last = keys.upperBound
         var candidate = keys.lowerBound
         search: while candidate <= last, result.ids.count < limit {
-            for index in cursors.indices {
-                if candidate > cursors[index].loadedThrough {
-                    guard result.rowsRead < rowBudget + cursors.count * result.ids.count else {
-                        result.stoppedAt = (candidate - 1).magnitude
-                        return
+            for condition in conditions {
+                var next: Int64 = .max
+                for index in condition {
+                    if candidate > cursors[index].loadedThrough {
+                        guard result.rowsRead < rowBudget + conditions.count * result.ids.count else {
+                            result.stoppedAt = (candidate - 1).magnitude
+                            return
+                        }
+                        result.rowsRead += 1
+                        try cursors[index].load(from: candidate, for: self, in: database)
                     }
-                    result.rowsRead += 1
-                    try cursors[index].load(from: candidate, for: self, in: database)
+                    next = min(next, cursors[index].seek(candidate))
                 }
-                let next = cursors[index].seek(candidate)
                 guard next == candidate else {
                     candidate = next
                     continue search
@@ -73,6 +88,8 @@ package struct IndexQuery {
             candidate += 1
         }
     }
+
+    fileprivate func admits(_ posting: Posting) -> Bool { posting.expires > now && (posting.isPlain || !onlyPlain) }
 
     /// Appends the messages of up to `rowBudget` senders. It seeks directly to each sender's rows in the id range.
     private func scan(_ database: Database, into result: inout IndexMatches) throws {
@@ -85,7 +102,7 @@ package struct IndexQuery {
         let rows = try Row.fetchCursor(database, sql: sql, arguments: [rowBudget, Int64(after), now])
         while result.ids.count < limit, let row = try rows.next() {
             let postings = IndexRow(last: row["last"], steps: row["steps"]).postings
-            let ids = postings.filter { $0.id > after && $0.id <= through && $0.expires > now }.map(\.id.magnitude)
+            let ids = postings.filter { $0.id > after && $0.id <= through && admits($0) }.map(\.id.magnitude)
             result.ids += ids.filter { !isDeleted($0) }.prefix(limit - result.ids.count)
         }
     }
@@ -128,12 +145,13 @@ private struct PartyCursor {
             through: query.newestFirst ? -key : Int64(query.through),
             newestFirst: query.newestFirst,
             liveAt: query.now,
+            onlyPlain: query.onlyPlain,
             in: database
         )
         while let row = try rows.next() {
             loadedThrough = query.newestFirst ? -row.first : row.last
             guard loadedThrough >= key else { continue }
-            let ids = row.postings.compactMap { $0.expires > query.now ? $0.id : nil }
+            let ids = row.postings.compactMap { query.admits($0) ? $0.id : nil }
             keys = ArraySlice(query.newestFirst ? ids.reversed().map { -$0 } : ids)
             return
         }

@@ -8,6 +8,14 @@ struct Posting: Equatable, Sendable {
     var id: Int64
     /// In milliseconds since 1970.
     var expires = never
+    /// Whether the message has neither a group nor a priority.
+    var isPlain: Bool = true
+
+    /// Everything but the id, as one number.
+    fileprivate var traits: UInt64 {
+        get { UInt64(expires) << 1 | (isPlain ? 0 : 1) }
+        set { (expires, isPlain) = (Int64(newValue >> 1), newValue & 1 == 0) }
+    }
 }
 
 /// One row of the index: consecutive messages of one recipient or sender.
@@ -22,12 +30,13 @@ struct IndexRow {
     var last: Int64 { postings[postings.endIndex - 1].id }
     /// When the longest-lived message expires.
     var expires: Int64 { postings.reduce(0) { max($0, $1.expires) } }
+    var hasPlain: Bool { postings.contains { $0.isPlain } }
 
     /// The encoded postings, newest first, as LEB128 numbers: twice the distance from the previous id, plus one if the
-    /// expiry differs from the previous message's. In that case, the XOR of the two expiries follows.
+    /// traits differ from the previous message's. In that case, the XOR of the two follows.
     var steps: Data {
         var bytes: [UInt8] = []
-        func append(_ number: Int64) {
+        func append(_ number: UInt64) {
             var rest = number
             while rest > 0x7F {
                 bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
@@ -37,8 +46,8 @@ struct IndexRow {
         }
         var previous = Posting(id: last)
         for posting in postings.reversed() {
-            let change = posting.expires ^ previous.expires
-            append((previous.id - posting.id) * 2 + change.signum())
+            let change = posting.traits ^ previous.traits
+            append(UInt64(previous.id - posting.id) * 2 + change.signum())
             if change != 0 { append(change) }
             previous = posting
         }
@@ -51,10 +60,10 @@ struct IndexRow {
 
     init(last: Int64, steps: Data) {
         var rest = Array(steps).makeIterator()
-        func number() -> Int64? {
-            var (number, shift) = (0 as Int64, 0)
+        func number() -> UInt64? {
+            var (number, shift) = (0 as UInt64, 0)
             while let byte = rest.next() {
-                number |= Int64(byte & 0x7F) << shift
+                number |= UInt64(byte & 0x7F) << shift
                 if byte < 0x80 { return number }
                 shift += 7
             }
@@ -63,8 +72,8 @@ struct IndexRow {
         var postings: [Posting] = []
         var posting = Posting(id: last)
         while let step = number() {
-            posting.id -= step / 2
-            if step % 2 == 1, let change = number() { posting.expires ^= change }
+            posting.id -= Int64(step / 2)
+            if step % 2 == 1, let change = number() { posting.traits ^= change }
             postings.append(posting)
         }
         postings.reverse()
@@ -80,7 +89,7 @@ enum IndexTable: String {
     ///
     /// - Parameter messages: each message with the id of its recipient or sender.
     func insert(_ messages: [(party: Int64, posting: Posting)], into database: Database) throws {
-        let insertion = try database.cachedStatement(sql: "INSERT INTO \(self) VALUES (?, ?, ?, ?)")
+        let insertion = try database.cachedStatement(sql: "INSERT INTO \(self) VALUES (?, ?, ?, ?, ?)")
         let sorted = messages.sorted { ($0.party, $0.posting.id) < ($1.party, $1.posting.id) }
         let postings = sorted.map(\.posting)
         var start = 0
@@ -89,30 +98,31 @@ enum IndexTable: String {
             var end = start + 1
             while end < min(sorted.count, start + IndexRow.idsMax), sorted[end].party == party { end += 1 }
             let row = IndexRow(postings: postings[start..<end])
-            try insertion.execute(arguments: [party, row.last, row.expires, row.steps])
+            try insertion.execute(arguments: [party, row.last, row.expires, row.hasPlain, row.steps])
             start = end
         }
     }
 
-    /// The rows with messages in the given id range, except rows whose messages have all expired.
+    /// The rows with messages in the given id range, except rows without an unexpired or, if required, plain one.
     func rows(
         of party: Int64,
         after: Int64,
         through: Int64,
         newestFirst: Bool,
         liveAt now: Int64,
+        onlyPlain: Bool,
         in database: Database
     ) throws -> AnyCursor<IndexRow> {
         let statement = try database.cachedStatement(
             sql: """
                 SELECT last, steps FROM \(self) WHERE party = :party AND last > :after AND last <= IFNULL(
                 (SELECT MIN(last) FROM \(self) WHERE party = :party AND last >= :through), :through) AND expires > :now
-                ORDER BY last \(newestFirst ? "DESC" : "ASC")
+                AND plain >= :plain ORDER BY last \(newestFirst ? "DESC" : "ASC")
                 """
         )
         let rows = try Row.fetchCursor(
             statement,
-            arguments: ["party": party, "after": after, "through": through, "now": now]
+            arguments: ["party": party, "after": after, "through": through, "now": now, "plain": onlyPlain]
         )
         return AnyCursor(rows.map { IndexRow(last: $0["last"], steps: $0["steps"]) })
     }

@@ -6,7 +6,7 @@ import Raft
 /// The SQLite schema of the message index.
 enum IndexSchema {
     /// An index of another version is rebuilt from the log.
-    private static let version: Int = 5
+    private static let version: Int = 6
     private static let headerBytes: Int = 100
 
     /// Whether the file predates page checksums. SQLite can't tell, because it can't read such a file.
@@ -54,13 +54,14 @@ enum IndexSchema {
             sql: """
                 CREATE TABLE party (id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE);
                 CREATE TABLE received (
-                    party INTEGER NOT NULL, last INTEGER NOT NULL, expires INTEGER NOT NULL, steps BLOB NOT NULL,
-                    PRIMARY KEY (party, last)
+                    party INTEGER NOT NULL, last INTEGER NOT NULL, expires INTEGER NOT NULL, plain INTEGER NOT NULL,
+                    steps BLOB NOT NULL, PRIMARY KEY (party, last)
                 ) WITHOUT ROWID;
                 CREATE TABLE sent (
-                    party INTEGER NOT NULL, last INTEGER NOT NULL, expires INTEGER NOT NULL, steps BLOB NOT NULL,
-                    PRIMARY KEY (party, last)
+                    party INTEGER NOT NULL, last INTEGER NOT NULL, expires INTEGER NOT NULL, plain INTEGER NOT NULL,
+                    steps BLOB NOT NULL, PRIMARY KEY (party, last)
                 ) WITHOUT ROWID;
+                CREATE TABLE lanes (last INTEGER PRIMARY KEY, items BLOB NOT NULL);
                 CREATE TABLE position (
                     only INTEGER PRIMARY KEY CHECK (only = 1), applied INTEGER NOT NULL, chain INTEGER NOT NULL,
                     boot TEXT NOT NULL);

@@ -1,6 +1,7 @@
 import CIndexVFS
 import FoundationEssentials
 import GRDB
+import Messaging
 import Raft
 import Synchronization
 
@@ -94,6 +95,27 @@ final class IndexShard: Sendable {
 
     func search(_ query: IndexQuery, into result: inout IndexMatches) throws {
         try pool.read { try query.run(in: $0, into: &result) }
+    }
+
+    /// The first `limit` names from `first` on that have the prefix.
+    func names(from first: ExactText, withPrefix prefix: ExactText, limit: Int) throws -> [ExactText] {
+        try pool.read { database in
+            let sql: String = "SELECT name FROM party WHERE name >= ? ORDER BY name"
+            let rows = try String.fetchCursor(database, sql: sql, arguments: [first.text])
+            var names: [ExactText] = []
+            while names.count < limit, let name = try rows.next(), ExactText(name).hasPrefix(prefix) {
+                names.append(ExactText(name))
+            }
+            return names
+        }
+    }
+
+    func findLanes(_ search: inout LaneSearch, through end: UInt64) throws {
+        try pool.read { database in
+            let sql: String = "SELECT items FROM lanes WHERE last > ? ORDER BY last"
+            let rows = try Data.fetchCursor(database, sql: sql, arguments: [Int64(search.checked)])
+            while let items = try rows.next(), search.add(try LaneSummary(bytes: Array(items)), through: end) {}
+        }
     }
 
     func close() throws {

@@ -1,3 +1,4 @@
+import FoundationEssentials
 import GRDB
 import Messaging
 import Raft
@@ -18,6 +19,10 @@ struct IndexWriter {
         let parties = try messages.names.map { try party($0, in: database) }
         try IndexTable.received.insert(messages.postings(ofRecipients: parties), into: database)
         try IndexTable.sent.insert(messages.postings(ofSenders: parties), into: database)
+        for summary in messages.laneSummaries {
+            let insertion = try database.cachedStatement(sql: "INSERT INTO lanes VALUES (?, ?)")
+            try insertion.execute(arguments: [Int64(summary.last), Data(summary.bytes)])
+        }
         try database.execute(
             sql: "UPDATE position SET applied = ?, chain = ?",
             arguments: [

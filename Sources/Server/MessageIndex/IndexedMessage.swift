@@ -7,14 +7,23 @@ package struct IndexedMessage: Hashable, Sendable {
     /// If empty, the message is indexed only under `recipient`.
     package var sender: ExactText
     package var recipient: ExactText
+    /// Nil for the plain lane, which has no list of its own.
+    package var lane: LaneKey?
     package var expires: Timestamp?
 
-    package init(id: UInt64, sender: String, recipient: String, expires: Timestamp? = nil) {
+    package init(id: UInt64, sender: String, recipient: String, lane: LaneKey = .plain, expires: Timestamp? = nil) {
+        self.lane = lane.isPlain ? nil : lane
         self.expires = expires
         self.id = id
         self.sender = ExactText(sender)
         self.recipient = ExactText(recipient)
     }
+}
+
+extension LaneKey {
+    /// The index lists a lane's messages like those of a recipient with this name. Real names have no control
+    /// characters.
+    package var indexName: ExactText { ExactText("\u{3}\(priority)\(group.text)") }
 }
 
 /// The last log entry that the message index covers.

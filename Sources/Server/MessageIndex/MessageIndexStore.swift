@@ -1,3 +1,4 @@
+package import Messaging
 package import Raft
 package import Storage
 import Synchronization
@@ -28,6 +29,13 @@ package final class MessageIndexStore: Sendable {
         mutating func record(_ loss: IndexLoss) {
             self.loss = loss
             if loss.isCorruption { corruptionCount += 1 }
+        }
+
+        /// Throws unless every message in this range of ids is indexed.
+        func require(after: LogIndex, through: UInt64) throws(StorageError) {
+            guard let first = parts.first, first.start <= after, recent.position.index.rawValue >= through else {
+                throw MessageIndexStore.building
+            }
         }
 
         mutating func discardParts(after loss: IndexLoss) {
@@ -239,9 +247,7 @@ package final class MessageIndexStore: Sendable {
         let (parts, start, recentIDs) = try state.withLock { state throws(StorageError) in
             // Retention removes only files whose messages are deleted, so any other gap means that a file is missing.
             let floor = max(LogIndex(query.after), query.requiresWholeRange ? .zero : state.forgotten)
-            guard let first = state.parts.first, first.start <= floor,
-                state.recent.position.index.rawValue >= query.through
-            else { throw Self.building }
+            try state.require(after: floor, through: query.through)
             return (state.parts, state.recent.start.index, state.recent.ids(query))
         }
         var result = IndexMatches(ids: query.newestFirst ? recentIDs : [])
@@ -251,16 +257,64 @@ package final class MessageIndexStore: Sendable {
             // Exclude the in-memory messages, which may be written to the last shard concurrently.
             query.through = min(query.through, start.rawValue, part.position.index.rawValue)
             guard query.after < query.through else { continue }
-            do {
-                try part.search(query, into: &result)
-            } catch {
-                discard(part, after: error)
-                throw StorageError(.ioError, "The index can't be read: \(error)")
-            }
+            try read(part) { try part.search(query, into: &result) }
             if result.stoppedAt != nil { return result }
         }
         if !query.newestFirst { result.ids += recentIDs.prefix(query.limit - result.ids.count) }
         return result
+    }
+
+    /// Lists the recipients with this prefix that have messages in a range of ids, and possibly other names.
+    ///
+    /// - Returns: nil if there are more than `limit`.
+    package func names(withPrefix prefix: ExactText, after: UInt64, through: UInt64, limit: Int) throws(StorageError)
+        -> [ExactText]?
+    {
+        let (parts, recentNames) = try state.withLock { state throws(StorageError) in
+            try state.require(after: LogIndex(after), through: through)
+            return (state.parts, state.recent.names)
+        }
+        // Names that start with a control character are internal.
+        let first: ExactText = prefix.text.isEmpty ? " " : prefix
+        var names: Set<ExactText> = []
+        for name in recentNames where name.hasPrefix(prefix) && name >= first {
+            names.insert(name)
+            if names.count > limit { return nil }
+        }
+        for part in parts where part.start.rawValue < through && part.position.index.rawValue > after {
+            try read(part) { names.formUnion(try part.names(from: first, withPrefix: prefix, limit: limit + 1)) }
+            if names.count > limit { return nil }
+        }
+        return Array(names)
+    }
+
+    /// Continues a search for lanes up to `end`, or until it is full.
+    package func findLanes(_ search: inout LaneSearch, through end: UInt64) throws(StorageError) {
+        let after = LogIndex(search.checked)
+        let (parts, start, summaries) = try state.withLock { state throws(StorageError) in
+            try state.require(after: after, through: end)
+            return (state.parts, state.recent.start.index, state.recent.laneSummaries)
+        }
+        for part in parts {
+            let last: UInt64 = min(end, start.rawValue, part.position.index.rawValue)
+            guard search.checked < last else { continue }
+            try read(part) { try part.findLanes(&search, through: last) }
+            if search.isFull { return }
+            search.skip(to: last)
+        }
+        for summary in summaries {
+            guard search.checked < end, search.add(summary, through: end) else { return }
+        }
+        search.skip(to: end)
+    }
+
+    private func read(_ part: IndexShard, _ body: () throws -> Void) throws(StorageError) {
+        do {
+            try body()
+        } catch {
+            discard(part, after: error)
+            throw StorageError(.ioError, "The index can't be read: \(error)")
+        }
     }
 
     /// Writes the in-memory messages and closes the databases. The store can't be used afterwards.

@@ -4,23 +4,70 @@ import Raft
 /// The newest messages of the index. They stay in memory until they form a large batch, because SQLite rewrites every
 /// page that a batch touches, however small the change.
 struct RecentMessages: Sendable {
+    /// The lists that a message is in.
+    private enum Role {
+        case recipient, sender, lane
+    }
+
+    /// A message's membership in the list of one name.
+    private struct Link: Sendable {
+        /// An index into `names`.
+        var name: Int32 = -1
+        /// The position in `messages` of the list's preceding message.
+        var previous: Int32 = -1
+
+        var isSet: Bool { name >= 0 }
+    }
+
+    private struct List: Sendable {
+        /// A position in `messages`.
+        var newest: Int32 = -1
+        var count: Int32 = 0
+
+        mutating func append(_ position: Int, name: Int32) -> Link {
+            defer { newest = Int32(position) }
+            count += 1
+            return Link(name: name, previous: newest)
+        }
+    }
+
     private struct Message: Sendable {
         var id: UInt64
         var expires: Int64
-        /// Indexes into `names`.
-        var (sender, recipient): (Int32, Int32)
+        var recipient = Link()
+        var sender = Link()
+        var lane = Link()
 
-        var posting: Posting { Posting(id: Int64(bitPattern: id), expires: expires) }
+        var posting: Posting { Posting(id: Int64(bitPattern: id), expires: expires, isPlain: !lane.isSet) }
+
+        subscript(role: Role) -> Link {
+            switch role {
+            case .recipient: recipient
+            case .sender: sender
+            case .lane: lane
+            }
+        }
     }
 
-    private static let noSender: Int32 = -1
+    /// A message must have one of these names in this role.
+    private struct Condition {
+        let role: Role
+        let names: Set<Int32>
+        /// The number of messages that do.
+        let count: Int
+    }
 
     /// The last entry in the files.
     let start: IndexPosition
     /// The last indexed entry, including these messages.
     private(set) var position: IndexPosition
+    private(set) var laneSummaries: [LaneSummary] = []
     private var table = NameTable()
+    /// The lists of each name. That of a lane is `received`.
+    private var lists: [(received: List, sent: List)] = []
     private var messages: [Message] = []
+    /// The items of the last summary, by the places of their recipient and lane.
+    private var itemPositions: [Int64: Int] = [:]
 
     init(after start: IndexPosition) {
         self.start = start
@@ -33,40 +80,111 @@ struct RecentMessages: Sendable {
     /// Adds messages in order, skipping those that are already indexed.
     mutating func append(_ records: [IndexedMessage], through end: IndexPosition) {
         for record in records where record.id > position.index.rawValue {
-            let (sender, recipient) = (
-                record.sender.text.isEmpty ? Self.noSender : table.insert(record.sender), table.insert(record.recipient)
-            )
             let expires = record.expires.map { Int64(clamping: $0.millisecondsSinceEpoch) } ?? Posting.never
-            messages.append(Message(id: record.id, expires: expires, sender: sender, recipient: recipient))
+            var message = Message(id: record.id, expires: expires)
+            if !record.sender.text.isEmpty { message.sender = link(record.sender, as: .sender) }
+            message.recipient = link(record.recipient, as: .recipient)
+            if let lane = record.lane {
+                message.lane = link(lane.indexName, as: .lane)
+                summarize(record, in: lane, key: Int64(message.recipient.name) << 32 | Int64(message.lane.name))
+            }
+            messages.append(message)
         }
         position = end
     }
 
-    func ids(_ query: IndexQuery) -> [UInt64] {
-        let (sender, recipient) = (
-            query.sender.map { table.place(of: ExactText($0)) }, query.recipient.map { table.place(of: ExactText($0)) }
-        )
-        // Return nothing if a requested name does not occur in these messages.
-        guard sender != .some(nil), recipient != .some(nil) else { return [] }
-        func isWanted(_ message: Message) -> Bool {
-            message.id > query.after && message.id <= query.through && message.expires > query.now
-                && (sender == nil || message.sender == sender) && (recipient == nil || message.recipient == recipient)
-                && (recipient != nil || message.sender != Self.noSender) && !query.isDeleted(message.id)
-        }
-        return query.newestFirst
-            ? Array(messages.reversed().lazy.filter(isWanted).prefix(query.limit).map(\.id))
-            : Array(messages.lazy.filter(isWanted).prefix(query.limit).map(\.id))
+    /// Adds the next message to the list of a name.
+    private mutating func link(_ name: ExactText, as role: Role) -> Link {
+        let place: Int32 = table.insert(name)
+        let next: Int = messages.count
+        if Int(place) == lists.count { lists.append((List(), List())) }
+        if role == .sender { return lists[Int(place)].sent.append(next, name: place) }
+        return lists[Int(place)].received.append(next, name: place)
     }
 
-    /// Each message with the id of its recipient.
+    private mutating func summarize(_ record: IndexedMessage, in lane: LaneKey, key: Int64) {
+        let isFull: Bool = itemPositions.count == LaneSummary.itemsMax && itemPositions[key] == nil
+        if laneSummaries.isEmpty || isFull {
+            laneSummaries.append(LaneSummary())
+            itemPositions.removeAll(keepingCapacity: true)
+        }
+        let current: Int = laneSummaries.count - 1
+        laneSummaries[current].last = record.id
+        if let known = itemPositions[key] {
+            laneSummaries[current].items[known].last = record.id
+        } else {
+            itemPositions[key] = laneSummaries[current].items.count
+            let item = LaneSummary.Item(recipient: record.recipient, lane: lane, first: record.id, last: record.id)
+            laneSummaries[current].items.append(item)
+        }
+    }
+
+    func ids(_ query: IndexQuery) -> [UInt64] {
+        let range: Range<Int> = countOfMessages(through: query.after)..<countOfMessages(through: query.through)
+        guard !range.isEmpty else { return [] }
+        var conditions: [Condition] = []
+        if let recipients = query.recipients { conditions.append(condition(.recipient, recipients)) }
+        if let sender = query.sender { conditions.append(condition(.sender, [sender])) }
+        if let lane = query.laneName { conditions.append(condition(.lane, [lane])) }
+        let onlyPlain: Bool = query.onlyPlain
+        func isWanted(_ message: Message) -> Bool {
+            guard message.expires > query.now, !(onlyPlain && message.lane.isSet) else { return false }
+            guard query.recipients != nil || message.sender.isSet else { return false }
+            return conditions.allSatisfy { $0.names.contains(message[$0.role].name) } && !query.isDeleted(message.id)
+        }
+        var ids: [UInt64] = []
+        // Lists lead only backwards, so scan the range instead if matches are frequent in it.
+        guard let rarest = conditions.min(by: { $0.count < $1.count }), rarest.count < range.count / 8 else {
+            for step in 0..<range.count {
+                let message: Message = messages[
+                    query.newestFirst ? range.upperBound - 1 - step : range.lowerBound + step
+                ]
+                if isWanted(message) { ids.append(message.id) }
+                if ids.count == query.limit { break }
+            }
+            return ids
+        }
+        for name in rarest.names {
+            let earlier: Int = ids.count
+            var next = Int(list(of: name, as: rarest.role).newest)
+            while next >= range.lowerBound, !query.newestFirst || ids.count - earlier < query.limit {
+                if next < range.upperBound, isWanted(messages[next]) { ids.append(messages[next].id) }
+                next = Int(messages[next][rarest.role].previous)
+            }
+        }
+        if query.newestFirst { ids.sort(by: >) } else { ids.sort() }
+        return ids.count > query.limit ? Array(ids.prefix(query.limit)) : ids
+    }
+
+    private func list(of name: Int32, as role: Role) -> List {
+        role == .sender ? lists[Int(name)].sent : lists[Int(name)].received
+    }
+
+    private func condition(_ role: Role, _ names: [ExactText]) -> Condition {
+        let places: Set<Int32> = Set(names.compactMap { table.place(of: $0) })
+        return Condition(role: role, names: places, count: places.reduce(0) { $0 + Int(list(of: $1, as: role).count) })
+    }
+
+    private func countOfMessages(through id: UInt64) -> Int {
+        var (low, high): (Int, Int) = (0, messages.count)
+        while low < high {
+            let middle: Int = (low + high) / 2
+            if messages[middle].id <= id { low = middle + 1 } else { high = middle }
+        }
+        return low
+    }
+
+    /// Each message with the id of its recipient, and again with that of its lane if it has one.
     ///
     /// - Parameter parties: the database id for each element of `names`.
     func postings(ofRecipients parties: [Int64]) -> [(party: Int64, posting: Posting)] {
-        messages.map { (parties[Int($0.recipient)], $0.posting) }
+        postings(.recipient, parties) + (laneSummaries.isEmpty ? [] : postings(.lane, parties))
     }
 
     /// Each message with the id of its sender.
-    func postings(ofSenders parties: [Int64]) -> [(party: Int64, posting: Posting)] {
-        messages.compactMap { $0.sender == Self.noSender ? nil : (parties[Int($0.sender)], $0.posting) }
+    func postings(ofSenders parties: [Int64]) -> [(party: Int64, posting: Posting)] { postings(.sender, parties) }
+
+    private func postings(_ role: Role, _ parties: [Int64]) -> [(party: Int64, posting: Posting)] {
+        messages.compactMap { $0[role].isSet ? (parties[Int($0[role].name)], $0.posting) : nil }
     }
 }

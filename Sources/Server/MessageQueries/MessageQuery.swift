@@ -10,6 +10,8 @@ package struct MessageQuery: Hashable, Sendable {
     }
 
     package var filter: MessageFilter
+    /// Only messages with this group and priority.
+    package var lane: LaneKey?
     /// Only messages with a greater id.
     package var after: UInt64
     /// Only messages with an id up to this one, the last index visible to the read.

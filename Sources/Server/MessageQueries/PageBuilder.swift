@@ -25,7 +25,8 @@ package struct PageBuilder: Sendable {
     }
 
     package func wants(_ message: Message) -> Bool {
-        query.filter.matches(message) && (query.withExpired || !message.hasExpired(at: now)) && !isDeleted(message.id)
+        guard query.filter.matches(message), query.lane == nil || query.lane == message.lane else { return false }
+        return (query.withExpired || !message.hasExpired(at: now)) && !isDeleted(message.id)
     }
 
     /// Adds a matching message. If the page is already full, marks it as done instead.

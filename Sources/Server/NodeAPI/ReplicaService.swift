@@ -59,6 +59,7 @@ extension NodeRuntime: ReplicaService {
     package func count(_ query: MessageQuery, completion: @escaping @Sendable (Result<Int, ReadFailure>) -> Void) {
         reader.count(
             query.filter,
+            lane: query.lane,
             after: query.after,
             through: query.through,
             limit: query.limit,

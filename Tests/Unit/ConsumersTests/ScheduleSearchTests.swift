@@ -9,8 +9,7 @@ final class ScheduleSearchTests: XCTestCase {
     }
 
     /// Follows all pages, and returns the numbers that each has found.
-    private func pages(of filter: MessageFilter, count: UInt64, _ schedule: (UInt64) -> Schedule) throws -> [[UInt64]]
-    {
+    private func pages(of filter: MessageFilter, count: UInt64, _ schedule: (UInt64) -> Schedule) throws -> [[UInt64]] {
         var state = ConsumerState()
         for number in 1...count { state.apply(.schedule(schedule(number), isLogged: true), at: number) }
         var page = SchedulePage(last: 0, more: true)

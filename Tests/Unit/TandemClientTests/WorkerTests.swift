@@ -202,7 +202,10 @@ final class WorkerTests: TandemClientTestCase {
         } handler: { _ in
         }
         _ = try await stop(worker, after: "ack L2")
-        XCTAssertEqual(requests.all.filter { !$0.hasPrefix("extend") }.prefix(4), ["status", "lease", "ack L1", "ack L2"])
+        XCTAssertEqual(
+            requests.all.filter { !$0.hasPrefix("extend") }.prefix(4),
+            ["status", "lease", "ack L1", "ack L2"]
+        )
     }
 
     func testJobsThatFinishDuringAnAckShareTheNextOneAndSurviveEachOthersLostLeases() async throws {

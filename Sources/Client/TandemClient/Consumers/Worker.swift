@@ -222,7 +222,8 @@ actor Worker {
 
     /// Whether this worker itself leased the message again. The new lease may arrive after the old one is rejected.
     private func hasNewLease(_ job: Job, after lost: Delivery) async -> Bool {
-        for request in [leaseRequest] + acks.map(Optional.some) where job.needsLease && job.delivery.lease == lost.lease {
+        for request in [leaseRequest] + acks.map(Optional.some) where job.needsLease && job.delivery.lease == lost.lease
+        {
             _ = await request?.value
         }
         return job.delivery.lease != lost.lease

@@ -111,7 +111,14 @@ package struct ConsumerCall: Sendable {
     mutating func detachNext(at now: Instant) -> ConsumerCall? {
         guard case .consumer(let name, _, let isVisible) = request, let next = next.take() else { return nil }
         let lease = ConsumerRequest.consumer(name, next.operation, visible: isVisible)
-        return ConsumerCall(id: id + 1, request: lease, copies: copies, now: now, hold: hold, completion: next.completion)
+        return ConsumerCall(
+            id: id + 1,
+            request: lease,
+            copies: copies,
+            now: now,
+            hold: hold,
+            completion: next.completion
+        )
     }
 
     package func completion(_ outcome: ConsumerOutcome) {

@@ -39,7 +39,7 @@ extension SegmentedLog {
             previous.id.index == index.previous,
             let entry = Self.decode(bytes, from: start, at: offset, of: index, span.file, after: previous.chain),
             positions.withLock({ $0.generation }) == generation
-        // The usual path finds and records the corruption.
+            // The usual path finds and records the corruption.
         else { return try entry(at: index) }
         return entry
     }

@@ -243,10 +243,13 @@ final class BackgroundIndexer: Sendable {
     }
 
     @inline(__always) private static func record(_ entry: Entry) throws -> IndexedMessage? {
-        guard entry.kind == .command, let (sender, recipient) = try Command.parties(of: entry.payload) else {
-            return nil
-        }
-        let expires = try Command.expiry(of: entry.payload)
-        return IndexedMessage(id: entry.index.rawValue, sender: sender, recipient: recipient, expires: expires)
+        guard entry.kind == .command, let envelope = try Command.envelope(of: entry.payload) else { return nil }
+        return IndexedMessage(
+            id: entry.index.rawValue,
+            sender: envelope.sender,
+            recipient: envelope.recipient,
+            lane: envelope.lane,
+            expires: try Command.expiry(of: entry.payload)
+        )
     }
 }

@@ -13,7 +13,7 @@ extension MessageReader {
         guard !page.isDone else { return false }
         let ids: ClosedRange<UInt64> = remaining.lowerBound...min(remaining.upperBound, snapshot.floor)
         let isAscending: Bool = page.query.order == .ascending
-        let stop: UInt64? = try visitCarried(ids, page.query.filter, page.query.order, in: snapshot) { item in
+        let stop: UInt64? = try visitCarried(ids, page.query, in: snapshot) { item in
             guard let message = try Message(item.payload, id: item.id), page.wants(message) else { return true }
             page.skip(to: isAscending ? item.id - 1 : item.id + 1)
             page.take(message)
@@ -24,17 +24,17 @@ extension MessageReader {
         return stop == nil
     }
 
-    /// Visits the carried messages of the filter's recipient and sender until `visit` returns false.
+    /// Visits the carried messages that match the query's filter and lane, in its order, until `visit` returns false.
     ///
     /// - Returns: the last id that was checked, if the budget ran out.
     func visitCarried(
         _ ids: ClosedRange<UInt64>,
-        _ filter: MessageFilter,
-        _ order: MessageQuery.Order,
+        _ query: MessageQuery,
         in snapshot: Snapshot,
         bytesMax: Int = ScanBudget.bytesMax,
         visit: (Carry.Item) throws -> Bool
     ) throws -> UInt64? {
+        let order: MessageQuery.Order = query.order
         let directory: BlockDirectory = snapshot.contents.directory
         let first: Int = directory.position(reaching: ids.lowerBound)
         let end: Int = min(directory.position(reaching: ids.upperBound) + 1, directory.blocks.count)
@@ -44,7 +44,7 @@ extension MessageReader {
             let block: Block = directory.blocks[order == .ascending ? first + step : end - 1 - step]
             // Query the index only after the first block. For a busy recipient, that block fills the page, and the
             // index would list every block.
-            if bytes > 0, mayMatch == nil { mayMatch = blockFilter(filter, snapshot.contents) }
+            if bytes > 0, mayMatch == nil { mayMatch = blockFilter(query, snapshot.contents) }
             guard block.ids.overlaps(ids), block.summary.messageCount > 0, mayMatch?(block) ?? true else { continue }
             guard bytes < bytesMax else {
                 return order == .ascending ? block.summary.firstMessage - 1 : block.ids.upperBound + 1
@@ -52,30 +52,36 @@ extension MessageReader {
             bytes += Int(block.summary.byteCount)
             let items: [Carry.Item] = try snapshot.contents.read(block, in: log).items
             for item in order == .ascending ? items : items.reversed() where ids.contains(item.id) {
-                guard let envelope = try item.envelope, filter.matches(envelope) else { continue }
+                guard let envelope = try item.envelope, query.filter.matches(envelope) else { continue }
+                guard query.lane == nil || query.lane == envelope.lane else { continue }
                 guard try visit(item) else { return nil }
             }
         }
         return nil
     }
 
-    /// Asks the index which blocks contain the filter's recipient and sender. Unindexed blocks count as matches.
-    private func blockFilter(_ filter: MessageFilter, _ contents: LogContents) -> (Block) -> Bool {
+    /// Asks the index which blocks contain the query's recipients, sender and lane. Unindexed blocks count as matches.
+    private func blockFilter(_ query: MessageQuery, _ contents: LogContents) -> (Block) -> Bool {
         guard let view else { return { _ in true } }
         let indexed: UInt64 = view.position.rawValue
-        let keys: [String?] = [
-            filter.recipient.map { IndexedMessage.blockKey(recipient: $0.text) },
-            filter.sender.map { IndexedMessage.blockKey(sender: $0.text) },
+        let filter: MessageFilter = query.filter
+        let prefix: ExactText? = filter.recipientPrefix.map { IndexedMessage.blockKey(recipient: $0) }
+        let conditions: [[ExactText]?] = [
+            filter.recipientNames.isEmpty ? nil : filter.recipientNames.map { IndexedMessage.blockKey(recipient: $0) },
+            prefix.flatMap { names(withPrefix: $0, after: contents.cutThrough, through: indexed) },
+            filter.sender.map { [IndexedMessage.blockKey(sender: $0)] },
+            query.lane.map { [IndexedMessage.blockKey(lane: $0)] },
         ]
         var matches: [Set<UInt64>] = []
-        for case let key? in keys {
+        for case let keys? in conditions {
             var search = IndexQuery(
-                recipient: key,
+                recipient: nil,
                 sender: nil,
                 after: contents.cutThrough,
                 through: indexed,
                 limit: Int(Int32.max)
             )
+            search.recipients = keys
             search.requiresWholeRange = true
             guard let found = try? view.view.search(search), found.stoppedAt == nil else {
                 view.recheck()
@@ -89,18 +95,23 @@ extension MessageReader {
 
 extension IndexedMessage {
     // The index lists a block under its log index, once for each name in it. Real names have no control characters.
-    static func blockKey(recipient: String) -> String { "\u{1}" + recipient }
-    static func blockKey(sender: String) -> String { "\u{2}" + sender }
+    static func blockKey(recipient: ExactText) -> ExactText { ExactText("\u{1}" + recipient.text) }
+    static func blockKey(sender: ExactText) -> ExactText { ExactText("\u{2}" + sender.text) }
+    static func blockKey(lane: LaneKey) -> ExactText { ExactText("\u{4}" + lane.indexName.text) }
 
     static func postings(of carry: Carry, at index: UInt64) throws -> [IndexedMessage] {
         var senders: Set<ExactText> = []
         var recipients: Set<ExactText> = []
+        var lanes: Set<LaneKey> = []
         for item in carry.items {
-            guard let (sender, recipient) = try item.parties else { continue }
-            senders.insert(ExactText(sender))
-            recipients.insert(ExactText(recipient))
+            guard let envelope = try item.envelope else { continue }
+            senders.insert(ExactText(envelope.sender))
+            recipients.insert(ExactText(envelope.recipient))
+            lanes.insert(envelope.lane)
         }
-        let keys: [String] = recipients.map { blockKey(recipient: $0.text) } + senders.map { blockKey(sender: $0.text) }
-        return keys.map { IndexedMessage(id: index, sender: "", recipient: $0) }
+        var keys: [ExactText] = recipients.map { blockKey(recipient: $0) }
+        keys += senders.map { blockKey(sender: $0) }
+        keys += lanes.map { blockKey(lane: $0) }
+        return keys.map { IndexedMessage(id: index, sender: "", recipient: $0.text) }
     }
 }

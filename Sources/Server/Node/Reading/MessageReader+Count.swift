@@ -7,47 +7,62 @@ import Storage
 extension MessageReader {
     /// Ranges up to this size are counted in the log, because an unfiltered index search visits every sender.
     private static let countedInLogBytes = 4 << 20
+    /// The maximum number of pages that are read for a filter that the index can't check completely.
+    private static let countedPagesMax: Int = 8
 
-    /// Counts the messages of the filter's recipient and sender that are neither expired nor deleted, up to `limit`.
+    /// Counts the messages of the filter and lane that are neither expired nor deleted, up to `limit`.
     /// The work is bounded, so the count can be too low: if the index lags, or with over 100 000 senders and no filter.
     /// It fails with `indexing` instead if the cause is an index that is corrupt or being rebuilt.
     package func count(
         _ filter: MessageFilter,
+        lane: LaneKey? = nil,
         after: UInt64,
         through: UInt64,
         limit: Int,
         completion: @escaping @Sendable (Result<Int, ReadFailure>) -> Void
     ) {
         precondition(filter.since == nil, "the index can't count by time")
-        read(completion) { [self] in try count(filter, after: after, through: LogIndex(through), limit: limit) }
+        read(completion) { [self] in
+            guard limit > 0 else { return 0 }
+            var query = MessageQuery(filter, after: after, through: through, limit: limit)
+            query.lane = lane
+            return try count(query)
+        }
     }
 
-    private func count(_ filter: MessageFilter, after: UInt64, through last: LogIndex, limit: Int) throws -> Int {
+    private func countPages(_ query: MessageQuery) throws -> Int {
+        var rest: MessageQuery = query
+        for _ in 0..<Self.countedPagesMax {
+            let found: QueryResult = try page(rest)
+            rest.limit -= found.messages.count
+            rest.after = found.scannedThrough
+            guard found.more, rest.limit > 0 else { break }
+        }
+        return query.limit - rest.limit
+    }
+
+    private func count(_ query: MessageQuery) throws -> Int {
+        let (after, last, limit) = (query.after, LogIndex(query.through), query.limit)
         let now = time.now
         let snapshot: Snapshot = try snapshot()
+        let plan: IndexPlan? = self.plan(query, above: snapshot.floor)
+        if plan?.isExact == false { return try countPages(query) }
         let isDeleted = snapshot.isDeleted
         var position = LogIndex(max(after, snapshot.floor))
         var count = 0
         if after < min(snapshot.floor, last.rawValue) {
             let ids: ClosedRange<UInt64> = after + 1...min(snapshot.floor, last.rawValue)
-            _ = try visitCarried(ids, filter, .ascending, in: snapshot, bytesMax: 8 * ScanBudget.bytesMax) { item in
+            _ = try visitCarried(ids, query, in: snapshot, bytesMax: 8 * ScanBudget.bytesMax) { item in
                 if try Command.expiry(of: item.payload) ?? .latest > now, !isDeleted(item.id) { count += 1 }
                 return count < limit
             }
         }
         var hasIndexFailed = false
-        if let view, case let indexed = min(view.position, last), position < indexed,
-            filter.namesParty || log.bytes(of: position.next...indexed) > Self.countedInLogBytes
+        if let view, let plan, case let indexed = min(LogIndex(plan.indexed), last), position < indexed,
+            plan.hasLists || log.bytes(of: position.next...indexed) > Self.countedInLogBytes
         {
-            var search = IndexQuery(
-                recipient: filter.recipient?.text,
-                sender: filter.sender?.text,
-                after: position.rawValue,
-                through: indexed.rawValue,
-                limit: limit - count,
-                now: now
-            )
-            search.requiresWholeRange = true
+            let ids: ClosedRange<UInt64> = position.next.rawValue...indexed.rawValue
+            var search: IndexQuery = plan.search(ids, limit: limit - count, now: now)
             search.isDeleted = isDeleted
             search.rowBudget = ScanBudget.entriesMax
             if let matches = try? view.view.search(search) {
@@ -58,13 +73,15 @@ extension MessageReader {
                 view.recheck()
             }
         }
+        var page = PageBuilder(query: query, now: now)
+        page.isDeleted = isDeleted
         var budget = ScanBudget()
         while count < limit, position < last, !budget.isSpent {
             let entries = try log.entries(from: position.next, through: last, bytesMax: Self.scanStepBytes)
             budget.spend(on: entries)
             count += try entries.count { entry in
                 guard let message = try Self.message(entry) else { return false }
-                return filter.matches(message) && !message.hasExpired(at: now) && !isDeleted(message.id)
+                return page.wants(message)
             }
             position = position.advanced(by: entries.count)
         }

@@ -7,7 +7,7 @@ import Replica
 import Storage
 import Synchronization
 
-/// Reads messages for clients from the log, using the message index if the filter names a recipient or sender.
+/// Reads messages for clients from the log, using the message index if the query names recipients, a sender or a lane.
 /// Thread-safe. Reads run on a small pool of dedicated threads.
 package final class MessageReader: Sendable {
     let log: SegmentedLog
@@ -133,7 +133,7 @@ package final class MessageReader: Sendable {
         return try body()
     }
 
-    private func page(_ query: MessageQuery) throws -> QueryResult {
+    func page(_ query: MessageQuery) throws -> QueryResult {
         let snapshot: Snapshot = try snapshot()
         let floor: UInt64 = snapshot.floor
         var page = PageBuilder(query: query, now: query.time ?? time.now)
@@ -144,17 +144,19 @@ package final class MessageReader: Sendable {
         page.lastRemoved = isGap ? lastRemoved : 0
         page.hasSurvivors = snapshot.contents.directory.firstMessage != nil
 
-        let view = query.filter.namesParty ? view : nil
-        let indexed = view?.position.rawValue ?? 0
+        let plan: IndexPlan? = self.plan(query, above: floor).flatMap { $0.hasLists ? $0 : nil }
+        let indexed: UInt64 = plan?.indexed ?? 0
+        let unindexed: UInt64 = max(indexed, floor)
         switch query.order {
         case .ascending:
             guard try readCarried(snapshot, into: &page) else { return page.page }
-            if let view, try !read(view, through: indexed, above: floor, into: &page) { return page.page }
-            if try !isLeftToIndex(above: max(indexed, floor), page) { try scanLog(into: &page) }
+            if let plan, try !read(plan, above: floor, into: &page) { return page.page }
+            if try plan == nil || !isLeftToIndex(above: unindexed, page) { try scanLog(into: &page) }
         case .descending:
-            let unindexed: UInt64 = max(indexed, floor)
-            if try !isLeftToIndex(above: unindexed, page) { try scanLogBackwards(downTo: unindexed, into: &page) }
-            if let view, try read(view, through: indexed, above: floor, into: &page) {
+            if try plan == nil || !isLeftToIndex(above: unindexed, page) {
+                try scanLogBackwards(downTo: unindexed, into: &page)
+            }
+            if let plan, try read(plan, above: floor, into: &page) {
                 let hasIndexFailed = page.remaining.map { $0.upperBound <= indexed } ?? false
                 if hasIndexFailed { try scanLogBackwards(downTo: floor, into: &page) }
             }
@@ -166,7 +168,7 @@ package final class MessageReader: Sendable {
     /// Whether to end the page early because the index is being built and the rest of the log is too long to scan.
     /// Throws `ReadFailure.indexing` instead if the page is still empty.
     private func isLeftToIndex(above indexed: UInt64, _ page: PageBuilder) throws -> Bool {
-        guard page.query.filter.namesParty, !page.isDone, case .building = view?.condition,
+        guard !page.isDone, case .building = view?.condition,
             let remaining = page.remaining,
             log.isFar(from: LogIndex(max(remaining.lowerBound - 1, indexed)), to: LogIndex(remaining.upperBound))
         else { return false }
@@ -174,32 +176,27 @@ package final class MessageReader: Sendable {
         return true
     }
 
-    /// Adds the matches from the index, which covers entries up to `indexed`. Adds nothing while a descending page has
-    /// not reached `indexed` yet. Returns false if the rest is left to the next page.
-    private func read(
-        _ feeder: BackgroundIndexer,
-        through indexed: UInt64,
-        above floor: UInt64,
-        into page: inout PageBuilder
-    ) throws -> Bool {
+    /// Adds the matches from the index. Adds nothing while a descending page has not reached the indexed entries yet.
+    /// Returns false if the rest is left to the next page.
+    private func read(_ plan: IndexPlan, above floor: UInt64, into page: inout PageBuilder) throws -> Bool {
+        guard let feeder = view else { return true }
+        let indexed: UInt64 = plan.indexed
         let query = page.query
         var unwanted = 0
         while !page.isDone, let remaining = page.remaining, remaining.lowerBound <= indexed {
             guard floor < min(remaining.upperBound, indexed) else { return true }
             guard query.order == .ascending || remaining.upperBound <= indexed else { return true }
             let known = max(remaining.lowerBound, floor + 1)...min(remaining.upperBound, indexed)
-            let wanted = query.limit - page.messages.count + 1
-            var search = IndexQuery(
-                recipient: query.filter.recipient?.text,
-                sender: query.filter.sender?.text,
-                after: known.lowerBound - 1,
-                through: known.upperBound,
+            // Ask for more ids as matches are discarded, so that a selective filter takes few searches.
+            let wanted = query.limit - page.messages.count + 1 + unwanted
+            let now: Timestamp? = query.withExpired ? nil : page.now
+            var search: IndexQuery = plan.search(
+                known,
                 newestFirst: query.order == .descending,
                 limit: wanted,
-                now: query.withExpired ? nil : page.now
+                now: now
             )
             search.isDeleted = page.isDeleted
-            search.requiresWholeRange = true
             guard let matches = try? feeder.view.search(search) else {
                 feeder.recheck()
                 return true
@@ -305,9 +302,4 @@ package final class MessageReader: Sendable {
         case .message(let draft, let hlc): return Message(draft, id: entry.index.rawValue, hlc: hlc)
         }
     }
-}
-
-extension MessageFilter {
-    /// Whether the filter names a recipient or a sender, so that the index can serve it.
-    var namesParty: Bool { recipient != nil || sender != nil }
 }

@@ -49,7 +49,11 @@ extension ClientHandler {
             if case .array(let text) = $0 { text } else { nil }
         }
         guard let source, !source.dropFirst().dropLast().allSatisfy(\.isJSONWhitespace) else {
-            let ack = ConsumerRequest.consumer(try call.consumerName(), operation([]), visible: call.caller.visibleFilters)
+            let ack = ConsumerRequest.consumer(
+                try call.consumerName(),
+                operation([]),
+                visible: call.caller.visibleFilters
+            )
             return try begin(call, isRepeatable: from == nil) { step in
                 step.acknowledge(ack, next: next) { $0.respond(with: $1, copies: $2) }
             }

@@ -34,7 +34,10 @@ final class CommandTests: CommandTestCase {
         let interrupted = try send("two\nthree\n")
         let repeated = try send("two\nthree\nfour\n")
         XCTAssertTrue(repeated.output.hasPrefix(interrupted.output), repeated.errors)
-        XCTAssertEqual(try contents(tandem("receive", "--to", party, "--json").output), ["one", "two", "three", "four"])
+        XCTAssertEqual(
+            try contents(tandem("receive", "--to", party, "--json").output),
+            ["one", "two", "three", "four"]
+        )
         let invalid = try tandem("send", "--from", "a", "--to", party, "--idempotency-key", "é", "five")
         XCTAssertTrue(invalid.errors.contains("printable ASCII"), invalid.errors)
     }

@@ -1,0 +1,122 @@
+import MessageIndex
+import MessageQueries
+import Messaging
+import Raft
+import Storage
+
+/// The conditions of a query that the index can check.
+struct IndexPlan {
+    /// The index covers the entries up to this one.
+    let indexed: UInt64
+    /// Nil if any recipient may match.
+    var recipients: [ExactText]?
+    let sender: ExactText?
+    let lane: LaneKey?
+    /// Whether these are all of the query's conditions, apart from `since`.
+    var isExact: Bool
+
+    /// A prefix with more names is not looked up, because each name takes a search.
+    static let namesMax: Int = 256
+
+    /// Whether the index has lists for the conditions. Only then does it return ids in order.
+    var hasLists: Bool { recipients != nil || sender != nil || lane?.isPlain == false }
+
+    func search(_ ids: ClosedRange<UInt64>, newestFirst: Bool = false, limit: Int, now: Timestamp?) -> IndexQuery {
+        var search = IndexQuery(
+            recipient: nil,
+            sender: sender?.text,
+            after: ids.lowerBound - 1,
+            through: ids.upperBound,
+            newestFirst: newestFirst,
+            limit: limit,
+            now: now
+        )
+        search.recipients = recipients
+        search.lane = lane
+        search.requiresWholeRange = true
+        return search
+    }
+}
+
+extension MessageReader {
+    /// Decides how to search for the messages above the compaction floor. Nil if there is no index.
+    func plan(_ query: MessageQuery, above floor: UInt64) -> IndexPlan? {
+        guard let view else { return nil }
+        let filter: MessageFilter = query.filter
+        var plan = IndexPlan(
+            indexed: view.position.rawValue,
+            recipients: filter.recipientNames.isEmpty ? nil : filter.recipientNames,
+            sender: filter.sender,
+            lane: query.lane,
+            isExact: filter.match.isEmpty
+        )
+        let after: UInt64 = max(query.after, floor)
+        let through: UInt64 = min(query.through, plan.indexed)
+        guard after < through else { return plan }
+        // The plain lane has no list, so it passes a long backlog of other lanes in the lists of all recipients.
+        let skipsLanes: Bool = query.lane != nil && !plan.hasLists && hasFarLanes(after: after, through: through)
+        guard let prefix = filter.recipientPrefix ?? (skipsLanes ? ExactText("") : nil) else { return plan }
+        plan.recipients = names(withPrefix: prefix, after: after, through: through)
+        if plan.recipients == nil, filter.recipientPrefix != nil { plan.isExact = false }
+        return plan
+    }
+
+    /// Nil if there are too many names, or the index fails.
+    func names(withPrefix prefix: ExactText, after: UInt64, through: UInt64) -> [ExactText]? {
+        do {
+            return try view?.view.names(withPrefix: prefix, after: after, through: through, limit: IndexPlan.namesMax)
+        } catch {
+            view?.recheck()
+            return nil
+        }
+    }
+
+    private func hasFarLanes(after: UInt64, through: UInt64) -> Bool {
+        guard through - after > UInt64(ScanBudget.entriesMax) else { return false }
+        var search = LaneSearch(MessageFilter(), after: after, limit: 1)
+        findLanes(&search, through: through)
+        return !search.found.isEmpty
+    }
+
+    /// Leaves the rest to a scan of the log if the index fails.
+    private func findLanes(_ search: inout LaneSearch, through end: UInt64) {
+        do { try view?.view.findLanes(&search, through: end) } catch { view?.recheck() }
+    }
+
+    /// Finds the lanes, other than the plain one, that may have matching messages in a range. The work is bounded, so
+    /// the result may cover only the start of the range. Only compacted and unindexed messages are read from the log.
+    ///
+    /// - Returns: each lane with a lower bound for the id of its first message, and the last id that was checked.
+    func lanes(matching filter: MessageFilter, after: UInt64, through: UInt64, limit: Int) throws
+        -> (found: [(lane: LaneKey, first: UInt64)], through: UInt64)
+    {
+        let snapshot: Snapshot = try snapshot()
+        var search = LaneSearch(filter, after: after, limit: limit)
+        if case let carried = min(snapshot.floor, through), after < carried {
+            let query = MessageQuery(filter, after: after, through: carried, limit: limit)
+            let stop: UInt64? = try visitCarried(after + 1...carried, query, in: snapshot) { item in
+                if let envelope = try item.envelope { search.add(envelope, id: item.id) }
+                return !search.isFull
+            }
+            if !search.isFull { search.skip(to: stop ?? carried) }
+            guard search.checked == carried else { return (search.found, search.checked) }
+        }
+        if case let indexed = min(view?.position.rawValue ?? 0, through), search.checked < indexed, !search.isFull {
+            findLanes(&search, through: indexed)
+        }
+        var budget = ScanBudget()
+        while search.checked < through, !search.isFull, !budget.isSpent {
+            let first = LogIndex(search.checked + 1)
+            let entries = try log.entries(from: first, through: LogIndex(through), bytesMax: Self.scanStepBytes)
+            budget.spend(on: entries)
+            for entry in entries where !search.isFull {
+                let isMessage: Bool = entry.kind == .command && !entry.payloadElsewhere
+                if isMessage, let envelope = try Command.envelope(of: entry.payload) {
+                    search.add(envelope, id: entry.index.rawValue)
+                }
+                search.skip(to: entry.index.rawValue)
+            }
+        }
+        return (search.found, search.checked)
+    }
+}
