@@ -148,7 +148,7 @@ final class BacklogTests: APITestCase {
         let refusal = try await ask(.put, "/consumers/new", Self.json, "{}")
         try assertProblem(refusal, 507, "state-full", outcome: "not-accepted")
         for text in [warning, refusal.text] {
-            XCTAssertTrue(text.contains("75 MiB are scheduled messages") && text.contains("Cancel"), text)
+            XCTAssertTrue(text.contains("75 MiB are scheduled and recurring") && text.contains("Cancel"), text)
         }
     }
 }

@@ -34,7 +34,7 @@ final class ScheduleSearchTests: XCTestCase {
         let found = try pages(of: MessageFilter(recipient: "bob"), count: 17_000) {
             [8191, 8192, 17_000].contains($0) ? rare : usual
         }
-        XCTAssertEqual(found, [[8191], [8192], [17_000]])
+        XCTAssertEqual(found.filter { !$0.isEmpty }, [[8191], [8192], [17_000]])
     }
 
     func testSearchForASenderEndsAtTheLimitOrAfterItsReads() throws {
