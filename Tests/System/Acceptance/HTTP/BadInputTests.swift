@@ -56,7 +56,7 @@ class BadInputTests: AcceptanceTestCase {
     }
 
     func testAnUnknownFieldIs422AndNamed() async throws {
-        for field in ["priority", "id", "timestamp", "hlc", "Sender"] {
+        for field in ["urgency", "id", "timestamp", "hlc", "Sender"] {
             let fields = ["sender": party, "recipient": party, "content": "x", field: "1"]
             let json = String(decoding: try JSONSerialization.data(withJSONObject: fields), as: UTF8.self)
             try await assertRefused(json, 422, mentions: field)
