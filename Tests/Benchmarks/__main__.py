@@ -12,13 +12,15 @@ import sys
 import tempfile
 import time
 
+import data
 import gateway
+import routing
 import sqs
 from cost import counts
 from growth import Growth
 from loads import Programs
 from peers import Peers
-from reads import read_throughput
+from reads import among_many, read_throughput
 from security import comparison
 from servers import Failure, Tandem
 
@@ -44,8 +46,8 @@ def main():
     )
     parser.add_argument("--binary", type=pathlib.Path, required=True, help=argparse.SUPPRESS)
     kinds = parser.add_subparsers(dest="kind", required=True)
-    peers = kinds.add_parser("peers", help="the same work for Tandem, etcd, NATS, Redis, nchan and floor.c, in turn")
-    peers.add_argument("row", nargs="*", help='rows that have one of these texts, such as "etcd" (all)')
+    peers = kinds.add_parser("peers", help="the same work for Tandem, RabbitMQ, PostgreSQL, NATS and others, in turn")
+    peers.add_argument("row", nargs="*", help='rows that match one of these patterns, such as "queue.*NATS" (all)')
     peers.add_argument("--rounds", type=int, default=5, help="the figures are medians of so many rounds (5)")
     growth = kinds.add_parser("growth", help="with more clients, batches, bytes, nodes and stored messages, and idle")
     growth.add_argument("curve", nargs="*", help="clients, batch, size, nodes, stored, idle (all)")
@@ -54,16 +56,22 @@ def main():
     security.add_argument("--rounds", type=int, default=5, help="rounds, each with three failovers per mode (5)")
     reads = kinds.add_parser("reads", help="throughput of reads by id, by recipient and by page")
     reads.add_argument("--rounds", type=int, default=5, help="the figures are medians of this many rounds (5)")
-    cost = kinds.add_parser("cost", help="instructions and allocations per message, counted with valgrind")
+    reads.add_argument("--stored", type=int, help="instead, compare a page among this many messages and among 100000")
+    groups = kinds.add_parser("routing", help="groups, priorities and filtered consumers")
+    groups.add_argument("table", nargs="*", help="backlog, drain, filters (all)")
+    groups.add_argument("--rounds", type=int, default=5, help="the figures are medians of this many rounds (5)")
+    cost = kinds.add_parser("cost", help="instructions per write, job and page, counted with valgrind")
     cost.add_argument("row", nargs="*", help='rows that contain one of these texts, such as "batches" (all)')
     cost.add_argument("--top", type=int, default=0, help="also list this many of the most expensive functions (0)")
     compatible = kinds.add_parser("sqs", help="send, receive and delete through the SQS API and the native one")
     compatible.add_argument("--rounds", type=int, default=5, help="the figures are medians of so many rounds (5)")
     nats = kinds.add_parser("gateway", help="tandem-gateway and direct NATS clients, on five NATS servers")
     nats.add_argument("--rounds", type=int, default=5, help="the figures are medians of this many rounds (5)")
-    for kind in (peers, growth, reads, security, compatible, nats):
+    for kind in (peers, growth, reads, groups, security, compatible, nats):
         kind.add_argument("--seconds", type=int, default=5, help="how long each measurement takes (5)")
     options = parser.parse_args()
+    if (getattr(options, "stored", None) or data.READER_MESSAGES) < data.READER_MESSAGES:
+        parser.error(f"--stored must be at least {data.READER_MESSAGES}")
 
     Tandem.binary = options.binary
     print(machine(), end="\n\n", flush=True)
@@ -76,6 +84,10 @@ def main():
             lines = gateway.comparison(Programs(folder), options.seconds, options.rounds)
         elif options.kind == "security":
             lines = comparison(options.seconds, options.rounds)
+        elif options.kind == "routing":
+            lines = routing.tables(Programs(folder), options.table, options.seconds, options.rounds)
+        elif options.kind == "reads" and options.stored:
+            lines = among_many(options.stored, options.seconds, options.rounds)
         elif options.kind == "reads":
             lines = read_throughput(options.seconds, options.rounds)
         elif options.kind == "cost":

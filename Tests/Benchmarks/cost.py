@@ -1,19 +1,23 @@
-"""Counts the user-space instructions and allocations per message with callgrind.
+"""Counts the user-space instructions and allocations per message, job and page with callgrind.
 
 Timings on a shared machine vary by 15%. These counts show a change of 2%.
 """
 
 import collections
 import contextlib
+import functools
 import http.client
+import itertools
 import json
 import re
 import shutil
 import socket
 import subprocess
+from collections.abc import Callable
 
+import data
 from security import Secured
-from servers import Failure, Floor, Tandem
+from servers import Failure, Floor, Tandem, wait_until_idle
 
 ALLOCATOR = re.compile(r"(malloc|calloc|realloc|posix_memalign|aligned_alloc|memalign)('\d+)?")
 # Under callgrind, a node is too slow for the default timeouts.
@@ -22,7 +26,8 @@ TIMEOUTS = ["--heartbeat=1s", "--election-timeout=10s", "--request-timeout=50s",
 
 def traced(folder, name, arguments):
     options = ["--tool=callgrind", "--compress-strings=no", "--fair-sched=yes", f"--callgrind-out-file={folder}/out"]
-    return ["valgrind", *options, *arguments] if name == "a" else arguments
+    # Preparing a node is several times faster without instrumentation.
+    return ["valgrind", *options, "--instr-atstart=no", *arguments] if name == "a" else arguments
 
 
 class TracedTandem(Tandem):
@@ -63,13 +68,17 @@ def send(connections, rounds, batch, token):
             body = json.dumps(messages if batch > 1 else messages[0], separators=(",", ":"))
             connection.sendall(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
             sent += batch
-        for connection in connections:
-            response = http.client.HTTPResponse(connection)
-            response.begin()
-            text = response.read()
-            if response.status != 201:
-                raise Failure(f"a write failed: {text!r}")
+        expect(connections, 201)
     return sent
+
+
+def expect(connections, status):
+    for connection in connections:
+        response = http.client.HTTPResponse(connection)
+        response.begin()
+        text = response.read()
+        if response.status != status:
+            raise Failure(f"a request failed: {text!r}")
 
 
 class Profile:
@@ -105,43 +114,96 @@ class Profile:
         return subprocess.check_output(["swift", "demangle", "--simplified"], input=rows, text=True, timeout=60)
 
 
-def measure(servers, clients, batch):
+@contextlib.contextmanager
+def connected(servers, clients):
+    with contextlib.ExitStack() as stack:
+        address = ("127.0.0.1", int(servers.url.rsplit(":", 1)[1]))
+        connections = [stack.enter_context(socket.create_connection(address, 60)) for _ in range(clients)]
+        if isinstance(servers, Secured):
+            wrap = servers.context.wrap_socket
+            connections = [stack.enter_context(wrap(plain, server_hostname=address[0])) for plain in connections]
+        yield connections
+
+
+def measure(servers, warm_up, work):
+    """Returns the profile of `work`, and its result, which is the number of operations."""
+
     def control(option):
         command = ["callgrind_control", option, str(servers.processes["a"].pid)]
         subprocess.run(command, capture_output=True, check=True, timeout=60)
 
-    with servers, contextlib.ExitStack() as stack:
-        address = ("127.0.0.1", int(servers.url.rsplit(":", 1)[1]))
-        connections = [stack.enter_context(socket.create_connection(address, 60)) for _ in range(clients)]
-        token = ""
-        if isinstance(servers, Secured):
-            token, wrap = servers.token, servers.context.wrap_socket
-            connections = [stack.enter_context(wrap(plain, server_hostname=address[0])) for plain in connections]
-        send(connections, 5, batch, token)
-        control("--zero")
-        messages = send(connections, min(500, 6400 // (clients * batch)), batch, token)
-        control("--dump")
-        return Profile(servers.folder / "out.1"), messages
+    wait_until_idle(servers)
+    control("--instr=on")
+    warm_up()
+    control("--zero")
+    count = work()
+    control("--dump")
+    return Profile(servers.folder / "out.1"), count
+
+
+def writes(servers, clients=64, batch=1, consumers=0):
+    if consumers:
+        data.create_filtered_consumers(servers.url, consumers)
+    token = servers.token if isinstance(servers, Secured) else ""
+    with connected(servers, clients) as connections:
+        rounds = min(500, 6400 // (clients * batch))
+        return measure(servers, *[functools.partial(send, connections, count, batch, token) for count in (5, rounds)])
+
+
+def jobs(servers, programs, batch, groups=0):
+    count = 3000 if batch == 1 else 30_000
+    data.store_jobs(servers.url, 2 * count, groups)
+    data.create_queue(servers.url, lease="1h")
+
+    def drain(amount):
+        programs.drain("tandem", servers.url, batch, amount)
+        return amount
+
+    return measure(servers, lambda: drain(count // 10), lambda: drain(count))
+
+
+def pages(servers):
+    data.store_pages(servers.url)
+    readers = (number * 7919 % data.READERS for number in itertools.count())
+
+    def read(connections, rounds):
+        for _ in range(rounds):
+            for connection in connections:
+                connection.sendall(
+                    f"GET {data.LATEST_PAGE % next(readers)} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".encode()
+                )
+            expect(connections, 200)
+        return rounds * len(connections)
+
+    with connected(servers, 64) as connections:
+        return measure(servers, lambda: read(connections, 5), lambda: read(connections, 30))
 
 
 def counts(programs, wanted, top):
     """Yields a table, and then the `top` most expensive functions of each row."""
     if not shutil.which("valgrind"):
         raise Failure("valgrind is missing: apt-get install valgrind")
-    rows = {
-        "floor, 1 node, 64 clients": (lambda: TracedFloor(programs.compiled("floor"), 1), 64, 1),
-        "1 node, 64 clients": (lambda: TracedTandem(1), 64, 1),
-        "1 node, TLS and tokens": (lambda: TracedSecured(1), 64, 1),
-        "1 node, batches of 100": (lambda: TracedTandem(1), 1, 100),
-        "3 nodes, 1 client": (lambda: TracedTandem(3), 1, 1),
+    single = functools.partial(TracedTandem, 1)
+    rows: dict[str, tuple[Callable, Callable]] = {
+        "write, floor": (lambda: TracedFloor(programs.compiled("floor"), 1), writes),
+        "write, plain": (single, writes),
+        "write, 10,000 filtered consumers": (single, lambda node: writes(node, consumers=10_000)),
+        "write, TLS and tokens": (lambda: TracedSecured(1), writes),
+        "write, batches of 100": (single, lambda node: writes(node, 1, 100)),
+        "write, 3 nodes, 1 client": (TracedTandem, lambda cluster: writes(cluster, 1)),
+        "job, one at a time": (single, lambda node: jobs(node, programs, 1)),
+        "job, batches of 100": (single, lambda node: jobs(node, programs, 100)),
+        "job, batches from 1,000 groups": (single, lambda node: jobs(node, programs, 100, groups=1000)),
+        "page of 10": (single, pages),
     }
-    yield "| per message, on the primary | instructions | allocations |"
+    yield "| per operation, on the primary | instructions | allocations |"
     yield "|---|---|---|"
     details = []
-    for row, (servers, clients, batch) in rows.items():
+    for row, (create, workload) in rows.items():
         if wanted and not any(part in row for part in wanted):
             continue
-        profile, messages = measure(servers(), clients, batch)
+        with create() as servers:
+            profile, messages = workload(servers)
         yield f"| {row} | {profile.instructions / messages:,.0f} | {profile.allocations / messages:.1f} |"
         if top:
             details.append(f"\n{row}\ninclusive      own    calls\n{profile.functions(top, messages)}")

@@ -9,6 +9,8 @@ import tempfile
 from servers import Failure
 
 SOURCES = pathlib.Path(__file__).resolve().parent
+WORKERS = 16
+LIBRARIES = {"nats": ["-lnats"], "redis": ["-lhiredis"], "rabbit": ["-lrabbitmq"], "floor": ["-lmicrohttpd", "-lcurl"]}
 
 # Messages of many senders for many recipients, so many in a request.
 TANDEM = """
@@ -73,6 +75,12 @@ def tandem(url, clients, seconds, size=100, batch=1, token=None, minimal=False):
     return http(url, TANDEM % {"size": size, "batch": batch, "headers": headers}, clients, seconds, batch)
 
 
+def reads(url, path, first, last, clients, seconds):
+    """Requests `path`, in which %d stands for a random number from `first` to `last`."""
+    target = f'string.format("{path}", math.random({first}, {last}))'
+    return http(url, f'request = function() return wrk.format("GET", {target}) end', clients, seconds)
+
+
 class Programs:
     """Clients in C of this folder, compiled when they are first needed."""
 
@@ -82,9 +90,8 @@ class Programs:
     def compiled(self, name):
         program = self.folder / name
         if not program.exists():
-            libraries = {"nats": ["-lnats"], "redis": ["-lhiredis"], "floor": ["-lmicrohttpd", "-lcurl"]}.get(name, [])
             source = SOURCES / f"{name}.c"
-            subprocess.run(["cc", "-O2", source, "-o", program, *libraries, "-lpthread"], check=True)
+            subprocess.run(["cc", "-O2", source, "-o", program, *LIBRARIES.get(name, []), "-lpthread"], check=True)
         return program
 
     def begin(self, name, *arguments):
@@ -100,3 +107,6 @@ class Programs:
 
     def run(self, name, *arguments):
         return self.result(self.begin(name, *arguments))
+
+    def drain(self, protocol, url, batch, jobs):
+        return self.run("queue", protocol, url.rsplit(":", 1)[1], WORKERS, batch, jobs)

@@ -38,8 +38,13 @@ static void make_stream(void) {
     stream.SubjectsLen = 1;
     stream.Replicas = 3;
     stream.Storage = js_FileStorage;
-    const natsStatus status = js_AddStream(NULL, context(NULL), &stream, NULL, NULL);
-    if (status != NATS_OK) die(natsStatus_GetText(status));
+    jsCtx *to = context(NULL);
+    // A new cluster can place a stream only once its servers have reported their free space.
+    for (const double deadline = now() + 30;; nats_Sleep(100)) {
+        const natsStatus status = js_AddStream(NULL, to, &stream, NULL, NULL);
+        if (status == NATS_OK) break;
+        if (now() > deadline) die(natsStatus_GetText(status));
+    }
     // The replicas elect their leader first.
     nats_Sleep(1000);
 }

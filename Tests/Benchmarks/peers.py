@@ -1,13 +1,23 @@
-"""Tandem beside comparable systems: the same work, in turn, each running only while it is measured."""
+"""Tandem beside comparable systems: the same work, in turn.
 
+Each system runs only while it is measured, except the RabbitMQ and PostgreSQL clusters. They are slow to start, and
+stay idle in between.
+"""
+
+import contextlib
+import functools
 import pathlib
+import re
 import shutil
 import statistics
 import time
 from collections.abc import Callable, Iterator
 
+import data
 import loads
-from servers import Etcd, Floor, Nats, Nchan, Redis, Tandem
+from postgres import Postgres
+from rabbit import Rabbit
+from servers import Etcd, Floor, Nats, Nchan, Redis, Tandem, wait_until_idle
 
 STREAMS = 1000
 # Streams are open, and the first events through them, before the load begins.
@@ -20,15 +30,17 @@ class Peers:
     def __init__(self, programs, seconds):
         self.programs = programs
         self.seconds = seconds
+        self.running = contextlib.ExitStack()
         # Each workload has one load for Tandem, and one for each peer.
         self.workloads = {
             "1 client": (lambda: self.tandem(1), {"etcd": lambda: self.etcd(1), "NATS": lambda: self.nats(1)}),
-            "64 clients": (lambda: self.tandem(64), self.all_peers(64)),
+            "64 clients": (lambda: self.tandem(64), self.durable_senders(64) | self.all_peers(64)),
             "256 clients": (lambda: self.tandem(256), self.all_peers(256)),
             "pair, 256 clients": (lambda: self.tandem(256, voters=2), {"Redis": self.redis}),
             "batches of 100": (lambda: self.tandem(4, batch=100), {"NATS": lambda: self.nats(0)}),
-            "lease and ack 1": (lambda: self.queue(Tandem(), 1), {"NATS": lambda: self.queue(Nats(), 1)}),
-            "lease and ack 100": (lambda: self.queue(Tandem(), 100), {"NATS": lambda: self.queue(Nats(), 100)}),
+            "work queue, one job": (lambda: self.tandem_queue(1), self.queues(1)),
+            "work queue, 100 jobs": (lambda: self.tandem_queue(100), self.queues(100)),
+            "latest 10": (self.tandem_pages, {"PostgreSQL": self.postgres_pages}),
             "1000 event streams": (self.tandem_streams, {"nchan": self.nchan_streams}),
         }
 
@@ -38,6 +50,40 @@ class Peers:
             "NATS": lambda: self.nats(clients),
             "floor": lambda: self.floor(clients),
         }
+
+    def durable_senders(self, clients: int) -> dict[str, Load]:
+        return {
+            "RabbitMQ": lambda: self.programs.run("rabbit", self.rabbit.port, clients, self.seconds),
+            "PostgreSQL": lambda: self.postgres.send(clients, self.seconds),
+            "NATS with fsync": lambda: self.nats(clients, fsync=True),
+        }
+
+    def queues(self, batch: int) -> dict[str, Load]:
+        jobs = self.backlog(batch)
+        return {
+            "RabbitMQ": lambda: self.programs.run("rabbit", self.rabbit.port, loads.WORKERS, batch, jobs),
+            "PostgreSQL": lambda: self.postgres.drain(loads.WORKERS, batch, jobs // 2),
+            # It syncs each message of the backlog separately, so filling a larger one would take minutes.
+            "NATS with fsync": lambda: self.nats_queue("nats", batch, self.seconds * 2000, fsync=True),
+            "NATS": lambda: self.nats_queue("nats", batch, jobs),
+            "NATS pipelined": lambda: self.nats_queue("nats-pipelined", batch, jobs),
+        }
+
+    def backlog(self, batch: int) -> int:
+        """A number of jobs that takes very roughly the requested time."""
+        return self.seconds * (4_000 if batch == 1 else 50_000)
+
+    @functools.cached_property
+    def rabbit(self) -> Rabbit:
+        return self.running.enter_context(Rabbit())
+
+    @functools.cached_property
+    def postgres(self) -> Postgres:
+        return self.running.enter_context(Postgres())
+
+    def postgres_pages(self):
+        with Postgres(standbys=0) as server:
+            return server.pages(64, self.seconds)
 
     def tandem(self, clients, voters=3, batch=1):
         with Tandem(voters) as cluster:
@@ -51,16 +97,25 @@ class Peers:
         with Etcd() as cluster:
             return loads.http(cluster.url, loads.ETCD, clients, self.seconds)
 
-    def nats(self, clients):
-        with Nats() as cluster:
+    def nats(self, clients, fsync=False):
+        with Nats(fsync) as cluster:
             return self.programs.run("nats", cluster.url, clients, self.seconds)
 
-    def queue(self, cluster: Tandem | Nats, batch: int) -> loads.Speed:
-        """Drains a backlog with 16 workers. Its size makes the run take very roughly the requested time."""
-        jobs = self.seconds * (4_000 if batch == 1 else 40_000)
-        with cluster:
-            protocol = "nats" if isinstance(cluster, Nats) else "tandem"
-            return self.programs.run("queue", protocol, cluster.url.rsplit(":", 1)[1], 16, batch, jobs)
+    def tandem_queue(self, batch):
+        with Tandem() as cluster:
+            data.store_jobs(cluster.url, self.backlog(batch))
+            data.create_queue(cluster.url)
+            return self.programs.drain("tandem", cluster.url, batch, self.backlog(batch))
+
+    def nats_queue(self, protocol, batch, jobs, fsync=False):
+        with Nats(fsync) as cluster:
+            return self.programs.drain(protocol, cluster.url, batch, jobs)
+
+    def tandem_pages(self):
+        with Tandem() as cluster:
+            data.store_pages(cluster.url)
+            wait_until_idle(cluster)
+            return loads.reads(cluster.url, data.LATEST_PAGE, 0, data.READERS - 1, 64, self.seconds)
 
     def redis(self):
         with Redis() as pair:
@@ -90,20 +145,26 @@ class Peers:
             "floor": {"gcc": "cc"},
             "etcd": {"etcd-server": "etcd"},
             "NATS": {"nats-server": "nats-server", "libnats-dev": "/usr/include/nats/nats.h"},
+            "RabbitMQ": {"rabbitmq-server": "rabbitmq-server", "librabbitmq-dev": "/usr/include/amqp.h"},
+            "PostgreSQL": {"postgresql": "initdb"},
             "Redis": {"redis-server": "redis-server", "libhiredis-dev": "/usr/include/hiredis/hiredis.h"},
             "nchan": {"nginx": "nginx", "libnginx-mod-nchan": Nchan.module},
-        }[peer]
+        }[peer.split()[0]]
         return [name for name, file in needed.items() if not shutil.which(file) and not pathlib.Path(file).exists()]
 
     def table(self, wanted, rounds):
         """Yields the table line by line."""
         yield "| workload, peer | Tandem, per s | peer, per s | ratio | Tandem p50, p99 (ms) | peer p50, p99 (ms) |"
         yield "|---|---|---|---|---|---|"
+        with self.running:
+            yield from self.rows(wanted, rounds)
+
+    def rows(self, wanted, rounds):
         for workload, (ours, peers) in self.workloads.items():
             selected = {}
             for peer, load in peers.items():
                 row = f"{workload}, {peer}"
-                if wanted and not any(part in row for part in wanted):
+                if wanted and not any(re.search(pattern, row) for pattern in wanted):
                     continue
                 if missing := self.lacking(peer):
                     yield f"| {row} | left out: apt-get install {' '.join(missing)} | | | | |"

@@ -1,7 +1,9 @@
-// queue tandem|nats PORT WORKERS BATCH JOBS: fills a queue on loopback, then times how fast workers drain it.
+// queue PROTOCOL PORT WORKERS BATCH JOBS: times how fast workers on loopback take and acknowledge jobs.
 //
-// A worker takes a batch, acknowledges it, and waits for the confirmation. Both protocols use plain sockets and two
-// writes for each batch, so that neither side pays for a client library.
+// All protocols use plain sockets, so that no side pays for a client library. Every ack is confirmed.
+//   tandem          drains the consumer `jobs`, which must exist. An ack also leases the next batch.
+//   nats            fills a stream first. A worker pulls the next batch once its acks are confirmed.
+//   nats-pipelined  the same, but a worker sends its acks and the next pull together.
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
@@ -19,9 +21,9 @@ struct peer {
     char line[1024], body[BUFFER_BYTES], input[BUFFER_BYTES], output[BUFFER_BYTES];
 };
 
-static int port, batch, batches, is_nats;
-static atomic_int next_batch;
-static double *times;
+static int port, batch, jobs, is_nats, is_pipelined;
+static atomic_int pulled, handled, cycles;
+static double *times, finished;
 static char content[101];
 
 static void require(int condition, const char *reason) {
@@ -73,47 +75,64 @@ static char *http(struct peer *peer, const char *request, const char *body) {
     return peer->body;
 }
 
-static void tandem_fill(struct peer *peer, int jobs) {
-    char body[BUFFER_BYTES], *end = body;
-    for (int i = 0; i < BATCH_MAX; i++)
-        end += sprintf(end, "%c{\"sender\":\"a\",\"recipient\":\"jobs\",\"content\":\"%s\"}", i ? ',' : '[', content);
-    strcpy(end, "]");
-    for (int sent = 0; sent < jobs; sent += BATCH_MAX) http(peer, "POST /messages", body);
-    http(peer, "PUT /consumers/jobs", "{\"recipient\":\"jobs\",\"maxLeased\":100000}");
+// Records that a worker has handled `count` jobs since `start`. Returns the current time.
+static double record(int count, double start) {
+    const double end = now();
+    const int before = atomic_fetch_add(&handled, count);
+    if (before >= jobs) return end;
+    times[cycles++] = end - start;
+    if (before + count >= jobs) finished = end;
+    return end;
 }
 
-static void tandem_work(struct peer *peer) {
+static void *tandem_work(void *peer) {
     char body[BUFFER_BYTES];
-    for (int left = batch; left > 0;) {
-        sprintf(body, "{\"max\":%d}", left);
-        char *lease = http(peer, "POST /consumers/jobs/lease?wait=10s", body), *end = stpcpy(body, "{\"leases\":[");
-        for (; (lease = strstr(lease, "\"lease\":")); left--) {
+    const char *reply = "";
+    for (double start = now(); handled < jobs;) {
+        int count = 0;
+        char *end = stpcpy(body, "{\"leases\":[");
+        for (const char *lease = reply; (lease = strstr(lease, "\"lease\":")); count++) {
             lease += strlen("\"lease\":");
             end += sprintf(end, "%.*s,", (int)strcspn(lease, ",}"), lease);
         }
-        require(end[-1] == ',', "the queue is empty too early");
-        strcpy(end - 1, "]}");
-        http(peer, "POST /consumers/jobs/ack", body);
+        if (count == 0) {
+            require(now() - start < 60, "the queue is empty too early");
+            sprintf(body, "{\"max\":%d}", batch);
+            reply = http(peer, "POST /consumers/jobs/lease?wait=1s", body);
+            continue;
+        }
+        sprintf(end - 1, "],\"next\":{\"max\":%d}}", batch);
+        reply = http(peer, "POST /consumers/jobs/ack", body);
+        start = record(count, start);
     }
+    return NULL;
 }
 
 static void publish(struct peer *peer, const char *subject, const char *body) {
     fprintf(peer->out, "PUB %s inbox.%d %zu\r\n%s\r\n", subject, peer->socket, strlen(body), body);
 }
 
-static char *receive(struct peer *peer) {
+static char *receive_any(struct peer *peer) {
     while (strncmp(read_line(peer), "MSG ", 4)) {
         require(peer->line[0] != '-', peer->line);
         if (!strncmp(peer->line, "PING", 4)) fputs("PONG\r\n", peer->out);
     }
     read_body(peer, atol(strrchr(peer->line, ' ')) + 2);
-    require(!strstr(peer->body, "\"error\""), peer->body);
     return peer->body;
 }
 
-static void nats_fill(struct peer *peer, int jobs) {
-    publish(peer, "$JS.API.STREAM.CREATE.jobs", "{\"name\":\"jobs\",\"num_replicas\":3,\"storage\":\"file\"}");
-    receive(peer);
+static char *receive(struct peer *peer) {
+    require(!strstr(receive_any(peer), "\"error\""), peer->body);
+    return peer->body;
+}
+
+static void nats_fill(struct peer *peer) {
+    // A new cluster can place a stream only once its servers have reported their free space.
+    for (const double deadline = now() + 30;; nanosleep(&(struct timespec){.tv_nsec = 100000000}, NULL)) {
+        publish(peer, "$JS.API.STREAM.CREATE.jobs", "{\"name\":\"jobs\",\"num_replicas\":3,\"storage\":\"file\"}");
+        if (!strstr(receive_any(peer), "\"error\"")) break;
+        require(now() < deadline, peer->body);
+    }
     for (int sent = 0; sent < jobs; sent += BATCH_MAX) {
         for (int i = 0; i < BATCH_MAX; i++) publish(peer, "jobs", content);
         for (int i = 0; i < BATCH_MAX; i++) receive(peer);
@@ -127,27 +146,30 @@ static void nats_fill(struct peer *peer, int jobs) {
     port += atoi(leader + strlen("\"leader\":\"n")) - 1;
 }
 
-static void nats_work(struct peer *peer) {
+static void *nats_work(void *argument) {
+    struct peer *peer = argument;
     char count[16], replies[BATCH_MAX][128];
     sprintf(count, "%d", batch);
-    publish(peer, "$JS.API.CONSUMER.MSG.NEXT.jobs.jobs", count);
-    for (int i = 0; i < batch; i++) {
-        receive(peer);
-        const char *reply = strstr(peer->line, "$JS.ACK.");
-        require(reply != NULL, peer->line);
-        snprintf(replies[i], sizeof replies[i], "%.*s", (int)strcspn(reply, " "), reply);
+    int held = 0;
+    double start = now();
+    for (;;) {
+        const int acks = held;
+        for (int i = 0; i < acks; i++) publish(peer, replies[i], "+ACK");
+        const int pulls = (is_pipelined || acks == 0) && atomic_fetch_add(&pulled, batch) < jobs;
+        if (pulls) publish(peer, "$JS.API.CONSUMER.MSG.NEXT.jobs.jobs", count);
+        if (acks == 0 && !pulls) return NULL;
+        held = 0;
+        for (int expected = acks + pulls * batch; expected > 0; expected--) {
+            receive(peer);
+            // A job has a reply subject, and a confirmation has none.
+            const char *reply = strstr(peer->line, "$JS.ACK.");
+            if (!reply) continue;
+            require(held < batch, "more jobs than requested");
+            snprintf(replies[held++], sizeof replies[0], "%.*s", (int)strcspn(reply, " "), reply);
+        }
+        require(held == pulls * batch, "fewer jobs than requested");
+        if (acks > 0) start = record(acks, start);
     }
-    for (int i = 0; i < batch; i++) publish(peer, replies[i], "+ACK");
-    for (int i = 0; i < batch; i++) receive(peer);
-}
-
-static void *work(void *peer) {
-    for (int index; (index = next_batch++) < batches;) {
-        const double start = now();
-        (is_nats ? nats_work : tandem_work)(peer);
-        times[index] = now() - start;
-    }
-    return NULL;
 }
 
 static int compare(const void *one, const void *other) {
@@ -157,23 +179,24 @@ static int compare(const void *one, const void *other) {
 
 // Prints jobs per second, and the p50 and p99 of a batch in milliseconds.
 int main(int count, char **arguments) {
-    require(count == 6, "usage: queue tandem|nats PORT WORKERS BATCH JOBS");
-    is_nats = !strcmp(arguments[1], "nats");
+    require(count == 6, "usage: queue tandem|nats|nats-pipelined PORT WORKERS BATCH JOBS");
+    is_pipelined = !strcmp(arguments[1], "nats-pipelined");
+    is_nats = is_pipelined || !strcmp(arguments[1], "nats");
     port = atoi(arguments[2]);
     batch = atoi(arguments[4]);
-    const int workers = atoi(arguments[3]), jobs = atoi(arguments[5]);
+    jobs = atoi(arguments[5]);
+    const int workers = atoi(arguments[3]);
     require(batch > 0 && batch <= BATCH_MAX && jobs >= batch, "BATCH must be 1 to 100, and at most JOBS");
     require(workers > 0 && workers <= WORKERS_MAX, "WORKERS must be 1 to 256");
-    batches = jobs / batch;
-    require((times = calloc(batches, sizeof *times)) != NULL, "out of memory");
+    require((times = calloc(jobs, sizeof *times)) != NULL, "out of memory");
     memset(content, 'x', sizeof content - 1);
-    (is_nats ? nats_fill : tandem_fill)(dial(), jobs);
+    if (is_nats) nats_fill(dial());
 
     pthread_t threads[WORKERS_MAX];
     const double start = now();
-    for (int i = 0; i < workers; i++) require(!pthread_create(&threads[i], NULL, work, dial()), "can't start a thread");
+    for (int i = 0; i < workers; i++)
+        require(!pthread_create(&threads[i], NULL, is_nats ? nats_work : tandem_work, dial()), "can't start a thread");
     for (int i = 0; i < workers; i++) pthread_join(threads[i], NULL);
-    const double rate = batches * batch / (now() - start);
-    qsort(times, batches, sizeof *times, compare);
-    printf("%.0f %.3f %.3f\n", rate, times[batches / 2] * 1e3, times[batches * 99L / 100] * 1e3);
+    qsort(times, cycles, sizeof *times, compare);
+    printf("%.0f %.3f %.3f\n", jobs / (finished - start), times[cycles / 2] * 1e3, times[cycles * 99L / 100] * 1e3);
 }

@@ -12,7 +12,7 @@ import time
 import urllib.error
 import urllib.request
 
-START_SECONDS_MAX = 30
+START_SECONDS_MAX = 120
 
 
 class Failure(Exception):
@@ -50,11 +50,11 @@ class Servers:
             process.wait()
         shutil.rmtree(self.folder, ignore_errors=True)
 
-    def run(self, name, *arguments):
+    def run(self, name, *arguments, **options):
         """Starts a process, whose output goes to a file of its name."""
         with open(self.folder / f"{name}.log", "ab") as log:
             self.processes[name] = subprocess.Popen(
-                [str(argument) for argument in arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log
+                [str(argument) for argument in arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log, **options
             )
 
     def wait(self, condition):
@@ -75,10 +75,10 @@ class Tandem(Servers):
 
     binary: pathlib.Path
 
-    def __init__(self, voters=3):
+    def __init__(self, voters=3, port=14100):
         super().__init__()
         names = "abcdefg"[:voters]
-        self.urls = {name: f"http://127.0.0.1:{14100 + place}" for place, name in enumerate(names)}
+        self.urls = {name: f"http://127.0.0.1:{port + place}" for place, name in enumerate(names)}
         members = [f"--voter={name}={url}" for name, url in self.urls.items()] if voters > 1 else []
         self.members = members
 
@@ -158,7 +158,12 @@ class Nats(Servers):
     url = "nats://127.0.0.1:14421"
     numbers: tuple[int, ...] = (1, 2, 3)
 
+    def __init__(self, fsync=False):
+        super().__init__()
+        self.fsync = fsync
+
     def start(self):
+        sync = ", sync_interval: always" if self.fsync else ""
         routes = ", ".join(f"nats://127.0.0.1:1462{number}" for number in self.numbers)
         for number in self.numbers:
             settings = self.folder / f"{number}.conf"
@@ -167,7 +172,7 @@ class Nats(Servers):
                 server_name: n{number}
                 listen: "127.0.0.1:1442{number}"
                 http: "127.0.0.1:1452{number}"
-                jetstream {{ store_dir: "{self.folder}/{number}", max_mem: 1G, max_file: 10G }}
+                jetstream {{ store_dir: "{self.folder}/{number}", max_mem: 1G, max_file: 10G{sync} }}
                 cluster {{ name: benchmark, listen: "127.0.0.1:1462{number}", routes: [ {routes} ] }}
                 """
             )
@@ -234,3 +239,17 @@ def memory_and_time(process):
     fields = pathlib.Path(f"/proc/{process.pid}/stat").read_text().rsplit(")", 1)[1].split()
     ticks = os.sysconf("SC_CLK_TCK")
     return int(fields[21]) * os.sysconf("SC_PAGE_SIZE"), (int(fields[11]) + int(fields[12])) / ticks
+
+
+def wait_until_idle(servers):
+    """Waits until background work, such as indexing, has ended."""
+
+    def used():
+        return sum(memory_and_time(process)[1] for process in servers.processes.values())
+
+    def is_idle():
+        before = used()
+        time.sleep(0.3)
+        return used() - before < 0.05
+
+    servers.wait(is_idle)
