@@ -8,6 +8,7 @@ import random
 import zoneinfo
 from collections.abc import Callable
 
+import pytest
 import requests
 from cronsim import CronSim, CronSimError
 from harness import TANDEM, TIMEOUT, Node, Sandbox, wait_for_http, wait_until
@@ -75,7 +76,9 @@ def cronsim_times(fields: list[str], zone: str, start: datetime.datetime) -> lis
         times = CronSim(" ".join(fields), start.astimezone(zoneinfo.ZoneInfo(zone)))
     except CronSimError:
         return []
-    return [time.astimezone(UTC) for time in itertools.islice(times, 3)]
+    # From a start in a repeated hour, cronsim first returns times of the hour's first pass, which are in the past.
+    future = (time.astimezone(UTC) for time in times if time.astimezone(UTC) > start)
+    return list(itertools.islice(future, 3))
 
 
 def with_tandems_choice_of_rule(fields: list[str]) -> list[str]:
@@ -102,6 +105,7 @@ def tandem_times(
     return [datetime.datetime.fromisoformat(time) for time in times]
 
 
+@pytest.mark.timeout(900)
 def test_next_times_agree_with_cronsim(node: Node, report: Callable[[str], None]) -> None:
     rng = random.Random(52)
     counts: collections.Counter[str] = collections.Counter()
