@@ -1,4 +1,3 @@
-import GRDB
 package import Messaging
 
 /// A search of the index by recipients, sender and lane. Without a name, the matches come in no particular order.
@@ -48,21 +47,26 @@ package struct IndexQuery {
     var laneName: ExactText? { onlyPlain ? nil : lane?.indexName }
 
     /// Appends the matches in one file. This is a leapfrog join: each condition skips to the next id of the others.
-    func run(in database: Database, into result: inout IndexMatches) throws {
+    func run(in reader: IndexReader, into result: inout IndexMatches) throws {
         var cursors: [PartyCursor] = []
         // A condition is met by the ids of any of its cursors.
         var conditions: [Range<Int>] = []
-        let lists: [(IndexTable, [ExactText]?)] = [
-            (.received, laneName.map { [$0] }), (.received, recipients), (.sent, sender.map { [$0] }),
-        ]
-        let find = try database.cachedStatement(sql: "SELECT id FROM party WHERE name = ?")
-        for case (let table, let names?) in lists {
-            let parties: [Int64] = try names.compactMap { try Int64.fetchOne(find, arguments: [$0.text]) }
-            guard !parties.isEmpty else { return }
-            conditions.append(cursors.count..<cursors.count + parties.count)
-            cursors += parties.map { PartyCursor(table: table, party: $0) }
+        func require(_ names: [ExactText], in table: IndexTable) throws -> Bool {
+            let first: Int = cursors.count
+            for name in names {
+                try reader.select(.party, text: name.text) { row in
+                    cursors.append(PartyCursor(table: table, party: row.number(0)))
+                    return false
+                }
+            }
+            conditions.append(first..<cursors.count)
+            return first < cursors.count
         }
-        guard !cursors.isEmpty else { return try scan(database, into: &result) }
+        if let laneName, try !require([laneName], in: .received) { return }
+        if let recipients, try !require(recipients, in: .received) { return }
+        if let sender, try !require([sender], in: .sent) { return }
+        guard !cursors.isEmpty else { return try scan(reader, into: &result) }
+        let share: Int = (limit - result.ids.count) / cursors.count
         let last = keys.upperBound
         var candidate = keys.lowerBound
         search: while candidate <= last, result.ids.count < limit {
@@ -75,7 +79,7 @@ package struct IndexQuery {
                             return
                         }
                         result.rowsRead += 1
-                        try cursors[index].load(from: candidate, for: self, in: database)
+                        try cursors[index].load(from: candidate, count: share, for: self, in: reader)
                     }
                     next = min(next, cursors[index].seek(candidate))
                 }
@@ -91,19 +95,14 @@ package struct IndexQuery {
 
     fileprivate func admits(_ posting: Posting) -> Bool { posting.expires > now && (posting.isPlain || !onlyPlain) }
 
-    /// Appends the messages of up to `rowBudget` senders. It seeks directly to each sender's rows in the id range.
-    private func scan(_ database: Database, into result: inout IndexMatches) throws {
-        let sql = """
-            WITH RECURSIVE sender(id) AS (
-                SELECT MIN(party) FROM sent UNION ALL
-                SELECT (SELECT MIN(party) FROM sent WHERE party > id) FROM sender WHERE id NOT NULL LIMIT ?)
-            SELECT last, steps FROM sender CROSS JOIN sent ON party = id WHERE last > ? AND expires > ?
-            """
-        let rows = try Row.fetchCursor(database, sql: sql, arguments: [rowBudget, Int64(after), now])
-        while result.ids.count < limit, let row = try rows.next() {
-            let postings = IndexRow(last: row["last"], steps: row["steps"]).postings
-            let ids = postings.filter { $0.id > after && $0.id <= through && admits($0) }.map(\.id.magnitude)
+    /// Appends the messages of up to `rowBudget` senders.
+    private func scan(_ reader: IndexReader, into result: inout IndexMatches) throws {
+        try reader.select(.allSent, [Int64(rowBudget), Int64(after), now]) { row in
+            let ids = IndexRow(row).postings.filter { $0.id > after && $0.id <= through && admits($0) }.map(
+                \.id.magnitude
+            )
             result.ids += ids.filter { !isDeleted($0) }.prefix(limit - result.ids.count)
+            return result.ids.count < limit
         }
     }
 
@@ -123,7 +122,7 @@ package struct IndexMatches {
     var rowsRead = 0
 }
 
-/// Iterates over the unexpired messages of one recipient or sender, one row at a time.
+/// Iterates over the unexpired messages of one name, a few rows at a time.
 private struct PartyCursor {
     let table: IndexTable
     let party: Int64
@@ -131,30 +130,38 @@ private struct PartyCursor {
     var keys: ArraySlice<Int64> = []
     var loadedThrough = Int64.min
 
+    private static let rowsPerLoadMax: Int = 16
+
     /// Returns the smallest key at or after `key` that may belong to this recipient or sender.
     mutating func seek(_ key: Int64) -> Int64 {
         while let first = keys.first, first < key { keys.removeFirst() }
         return keys.first ?? loadedThrough + 1
     }
 
-    /// Loads the first row that reaches `key`.
-    mutating func load(from key: Int64, for query: IndexQuery, in database: Database) throws {
-        let rows = try table.rows(
-            of: party,
-            after: query.newestFirst ? Int64(query.after) : key - 1,
-            through: query.newestFirst ? -key : Int64(query.through),
-            newestFirst: query.newestFirst,
-            liveAt: query.now,
-            onlyPlain: query.onlyPlain,
-            in: database
-        )
-        while let row = try rows.next() {
-            loadedThrough = query.newestFirst ? -row.first : row.last
-            guard loadedThrough >= key else { continue }
-            let ids = row.postings.compactMap { query.admits($0) ? $0.id : nil }
-            keys = ArraySlice(query.newestFirst ? ids.reversed().map { -$0 } : ids)
-            return
+    /// Loads the first row that reaches `key`, and a few more if it has fewer than `count` messages.
+    mutating func load(from key: Int64, count: Int, for query: IndexQuery, in reader: IndexReader) throws {
+        let newestFirst: Bool = query.newestFirst
+        let after: Int64 = newestFirst ? Int64(query.after) : key - 1
+        let through: Int64 = newestFirst ? -key : Int64(query.through)
+        var loaded: [Int64] = []
+        var rowCount: Int = 0
+        var end: Int64?
+        let statement: IndexReader.Statement = table.statement(newestFirst: newestFirst)
+        try reader.select(statement, [party, after, through, query.now, query.onlyPlain ? 1 : 0]) { columns in
+            let row = IndexRow(columns)
+            let last: Int64 = newestFirst ? -row.first : row.last
+            guard last >= key else { return true }
+            loaded.reserveCapacity(max(row.postings.count, min(count, IndexRow.idsMax)))
+            if newestFirst {
+                for posting in row.postings.reversed() where query.admits(posting) { loaded.append(-posting.id) }
+            } else {
+                for posting in row.postings where query.admits(posting) { loaded.append(posting.id) }
+            }
+            rowCount += 1
+            if loaded.count >= min(count, IndexRow.idsMax) || rowCount == Self.rowsPerLoadMax { end = last }
+            return end == nil
         }
-        (keys, loadedThrough) = ([], query.keys.upperBound)
+        keys = loaded[...]
+        loadedThrough = end ?? query.keys.upperBound
     }
 }

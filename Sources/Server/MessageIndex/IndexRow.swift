@@ -58,8 +58,11 @@ struct IndexRow {
         self.postings = postings
     }
 
-    init(last: Int64, steps: Data) {
-        var rest = Array(steps).makeIterator()
+    /// Decodes the columns `last` and `steps`.
+    init(_ row: IndexReader.Columns) { self.init(last: row.number(0), steps: row.bytes(1)) }
+
+    init(last: Int64, steps: some Collection<UInt8>) {
+        var rest = steps.makeIterator()
         func number() -> UInt64? {
             var (number, shift) = (0 as UInt64, 0)
             while let byte = rest.next() {
@@ -70,6 +73,7 @@ struct IndexRow {
             return nil
         }
         var postings: [Posting] = []
+        postings.reserveCapacity(min(steps.count, Self.idsMax))
         var posting = Posting(id: last)
         while let step = number() {
             posting.id -= Int64(step / 2)
@@ -103,27 +107,10 @@ enum IndexTable: String {
         }
     }
 
-    /// The rows with messages in the given id range, except rows without an unexpired or, if required, plain one.
-    func rows(
-        of party: Int64,
-        after: Int64,
-        through: Int64,
-        newestFirst: Bool,
-        liveAt now: Int64,
-        onlyPlain: Bool,
-        in database: Database
-    ) throws -> AnyCursor<IndexRow> {
-        let statement = try database.cachedStatement(
-            sql: """
-                SELECT last, steps FROM \(self) WHERE party = :party AND last > :after AND last <= IFNULL(
-                (SELECT MIN(last) FROM \(self) WHERE party = :party AND last >= :through), :through) AND expires > :now
-                AND plain >= :plain ORDER BY last \(newestFirst ? "DESC" : "ASC")
-                """
-        )
-        let rows = try Row.fetchCursor(
-            statement,
-            arguments: ["party": party, "after": after, "through": through, "now": now, "plain": onlyPlain]
-        )
-        return AnyCursor(rows.map { IndexRow(last: $0["last"], steps: $0["steps"]) })
+    func statement(newestFirst: Bool) -> IndexReader.Statement {
+        switch self {
+        case .received: newestFirst ? .receivedBackwards : .received
+        case .sent: newestFirst ? .sentBackwards : .sent
+        }
     }
 }

@@ -15,6 +15,7 @@ final class IndexShard: Sendable {
     /// The entry before the first one in this shard.
     let start: LogIndex
     private let pool: DatabasePool
+    private let readers: IndexReaders
     private let reached: Mutex<IndexPosition>
     private let writer = Mutex(IndexWriter())
 
@@ -36,6 +37,7 @@ final class IndexShard: Sendable {
         let pool = try Self.connect(to: path)
         reached = Mutex(try pool.writeWithoutTransaction(IndexSchema.position))
         self.pool = pool
+        readers = IndexReaders(path: path)
         self.path = path
         self.start = start
     }
@@ -46,6 +48,7 @@ final class IndexShard: Sendable {
         try Self.markIncomplete(path)
         pool = try Self.connect(to: path)
         reached = Mutex(start)
+        readers = IndexReaders(path: path)
         self.path = path
         self.start = start.index
         try pool.write { try IndexSchema.create($0, after: start) }
@@ -55,7 +58,6 @@ final class IndexShard: Sendable {
     private static func connect(to path: String) throws -> DatabasePool {
         guard registration == 0 else { throw DatabaseError(resultCode: ResultCode(rawValue: registration)) }
         var configuration = Configuration()
-        configuration.maximumReaderCount = 4
         configuration.busyMode = .timeout(5)
         configuration.prepareDatabase { database in
             let code = cindexvfs_configure(database.sqliteConnection)
@@ -94,37 +96,39 @@ final class IndexShard: Sendable {
     }
 
     func search(_ query: IndexQuery, into result: inout IndexMatches) throws {
-        try pool.read { try query.run(in: $0, into: &result) }
+        try readers.read { try query.run(in: $0, into: &result) }
     }
 
     /// The first `limit` names from `first` on that have the prefix.
     func names(from first: ExactText, withPrefix prefix: ExactText, limit: Int) throws -> [ExactText] {
-        try pool.read { database in
-            let sql: String = "SELECT name FROM party WHERE name >= ? ORDER BY name"
-            let rows = try String.fetchCursor(database, sql: sql, arguments: [first.text])
-            var names: [ExactText] = []
-            while names.count < limit, let name = try rows.next(), ExactText(name).hasPrefix(prefix) {
-                names.append(ExactText(name))
+        var names: [ExactText] = []
+        try readers.read { reader in
+            try reader.select(.names, text: first.text) { row in
+                let name = ExactText(String(decoding: row.bytes(0), as: UTF8.self))
+                guard name.hasPrefix(prefix) else { return false }
+                names.append(name)
+                return names.count < limit
             }
-            return names
         }
+        return names
     }
 
     func findLanes(_ search: inout LaneSearch, through end: UInt64) throws {
-        try pool.read { database in
-            let sql: String = "SELECT items FROM lanes WHERE last > ? ORDER BY last"
-            let rows = try Data.fetchCursor(database, sql: sql, arguments: [Int64(search.checked)])
-            while let items = try rows.next(), search.add(try LaneSummary(bytes: Array(items)), through: end) {}
+        let after = Int64(search.checked)
+        try readers.read { reader in
+            try reader.select(.lanes, [after]) { search.add(try LaneSummary(bytes: Array($0.bytes(0))), through: end) }
         }
     }
 
     func close() throws {
+        readers.close()
         try pool.close()
         try Self.remove(path, suffixes: Self.journalSuffixes)
     }
 
     /// Closing waits for reads in progress. If it fails, the file is closed when its last reference is released.
     func remove() throws {
+        readers.close()
         try? pool.close()
         try Self.removeFiles(path)
     }

@@ -25,6 +25,8 @@ package final class MessageReader: Sendable {
     static let scanStepBytes = 4 << 20
     /// How many index matches one page may discard, for example because of `since`, before it ends early.
     private static let unwantedMax = 5000
+    /// If reading one entry takes longer, it probably came from the disk, and the rest of the page is prefetched.
+    private static let cachedReadTime: Duration = .microseconds(80)
 
     init(
         log: SegmentedLog,
@@ -43,6 +45,9 @@ package final class MessageReader: Sendable {
 
     /// The time used to check message expiry.
     package var now: Timestamp { time.now }
+
+    /// How many reads are running or waiting for a thread, apart from queued followers.
+    var load: Int { pool.load }
 
     func publish(_ latest: LogContents) { contents.withLock { $0 = latest } }
 
@@ -202,9 +207,14 @@ package final class MessageReader: Sendable {
                 return true
             }
             let ids = matches.ids
-            if ids.count > 1 { log.willRead(ids.map { LogIndex($0) }) }
-            for id in ids where !page.isDone {
-                if let message = try Self.message(log.entry(at: LogIndex(id))), page.wants(message) {
+            var prefetchesAfter: Instant? = Clocks.monotonic() + Self.cachedReadTime
+            for (position, id) in ids.enumerated() where !page.isDone {
+                if let deadline = prefetchesAfter {
+                    let now: Instant = Clocks.monotonic()
+                    prefetchesAfter = now < deadline ? now + Self.cachedReadTime : nil
+                    if now >= deadline { log.willRead(ids[position...].map { LogIndex($0) }) }
+                }
+                if let message = try Self.message(log.scatteredEntry(at: LogIndex(id))), page.wants(message) {
                     page.take(message)
                 } else {
                     page.skip(to: id)

@@ -28,6 +28,9 @@ final class ReaderPool: Sendable {
         state = Mutex(State(idle: (1...threads).map { DispatchQueue(label: "tandem.reader-\($0)") }))
     }
 
+    /// The number of busy threads and of queued reads that are not for followers.
+    var load: Int { state.withLock { threads - $0.idle.count + $0.waiting.count } }
+
     /// Runs `work` on one of the threads.
     ///
     /// - Returns: false if the queue for this kind of read is full, in which case `work` does not run.

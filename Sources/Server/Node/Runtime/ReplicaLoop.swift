@@ -27,7 +27,8 @@ final class ReplicaLoop {
     /// Whether any turn has run since the full status was last published.
     private var isStatusOld = false
     private var inputs: [ThreadInput] = []
-    private var gatherer = WriteGatherer()
+    private var gatherer = RequestGatherer()
+    private var readGatherer = RequestGatherer()
     private var isOver = false
     /// When the replica's thread will wake if no input arrives.
     private var sleepsUntil = Instant.zero
@@ -112,6 +113,7 @@ final class ReplicaLoop {
             switch input {
             case .replica(.write(let write)): gatherer.add(write, now: now)
             case .replica(.consumers(.call(let call))): gatherer.add(call, now: now)
+            case .replica(.read(let read)): readGatherer.add(read, now: now)
             case .replica(let input):
                 if !input.mayOvertakeWrites { releaseWrites(isForced: true) }
                 core.handle(input)
@@ -121,6 +123,7 @@ final class ReplicaLoop {
         }
         inputs.removeAll(keepingCapacity: true)
         releaseWrites(isForced: isOver || core.context.node.role != .leader)
+        releaseReads()
         wakes.collect { core.endTurn() }
         published.revocations.update(from: core)
         shell.throttle.setCleanerBehind(core.isCleanerBehind)
@@ -137,6 +140,13 @@ final class ReplicaLoop {
         guard gatherer.deadline != nil else { return }
         let proposed = isForced ? nil : (core.requests.waiting.submittedWriteCount, core.consumers.proposedCallCount)
         gatherer.release(proposed: proposed, now: core.context.now) { [core] in core.handle($0) }
+    }
+
+    private func releaseReads() {
+        guard readGatherer.deadline != nil else { return }
+        let submitted: Int = core.requests.waiting.submittedCount - core.requests.waiting.submittedWriteCount
+        let reading: Int? = isOver ? nil : submitted + shell.reader.load
+        readGatherer.release(reading: reading, now: core.context.now) { [core] in core.handle($0) }
     }
 
     private func recordLeaderContact() {
@@ -165,7 +175,8 @@ final class ReplicaLoop {
     /// The next wake-up time. A stale status is republished after a delay, even if no other turn is due. Heartbeats are
     /// due sooner, so this adds no wake-ups on an idle node.
     private var nextDeadline: Instant {
-        let deadline = min(core.nextDeadline, gatherer.deadline ?? Instant(nanoseconds: .max))
+        let never = Instant(nanoseconds: .max)
+        let deadline = min(core.nextDeadline, gatherer.deadline ?? never, readGatherer.deadline ?? never)
         guard isStatusOld, let publication else { return deadline }
         let timeout = core.context.settings.raft.heartbeatInterval + publicationInterval
         return min(deadline, publication.at + timeout)
@@ -186,7 +197,7 @@ extension ReplicaInput {
     /// Whether this input is frequent, and its order relative to new writes does not matter.
     fileprivate var mayOvertakeWrites: Bool {
         switch self {
-        case .rpcCompletion, .persisted, .inboundRPC, .read, .consumers(.candidates), .consumers(.inspect): true
+        case .rpcCompletion, .persisted, .inboundRPC, .consumers(.candidates), .consumers(.inspect): true
         default: false
         }
     }

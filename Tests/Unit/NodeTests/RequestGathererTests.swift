@@ -5,8 +5,8 @@ import XCTest
 
 @testable import Node
 
-final class WriteGathererTests: XCTestCase {
-    private var gatherer = WriteGatherer()
+final class RequestGathererTests: XCTestCase {
+    private var gatherer = RequestGatherer()
     private var now = Instant(nanoseconds: 1_000_000_000)
     private var added: UInt8 = 0
 
@@ -24,7 +24,7 @@ final class WriteGathererTests: XCTestCase {
     }
 
     func testWritesAreNotDelayedAtLowConcurrency() {
-        XCTAssertEqual(turn(adding: 1, proposed: WriteGatherer.concurrencyMin - 2), [1])
+        XCTAssertEqual(turn(adding: 1, proposed: RequestGatherer.concurrencyMin - 2), [1])
         XCTAssertNil(gatherer.deadline)
     }
 
@@ -36,7 +36,7 @@ final class WriteGathererTests: XCTestCase {
 
     func testDelayIsBoundedAndStopsWhenLoadDrops() {
         XCTAssertEqual(turn(adding: 1, proposed: 60), [])
-        let deadline = now + WriteGatherer.delayMax
+        let deadline = now + RequestGatherer.delayMax
         now = now + .milliseconds(1)
         XCTAssertEqual(turn(adding: 1, proposed: 0), [])
         XCTAssertEqual(gatherer.deadline, deadline)
@@ -44,6 +44,21 @@ final class WriteGathererTests: XCTestCase {
         XCTAssertEqual(turn(adding: 0, proposed: 0), [1, 2])
         now = now + .milliseconds(50)
         XCTAssertEqual(turn(adding: 1, proposed: 0), [3])
+    }
+
+    func testReadsAreDelayedOnlyWhileManyOthersAreInProgress() {
+        func released(adding count: Int, reading: Int) -> Int {
+            for _ in 0..<count { gatherer.add(ClientRead(holdUntil: now) { _ in }, now: now) }
+            var released: Int = 0
+            gatherer.release(reading: reading, now: now) { _ in released += 1 }
+            return released
+        }
+        XCTAssertEqual(released(adding: 1, reading: 14), 1)
+        XCTAssertEqual(released(adding: 4, reading: 60), 0)
+        XCTAssertEqual(released(adding: 28, reading: 0), 32)
+        XCTAssertEqual(released(adding: 1, reading: 0), 0)
+        now = now + RequestGatherer.delayMax
+        XCTAssertEqual(released(adding: 0, reading: 0), 1)
     }
 
     func testRequestsOfSixteenWorkersAreReleasedInHalves() {
