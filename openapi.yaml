@@ -284,6 +284,8 @@ paths:
         request for a stream returns the headers and closes the connection.
       parameters:
         - $ref: '#/components/parameters/recipient'
+        - $ref: '#/components/parameters/recipientPrefix'
+        - $ref: '#/components/parameters/attribute'
         - $ref: '#/components/parameters/sender'
         - $ref: '#/components/parameters/consumer'
         - $ref: '#/components/parameters/after'
@@ -2772,8 +2774,20 @@ components:
     recipient:
       name: recipient
       in: query
-      description: Return only messages for this recipient.
+      description: Return only messages for this recipient. Repeat the parameter for any of up to 100.
+      schema: { type: array, maxItems: 100, items: { $ref: '#/components/schemas/Party' } }
+    recipientPrefix:
+      name: recipientPrefix
+      in: query
+      description: Return only messages for recipients that start with these bytes. Can't be combined with `recipient`.
       schema: { $ref: '#/components/schemas/Party' }
+    attribute:
+      name: attribute
+      in: query
+      description: |
+        Return only messages with this attribute, written as `name=value`. If the parameter is repeated, each named
+        attribute must have one of its values.
+      schema: { type: array, maxItems: 100, items: { type: string, pattern: '^[^=\u0000]+=[^\u0000]*$' } }
     sender:
       name: sender
       in: query
@@ -4126,6 +4140,7 @@ components:
         - /problems/foreign-page
         - /problems/too-many-copies
         - /problems/conflicting-parameters
+        - /problems/invalid-filter
         - /problems/no-such-member
         - /problems/no-successor
         - /problems/precondition-failed
@@ -4318,8 +4333,8 @@ components:
             outcome: not-accepted
             field: timestamp
     ConflictingParameters:
-      description: The parameters named in `detail` cannot be combined, or a gateway does not support them.
-      x-problems: [conflicting-parameters, not-on-this-engine]
+      description: The parameters named in `detail` are an invalid filter, cannot be combined, or need a cluster.
+      x-problems: [conflicting-parameters, invalid-filter, not-on-this-engine]
       content: *problem
     InvalidFields:
       description: The field named in `field` is missing, invalid or unknown.

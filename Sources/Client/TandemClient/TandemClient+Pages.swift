@@ -35,9 +35,27 @@ extension TandemClient {
         order: MessageOrder = .ascending,
         before: UInt64? = nil
     ) async throws(TandemError) -> MessagePage {
+        try await messages(
+            matching: ReadFilter(recipient: recipient, sender: sender),
+            after: after,
+            limit: limit,
+            consistency: consistency,
+            order: order,
+            before: before
+        )
+    }
+
+    /// Like ``messages(recipient:sender:after:limit:consistency:order:before:)``, with any filter.
+    public func messages(
+        matching filter: ReadFilter,
+        after: UInt64 = 0,
+        limit: Int? = nil,
+        consistency: ReadConsistency = .linearizable,
+        order: MessageOrder = .ascending,
+        before: UInt64? = nil
+    ) async throws(TandemError) -> MessagePage {
         let list = ListCall(
-            recipient: recipient,
-            sender: sender,
+            filter: filter,
             after: String(after),
             before: before,
             order: order,
@@ -60,11 +78,18 @@ extension TandemClient {
         since: StartTime,
         limit: Int? = nil
     ) async throws(TandemError) -> MessagePage {
+        try await messages(matching: ReadFilter(recipient: recipient, sender: sender), since: since, limit: limit)
+    }
+
+    /// Like ``messages(recipient:sender:since:limit:)``, with any filter.
+    public func messages(
+        matching filter: ReadFilter,
+        since: StartTime,
+        limit: Int? = nil
+    ) async throws(TandemError) -> MessagePage {
         // For a future time, the node's link to the next page has no id, so fetch the latest id.
-        let fallback = since.fixed == nil ? "latest" : String(try await latestID(recipient: recipient, sender: sender))
-        return try await firstNonemptyPage(
-            ListCall(recipient: recipient, sender: sender, after: fallback, since: since, limit: limit)
-        )
+        let fallback = since.fixed == nil ? "latest" : String(try await latestID(matching: filter))
+        return try await firstNonemptyPage(ListCall(filter: filter, after: fallback, since: since, limit: limit))
     }
 
     /// Skips empty pages that are not the last, until the timeout.
@@ -95,19 +120,20 @@ extension TandemClient {
 
     /// Returns the same cursor as `latestID()`, for a token that may read only one recipient's or sender's messages.
     public func latestID(recipient: String? = nil, sender: String? = nil) async throws(TandemError) -> UInt64 {
-        try await page(ListCall(recipient: recipient, sender: sender, after: "latest", limit: 1)).next
+        try await latestID(matching: ReadFilter(recipient: recipient, sender: sender))
+    }
+
+    /// Returns the same cursor as `latestID()`, for a token that covers only this filter.
+    public func latestID(matching filter: ReadFilter) async throws(TandemError) -> UInt64 {
+        try await page(ListCall(filter: filter, after: "latest", limit: 1)).next
     }
 
     /// Requests the messages after an id: as a stream, or as a page if the server does not support streams.
     ///
     /// - Parameter lastEvent: the last event id of the previous stream. It takes precedence over `after`.
-    func openFeed(
-        recipient: String?,
-        sender: String?,
-        after: UInt64,
-        lastEvent: String?
-    ) async throws(TandemError) -> PollResult {
-        let list = ListCall(recipient: recipient, sender: sender, after: String(after))
+    func openFeed(_ filter: ReadFilter, after: UInt64, lastEvent: String?) async throws(TandemError) -> PollResult {
+        try filter.validate()
+        let list = ListCall(filter: filter, after: String(after))
         var call = list.call
         call.isFollowed = true
         call.lastEvent = lastEvent
@@ -117,7 +143,8 @@ extension TandemClient {
     }
 
     private func page(_ list: ListCall) async throws(TandemError) -> MessagePage {
-        try Self.page(from: try await perform(list.call), of: list)
+        try list.filter.validate()
+        return try Self.page(from: try await perform(list.call), of: list)
     }
 
     private static func page(
@@ -145,8 +172,7 @@ enum PollResult {
 
 /// The parameters of `GET /messages`.
 private struct ListCall {
-    var recipient: String?
-    var sender: String?
+    var filter: ReadFilter
     /// An id, or `latest`.
     var after: String
     /// Sent instead of `after`.
@@ -158,8 +184,7 @@ private struct ListCall {
 
     var call: Call {
         var call = Call(.get, "/messages", isWrite: false)
-        call.query("recipient", recipient)
-        call.query("sender", sender)
+        call.query(filter)
         call.query("since", since)
         // Omit `order` and `before` unless needed, because earlier releases don't support them.
         if since == nil, order == .ascending || after != "0" { call.query("after", after) }

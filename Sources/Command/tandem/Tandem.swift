@@ -85,6 +85,8 @@ struct Tandem: AsyncParsableCommand {
                 try TextArguments(arguments, words: words, command: description).arguments,
                 words: words,
                 options: description.options.filter { !excluded.contains($0.name) },
+                // `send` and `receive` share TANDEM_TO, and a recipient's name may have a comma.
+                unsplit: command is Receive.Type ? ["to"] : [],
                 environment: RawArguments.variable
             )
         } catch let error as EnvironmentError {

@@ -29,7 +29,10 @@ final class CarriedReadTests: XCTestCase {
         let drafts = (0..<600).map { number in
             let recipient = number % 3 > 0 ? "noise" : number == 300 ? "rare" : "user \(number % 4)"
             let content = "\(number) " + String(repeating: "x", count: 4096)
-            return Draft(sender: "sender \(number % 5)", recipient: recipient, content: content)
+            var draft = Draft(sender: "sender \(number % 5)", recipient: recipient, content: content)
+            draft.attributes = ["parity": "\(number % 2)"]
+            if number % 7 == 0 { draft.group = "group \(number / 300)" }
+            return draft
         }
         for start in stride(from: 0, to: drafts.count, by: 20) {
             let payloads = Command.unstampedPayloads(of: Array(drafts[start..<start + 20]))
@@ -97,7 +100,18 @@ final class CarriedReadTests: XCTestCase {
                 MessageFilter(), MessageFilter(recipient: "rare"), MessageFilter(sender: "sender 2"),
                 MessageFilter(recipient: "user 1", sender: "sender 3"), MessageFilter(recipient: "noise"),
             ]
-            for filter in filters {
+            var (listed, prefixed) = (MessageFilter(), MessageFilter())
+            listed.recipients = ["rare", "user 3"]
+            prefixed.recipientPrefix = "user "
+            prefixed.match = ["parity": ["1"]]
+            let lanes = try reader.lanes(matching: prefixed, after: 0, through: last, limit: 9)
+            XCTAssertEqual(lanes.found.map(\.lane.group), ["group 0", "group 1"])
+            for lane in lanes.found.map(\.lane) + [.plain] {
+                var query = MessageQuery(after: 0, through: last, limit: 999)
+                query.lane = lane
+                XCTAssertEqual(try reader.page(query).messages, survivors.filter { $0.lane == lane })
+            }
+            for filter in filters + [listed, prefixed] {
                 let expected = survivors.filter(filter.matches)
                 XCTAssertEqual(try list(on: node, filter), expected)
                 XCTAssertEqual(try list(on: node, filter, order: .descending), expected.reversed())

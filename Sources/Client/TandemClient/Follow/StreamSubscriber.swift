@@ -14,8 +14,7 @@ actor StreamSubscriber {
 
     private let client: TandemClient
     private let decoder = JSONDecoder()
-    private let recipient: String?
-    private let sender: String?
+    private let filter: ReadFilter
     /// The id of the last fetched message.
     private var after: UInt64
     /// The id of the last event, from which any node can continue.
@@ -31,10 +30,9 @@ actor StreamSubscriber {
     /// A node has confirmed that the undelivered messages up to this id have expired.
     private var expiredThrough: UInt64 = 0
 
-    init(client: TandemClient, recipient: String?, sender: String?, after: UInt64) {
+    init(client: TandemClient, filter: ReadFilter, after: UInt64) {
         self.client = client
-        self.recipient = recipient
-        self.sender = sender
+        self.filter = filter
         self.after = after
     }
 
@@ -65,8 +63,7 @@ actor StreamSubscriber {
         guard message.id > expiredThrough else { return true }
         guard clusterTime.hasReached(expires) else { return false }
         let live = try? await client.messages(
-            recipient: recipient,
-            sender: sender,
+            matching: filter,
             after: message.id - 1,
             limit: 1,
             consistency: .stale
@@ -89,7 +86,7 @@ actor StreamSubscriber {
         // This read waits until the cluster is available, or throws.
         client.nodes.turnAway()
         try await client.sleep(CallPlan.firstPause, because: "the node closed the stream")
-        let page = try await client.messages(recipient: recipient, sender: sender, after: after)
+        let page = try await client.messages(matching: filter, after: after)
         // Prefer resuming by event id. After a forced promotion, an event id resumes where the old and new logs
         // diverge, and a message id does not.
         guard lastEvent == nil, !page.messages.isEmpty else { return }
@@ -98,7 +95,7 @@ actor StreamSubscriber {
     }
 
     private func begin() async throws {
-        let feed = try await client.openFeed(recipient: recipient, sender: sender, after: after, lastEvent: lastEvent)
+        let feed = try await client.openFeed(filter, after: after, lastEvent: lastEvent)
         // Reset this, because a forced promotion ends all streams and can reuse ids.
         expiredThrough = 0
         switch feed {

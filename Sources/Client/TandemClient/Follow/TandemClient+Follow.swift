@@ -27,7 +27,12 @@ extension TandemClient {
         sender: String? = nil,
         after: UInt64 = 0
     ) -> AsyncThrowingStream<Message, any Error> {
-        let follower = StreamSubscriber(client: self, recipient: recipient, sender: sender, after: after)
+        follow(matching: ReadFilter(recipient: recipient, sender: sender), after: after)
+    }
+
+    /// Like ``follow(recipient:sender:after:)``, with any filter.
+    public func follow(matching filter: ReadFilter, after: UInt64 = 0) -> AsyncThrowingStream<Message, any Error> {
+        let follower = StreamSubscriber(client: self, filter: filter, after: after)
         return AsyncThrowingStream { try await follower.next() }
     }
 
@@ -41,8 +46,16 @@ extension TandemClient {
         sender: String? = nil,
         since: StartTime
     ) async throws(TandemError) -> AsyncThrowingStream<Message, any Error> {
-        let start = try await messages(recipient: recipient, sender: sender, since: since, limit: 1).start
-        let follower = StreamSubscriber(client: self, recipient: recipient, sender: sender, after: start)
+        try await follow(matching: ReadFilter(recipient: recipient, sender: sender), since: since)
+    }
+
+    /// Like ``follow(recipient:sender:since:)``, with any filter.
+    public func follow(
+        matching filter: ReadFilter,
+        since: StartTime
+    ) async throws(TandemError) -> AsyncThrowingStream<Message, any Error> {
+        let start = try await messages(matching: filter, since: since, limit: 1).start
+        let follower = StreamSubscriber(client: self, filter: filter, after: start)
         return AsyncThrowingStream {
             while let message = try await follower.next() {
                 if !since.excludes(message) { return message }
@@ -64,6 +77,13 @@ extension TandemClient {
         recipient: String? = nil,
         sender: String? = nil
     ) async throws(TandemError) -> AsyncThrowingStream<Message, any Error> {
-        follow(recipient: recipient, sender: sender, after: try await latestID(recipient: recipient, sender: sender))
+        try await followLatest(matching: ReadFilter(recipient: recipient, sender: sender))
+    }
+
+    /// Like ``followLatest(recipient:sender:)``, with any filter.
+    public func followLatest(
+        matching filter: ReadFilter
+    ) async throws(TandemError) -> AsyncThrowingStream<Message, any Error> {
+        follow(matching: filter, after: try await latestID(matching: filter))
     }
 }

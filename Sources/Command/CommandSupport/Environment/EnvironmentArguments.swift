@@ -10,18 +10,21 @@ package struct EnvironmentArguments {
     /// Maps an option to its alternatives. An alternative on the command line overrides the option's variable.
     package static let alternatives = [
         "token": ["token-file", "secret"], "token-file": ["token", "secret"], "ca": ["secret"],
+        "to": ["to-prefix"], "to-prefix": ["to"],
     ]
 
     /// - Parameters:
     ///   - arguments: the command line, without the program's name.
     ///   - words: the number of leading words that name the subcommand.
     ///   - options: the options of that subcommand.
+    ///   - unsplit: the repeatable options whose variable holds one value, even if it has commas.
     ///   - environment: returns the value of a variable, if there is one.
     /// - Throws: `EnvironmentError` if a flag's variable is not a Boolean.
     package init(
         _ arguments: [String],
         words: Int = 1,
         options: [CommandOption],
+        unsplit: Set<String> = [],
         environment: (String) throws -> String?
     ) throws {
         self.arguments = arguments
@@ -41,7 +44,7 @@ package struct EnvironmentArguments {
                 case "0", "false", "no": continue
                 default: throw EnvironmentError(variable: variable, value: value)
                 }
-            case .option where option.isRepeating:
+            case .option where option.isRepeating && !unsplit.contains(option.name):
                 for part in value.split(separator: ",") { added.append("\(option.flag)=\(part)") }
             case .option:
                 added.append("\(option.flag)=\(value)")

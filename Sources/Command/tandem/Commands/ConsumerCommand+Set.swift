@@ -10,24 +10,7 @@ extension ConsumerCommand {
 
         @OptionGroup var target: Target
 
-        @Option(
-            help: ArgumentHelp("Only messages for this recipient; repeatable. Can't change later.", valueName: "name")
-        )
-        var to: [String] = []
-
-        @Option("Only messages for recipients that start with this text. Can't change later.", valueName: "text")
-        var toPrefix: String?
-
-        @Option(
-            help: ArgumentHelp(
-                "Only messages with this attribute; repeatable. Can't change later.",
-                valueName: "name=value"
-            )
-        )
-        var match: [String] = []
-
-        @Option("Only messages from this sender. Can't change later.", valueName: "name")
-        var from: String?
+        @OptionGroup(title: "Filter (can't change later)") var selection: FilterOptions
 
         @Option(
             help: ArgumentHelp("Where a new consumer starts: an id, or latest.", valueName: "id"),
@@ -85,9 +68,6 @@ extension ConsumerCommand {
 
         func validate() throws {
             if !pushSecret.isEmpty, push == nil { throw ValidationError("--push-secret requires --push.") }
-            if let pair = match.first(where: { !$0.contains("=") }) {
-                throw ValidationError("--match must have the form name=value, not '\(pair)'.")
-            }
         }
 
         func run() async throws {
@@ -106,7 +86,8 @@ extension ConsumerCommand {
         }
 
         private func warnAboutFilter() {
-            guard to.isEmpty, toPrefix == nil, from == nil, match.isEmpty else { return }
+            selection.warnAboutPatterns()
+            guard selection.isEmpty else { return }
             StandardError.write("Warning: this consumer has no filter, so it receives every message. See --to.")
         }
 
@@ -128,17 +109,13 @@ extension ConsumerCommand {
                     push.isEmpty ? nil : TandemConsumer.Push(url: push, secrets: pushSecret.isEmpty ? nil : pushSecret)
             }
             if let deadTo { settings.deadTo = deadTo.isEmpty ? nil : deadTo }
-            if to.count == 1 { settings.recipient = to[0] }
-            if to.count > 1 { settings.recipients = to }
-            if let toPrefix { settings.recipientPrefix = toPrefix }
-            if !match.isEmpty {
-                let pairs: [[Substring]] = match.map {
-                    $0.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-                }
-                settings.match = Dictionary(pairs.map { (String($0[0]), [String($0[1])]) }, uniquingKeysWith: +)
-            }
+            let filter: ReadFilter = selection.filter
+            if let names = filter.recipients, names.count == 1 { settings.recipient = names[0] }
+            if let names = filter.recipients, names.count > 1 { settings.recipients = names }
+            if let prefix = filter.recipientPrefix { settings.recipientPrefix = prefix }
+            if !filter.match.isEmpty { settings.match = filter.match }
             if let maxLeasedPerGroup { settings.maxLeasedPerGroup = maxLeasedPerGroup == 0 ? nil : maxLeasedPerGroup }
-            if let from { settings.sender = from }
+            if let from = filter.sender { settings.sender = from }
             if let lease { settings.lease = lease }
             if let attempts { settings.attempts = attempts }
             if let backoff { settings.backoff = backoff }

@@ -12,6 +12,7 @@ struct Receive: AsyncParsableCommand {
               tandem receive --to bob --since 10m
               tandem receive --to bob --after 1042 --follow
               tandem receive --after latest --follow
+              tandem receive --to-prefix orders. --match kind=paid
               tandem receive --consumer bob
 
             Each line shows the id, timestamp, sender, recipient and content. Control characters are escaped, for \
@@ -21,11 +22,7 @@ struct Receive: AsyncParsableCommand {
 
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
-    @Option("Only messages for this recipient.", valueName: "name")
-    var to: String?
-
-    @Option("Only messages from this sender.", valueName: "name")
-    var from: String?
+    @OptionGroup(title: "Filter") var selection: FilterOptions
 
     @Option("Print this consumer's unread messages, and acknowledge them.", valueName: "name")
     var consumer: String?
@@ -62,9 +59,10 @@ struct Receive: AsyncParsableCommand {
     var json = false
 
     func validate() throws {
-        if consumer != nil, to != nil || from != nil || after != .id(0) || since != nil || last != nil {
+        if consumer != nil, !selection.isEmpty || after != .id(0) || since != nil || last != nil {
             throw ValidationError(
-                "A consumer has its own filter and position. Omit --to, --from, --after, --since and --last."
+                "A consumer has its own filter and position. Omit --to, --to-prefix, --match, --from, --after, --since "
+                    + "and --last."
             )
         }
         if let limit, limit < 1 { throw ValidationError("--limit must be at least 1.") }
@@ -97,6 +95,7 @@ struct Receive: AsyncParsableCommand {
     }
 
     func run() async throws {
+        selection.warnAboutPatterns()
         let readerWatch = Task { [follow] in
             guard follow else { return }
             while !StandardOutput.isAbandoned { try await Task.sleep(for: .milliseconds(100)) }
@@ -123,7 +122,7 @@ struct Receive: AsyncParsableCommand {
             do {
                 let start = if let place { place } else { try await printFirst(with: client) }
                 place = start
-                for try await message in client.follow(recipient: to, sender: from, after: start) {
+                for try await message in client.follow(matching: selection.filter, after: start) {
                     place = message.id
                     if since?.excludes(message) == true { continue }
                     try StandardOutput.print(try text(of: message))
@@ -142,7 +141,7 @@ struct Receive: AsyncParsableCommand {
     /// The id after which `--since` or `--after` starts.
     private func startID(with client: TandemClient) async throws -> UInt64 {
         guard let since else { return after.id }
-        return try await client.messages(recipient: to, sender: from, since: since, limit: 1).start
+        return try await client.messages(matching: selection.filter, since: since, limit: 1).start
     }
 
     /// Prints the newest messages, if `--last` is given.
@@ -152,15 +151,14 @@ struct Receive: AsyncParsableCommand {
         let start = try await startID(with: client)
         if after != .latest, last == nil { return start }
         do {
-            let latest = try await client.latestID(recipient: to, sender: from)
+            let latest = try await client.latestID(matching: selection.filter)
             guard latest > start else { return start }
             var messages: [Message] = []
             var end = latest + 1
             var hasMore = last != nil
             while hasMore, let left = last.map({ $0 - messages.count }), left > 0 {
                 let page = try await client.messages(
-                    recipient: to,
-                    sender: from,
+                    matching: selection.filter,
                     after: start,
                     limit: min(left, Self.pageSize),
                     order: .descending,
@@ -190,8 +188,7 @@ struct Receive: AsyncParsableCommand {
         while hasMore && left > 0 {
             do {
                 let page = try await client.messages(
-                    recipient: to,
-                    sender: from,
+                    matching: selection.filter,
                     after: place,
                     limit: min(left, Self.pageSize)
                 )

@@ -44,11 +44,19 @@ package enum Caller: Sendable {
         has(.receive(recipient)) || sender.map { has(.sent($0)) } == true
     }
 
-    func requireRead(to recipient: ExactText?, from sender: ExactText?) throws(Problem) {
-        if mayRead(to: recipient, from: sender) { return }
-        if let recipient { throw .scopeMissing(.receive(recipient)) }
-        if let sender { throw .scopeMissing(.sent(sender)) }
-        throw .scopeMissing(.receive(nil), hint: " To read the messages of one recipient, add recipient=NAME.")
+    /// The first scope that the caller lacks to receive for all recipients of a filter. Other conditions only narrow it.
+    package func missingScope(toReceive filter: MessageFilter) -> Scope? {
+        if has(.receive(nil)) { return nil }
+        let names: [ExactText?] = filter.recipientNames.isEmpty ? [nil] : filter.recipientNames
+        return names.lazy.map(Scope.receive).first { !has($0) }
+    }
+
+    func requireRead(_ filter: MessageFilter) throws(Problem) {
+        guard let scope = missingScope(toReceive: filter) else { return }
+        if let sender = filter.sender, has(.sent(sender)) { return }
+        if filter.restrictsRecipients { throw .scopeMissing(scope) }
+        if let sender = filter.sender { throw .scopeMissing(.sent(sender)) }
+        throw .scopeMissing(scope, hint: " To read the messages of one recipient, add recipient=NAME.")
     }
 
     package func requireSend(_ body: MessageBody) throws(Problem) {

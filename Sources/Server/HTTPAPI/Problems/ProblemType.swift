@@ -40,7 +40,8 @@ package struct ProblemType: CaseIterable, Sendable {
         .headersTooLarge,
         .unsupportedTransferEncoding, .unsupportedVersion, .tooManyConnections,
         // The request is well-formed, but can't be carried out.
-        .invalidBody, .invalidField, .keyReused, .foreignPage, .tooManyCopies, .conflictingParameters, .noSuchMember,
+        .invalidBody, .invalidField, .keyReused, .foreignPage, .tooManyCopies, .conflictingParameters, .invalidFilter,
+        .noSuchMember,
         .noSuccessor, .preconditionFailed,
         .primaryKnown, .otherEpoch, .notPromotable, .lossNotAccepted, .promotedApart, .memberExists,
         .membershipRefused, .unknownHost, .anotherCluster, .foreignPeer,

@@ -30,7 +30,7 @@ enum UnsupportedFeatures {
 
     static func check(_ query: Query) throws(Problem) {
         guard !query.isEmpty else { return }
-        for name in ["copies", "consumer", "min_id"] where !query.all(name).isEmpty {
+        for name in ["copies", "consumer", "min_id", "recipientPrefix"] where !query.all(name).isEmpty {
             throw .notOnThisEngine("The parameter \(name)", .init(parameter: name))
         }
         for (name, value) in [("order", "desc"), ("consistency", "linearizable")] where query.all(name) == [value] {
@@ -40,6 +40,10 @@ enum UnsupportedFeatures {
 
     static func check(_ selection: MessageSelection) throws(Problem) {
         guard selection.filter.recipient == nil else { return }
+        if !selection.filter.recipients.isEmpty {
+            let advice: String = "Read each recipient separately."
+            throw .notOnThisEngine("Reading several recipients", .init(parameter: "recipient"), advice: advice)
+        }
         throw .notOnThisEngine("Reading all recipients", .init(parameter: "recipient"), advice: "Add recipient=NAME.")
     }
 }

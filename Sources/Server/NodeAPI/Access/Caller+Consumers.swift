@@ -6,12 +6,7 @@ import Security
 /// The scopes for consumers.
 extension Caller {
     /// Whether the caller may use a consumer with this filter. Its scopes must cover all of the filter's recipients.
-    func mayConsume(_ filter: MessageFilter) -> Bool { missingScope(toConsume: filter) == nil }
-
-    private func missingScope(toConsume filter: MessageFilter) -> Scope? {
-        let names: [ExactText?] = filter.recipientNames.isEmpty ? [nil] : filter.recipientNames
-        return names.lazy.map(Scope.receive).first { !has($0) }
-    }
+    func mayConsume(_ filter: MessageFilter) -> Bool { missingScope(toReceive: filter) == nil }
 
     /// Selects the consumers that the caller may use; nil for all consumers.
     var visibleFilters: (@Sendable (MessageFilter) -> Bool)? {
@@ -40,7 +35,7 @@ extension Caller {
 
     /// Checks the scopes for a settings change. Turning a privileged setting off needs the same scope as turning it on.
     func requireChange(of name: ExactText, from old: ConsumerSettings?, to new: ConsumerSettings) throws(Problem) {
-        if let scope = missingScope(toConsume: new.filter) { try require(scope) }
+        if let scope = missingScope(toReceive: new.filter) { try require(scope) }
         guard has(.receive(nil)) || old.map({ mayConsume($0.filter) }) ?? (name == new.recipient) else {
             throw .scopeMissing(.receive(nil), hint: " With receive:NAME, it can create only the consumer NAME.")
         }

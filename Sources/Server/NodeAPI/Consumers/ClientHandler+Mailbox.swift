@@ -11,9 +11,8 @@ import Replica
 /// `GET /messages?consumer=NAME`: an ordinary read with the consumer's filter, starting at its position.
 extension ClientHandler {
     func receive(_ read: MessageRead, of name: String, for call: RoutedRequest) throws(Problem) {
-        if let other = ["recipient", "recipientPrefix", "attribute", "sender", "after", "since"].first(where: {
-            !call.query.all($0).isEmpty
-        }) {
+        if let other = (MessageFilter.parameterNames + ["after", "since"]).first(where: { !call.query.all($0).isEmpty })
+        {
             let detail = "The consumer sets the filter and the starting point. Remove \(other)."
             throw Problem(.conflictingParameters, detail, .init(parameter: other))
         }
@@ -25,6 +24,7 @@ extension ClientHandler {
             let step = ConsumerAttempt(handler: self, pending: pending, caller: call.caller, copies: 1, wait: wait)
             let start: @Sendable (ConsumerSnapshot) throws -> Void = { [self] snapshot in
                 let consumer = try call.caller.consumer(ExactText(name), in: snapshot)
+                try consumer.settings.filter.requireFitsInURL()
                 var read = read
                 read.exchange = exchange
                 (read.selection.filter, read.selection.isOfConsumer) = (consumer.settings.filter, true)

@@ -59,7 +59,8 @@ final class GatewayContractTests: CommandTestCase {
             ("POST /messages", message("1", extra: #","deliver":"1h""#), "deliver"),
             (read + "order=desc", "", "order=desc"), (read + "min_id=1", "", "min_id"),
             (read + "consistency=linearizable", "", "linearizable"), ("GET /messages?sender=a", "", "recipient=NAME"),
-            ("GET /messages?follow=true", "", "recipient=NAME"),
+            ("GET /messages?follow=true", "", "recipient=NAME"), (read + "recipient=b", "", "several recipients"),
+            ("GET /messages?recipientPrefix=a", "", "recipientPrefix"),
         ] {
             let problem = try await node.expect(422, request, body)
             XCTAssertEqual("\(problem.type)", "/problems/not-on-this-engine")

@@ -67,7 +67,7 @@ final class RouteAccessTests: SecuredClusterTestCase {
                 let extended = headers.merging([name: value]) { $1 }
                 try assertProblem(await request(api, .get, "/messages?recipient=alice", extended), 403)
             }
-            try assertProblem(await request(api, .get, "/messages?recipient=bob&recipient=alice", headers), 400)
+            try assertProblem(await request(api, .get, "/messages?recipient=bob&recipient=alice", headers), 403)
             for method in [HTTPRequest.Method.get, .head] {
                 let conditional = headers.merging(["If-None-Match": "*"]) { $1 }
                 let reply = try await request(api, method, "/messages/\(id)", conditional)

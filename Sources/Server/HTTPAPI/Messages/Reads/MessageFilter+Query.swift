@@ -1,24 +1,85 @@
-import Messaging
+import Coding
+import HTTPTransport
+package import Messaging
 
-// The query parameters that filter by recipient and sender.
+// The query parameters that filter messages.
 extension MessageFilter {
-    static let parameterNames = ["recipient", "sender"]
+    package static let parameterNames = ["recipient", "recipientPrefix", "attribute", "sender"]
 
-    /// - Throws: a problem if one of them is not a valid name.
+    /// Leaves space in a URL for the other parameters of a `next` link.
+    private static let queryBytesMax: Int = 7000
+
+    /// - Throws: a problem that names the parameter, if the filter is invalid.
     init(_ query: Query) throws(Problem) {
-        self.init(recipient: try Self.party("recipient", query), sender: try Self.party("sender", query))
+        self.init(sender: try Self.party("sender", query))
+        let names: [String] = query.all("recipient")
+        for name in names { try Self.requireName(name, in: "recipient") }
+        let distinct: [ExactText] = names.count > 1 ? Set(names.map { ExactText($0) }).sorted() : []
+        if distinct.count > 1 { recipients = distinct } else { recipient = names.first.map { ExactText($0) } }
+        recipientPrefix = try query.one("recipientPrefix").map { ExactText($0) }
+        for pair in query.all("attribute") {
+            guard let separator = pair.utf8.firstIndex(of: UInt8(ascii: "=")) else {
+                throw Self.invalid("attribute", "is \(pair.excerpt); write it as attribute=NAME=VALUE")
+            }
+            let name = ExactText(String(decoding: pair.utf8[..<separator], as: UTF8.self))
+            let value = ExactText(String(decoding: pair.utf8[separator...].dropFirst(), as: UTF8.self))
+            if match[name]?.contains(value) != true { match[name, default: []].append(value) }
+        }
+        guard !recipients.isEmpty || recipientPrefix != nil || !match.isEmpty else { return }
+        if recipientPrefix != nil, !names.isEmpty {
+            throw Self.invalid("recipientPrefix", "can't be combined with recipient; use only one of them")
+        }
+        if let violation {
+            let parameter: String? = ["recipients": "recipient", "match": "attribute"][violation.field]
+            throw Self.invalid(parameter ?? violation.field, violation.rule)
+        }
+        try requireFitsInURL()
     }
 
     package static func party(_ name: String, _ query: Query) throws(Problem) -> String? {
         guard let party = try query.one(name) else { return nil }
-        if let rule = Draft.partyViolation(party) {
-            throw Problem(.invalidParameter, "The parameter \(name) \(rule).", .init(parameter: name))
-        }
+        try requireName(party, in: name)
         return party
     }
 
-    /// The parameters as they were given, for links to other pages.
-    var parameters: [(String, String)] {
-        [("recipient", recipient), ("sender", sender)].compactMap { name, party in party.map { (name, $0.text) } }
+    private static func requireName(_ name: String, in parameter: String) throws(Problem) {
+        guard let rule = Draft.partyViolation(name) else { return }
+        throw Problem(.invalidParameter, "The parameter \(parameter) \(rule).", .init(parameter: parameter))
+    }
+
+    private static func invalid(_ parameter: String, _ rule: String) -> Problem {
+        Problem(.invalidFilter, "The parameter \(parameter) \(rule).", .init(parameter: parameter))
+    }
+
+    /// Checks that links to other pages can repeat the filter.
+    package func requireFitsInURL() throws(Problem) {
+        let advice: String = "Use a simpler filter, or lease the messages from a consumer."
+        if let name = match.keys.first(where: { $0.text.utf8.contains(UInt8(ascii: "=")) }) {
+            throw Problem(.invalidFilter, "A URL can't filter by \(name.text.excerpt), which contains =. \(advice)")
+        }
+        let size: Int = queryText.utf8.count
+        guard size > Self.queryBytesMax else { return }
+        throw Problem(
+            .invalidFilter,
+            "The filter takes \(size) bytes in a URL; the limit is \(Self.queryBytesMax). \(advice)"
+        )
+    }
+
+    /// The parameters for links to other pages, each followed by `&`.
+    var queryText: String {
+        var text: String = ""
+        func add(_ name: String, _ value: ExactText?) {
+            guard let value else { return }
+            text += name + value.text.percentEncoded() + "&"
+        }
+        add("recipient=", recipient)
+        for name in recipients { add("recipient=", name) }
+        add("recipientPrefix=", recipientPrefix)
+        add("sender=", sender)
+        guard !match.isEmpty else { return text }
+        for (name, values) in sortedMatch {
+            for value in values { add("attribute=\(name.text.percentEncoded())=", value) }
+        }
+        return text
     }
 }

@@ -42,7 +42,7 @@ extension MessageHandler {
 
     /// Checks the caller's scopes, and ends the read when its token becomes invalid.
     package func authorize(_ read: inout MessageRead, of call: RoutedRequest) throws(Problem) {
-        try call.caller.requireRead(to: read.selection.filter.recipient, from: read.selection.filter.sender)
+        try call.caller.requireRead(read.selection.filter)
         read.exchange = try authorizer?.guardRead(call, staysOpen: read.staysOpen) ?? call.exchange
         park(read.exchange, longer: read.wait)
     }

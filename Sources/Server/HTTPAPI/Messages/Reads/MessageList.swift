@@ -13,10 +13,13 @@ struct MessageList: Sendable {
     private let comesAsLines: Bool
     private let embedsJSON: Bool
 
+    /// With a longer filter, `Link` omits the previous page, because proxies limit a response's headers to about 4 KiB.
+    private static let linkedTwiceBytesMax: Int = 1800
+
     init(_ page: QueryResult, of selection: MessageSelection) {
         self.page = page
         next = selection.next(after: page)
-        previous = selection.previous(before: page)
+        previous = next.utf8.count <= Self.linkedTwiceBytesMax ? selection.previous(before: page) : nil
         comesAsLines = selection.comesAsLines
         embedsJSON = selection.embedsJSON
     }

@@ -188,7 +188,7 @@ package struct MessageSelection: Hashable, Sendable {
     }
 
     private var target: String {
-        var parameters = filter.parameters
+        var parameters: [(String, String)] = []
         switch start {
         case .after(0) where order == .descending: break
         case .after(let id): parameters.append(("after", String(id)))
@@ -203,6 +203,17 @@ package struct MessageSelection: Hashable, Sendable {
         if let wait { parameters.append(("wait", "\(Int((wait / .seconds(1)).rounded(.up)))s")) }
         if skipsGaps { parameters.append(("skip_gaps", "true")) }
         if embedsJSON { parameters.append(("content", "json")) }
-        return "/messages?" + parameters.map { "\($0.0)=\($0.1.percentEncoded())" }.joined(separator: "&")
+        var target: String = "/messages?"
+        target.reserveCapacity(128)
+        target += filter.queryText
+        for (name, value) in parameters {
+            target += name
+            target += "="
+            target += value.percentEncoded()
+            target += "&"
+        }
+        // There is always a parameter: `after` or `order`.
+        target.removeLast()
+        return target
     }
 }

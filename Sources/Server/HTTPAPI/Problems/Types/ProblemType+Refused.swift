@@ -45,6 +45,15 @@ extension ProblemType {
         remedy: "Request fewer copies, or add voters."
     )
 
+    static let invalidFilter = ProblemType(
+        "invalid-filter",
+        .unprocessableContent,
+        "Invalid filter",
+        means: "The filter in the URL is malformed or too large.",
+        remedy: "See `detail`. Use up to 100 `recipient` parameters or one `recipientPrefix`, and write each attribute "
+            + "as `attribute=NAME=VALUE`."
+    )
+
     package static let conflictingParameters = ProblemType(
         "conflicting-parameters",
         .unprocessableContent,
