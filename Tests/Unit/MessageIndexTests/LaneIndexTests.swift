@@ -92,7 +92,7 @@ final class LaneIndexTests: XCTestCase {
     private func lane(_ group: Int) -> LaneKey { LaneKey(group: ExactText("g\(group)"), priority: UInt8(group % 10)) }
 
     private func messages(groups: Int) -> [IndexedMessage] {
-        (1...6000).map { id in
+        (1...6000).map { (id: UInt64) in
             let lane: LaneKey = number(3) == 0 ? .plain : lane(number(groups))
             return IndexedMessage(id: id, sender: "s\(number(3))", recipient: "r\(number(30))", lane: lane)
         }

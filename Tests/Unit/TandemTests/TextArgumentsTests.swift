@@ -50,7 +50,7 @@ final class TextArgumentsTests: XCTestCase {
         let send = try XCTUnwrap(try parse(["send", "--from", "-a", "--to", "- b", "x"]) as? Send)
         XCTAssertEqual([send.from, send.to, send.content], ["-a", "- b", "x"])
         let receive = try XCTUnwrap(try parse(["receive", "--to", "-5", "--from", "x y"]) as? Receive)
-        XCTAssertEqual([receive.to, receive.from], ["-5", "x y"])
+        XCTAssertEqual([receive.selection.to.first, receive.selection.from], ["-5", "x y"])
         XCTAssertThrowsError(try parse(["send", "--from", "--to", "b", "x"]), "the value is missing")
     }
 

@@ -21,12 +21,13 @@ final class BackupCommandTests: SecuredClusterTestCase {
             )
         }
         let first = try await sendOnce()
-        let messages = try shell(list)
+        try shell("\(send) --group g --priority 7 urgent")
+        let messages = try shell(list, says: #""priority":7"#)
         try shell(
             "tandem backup \(secret) --url \(try XCTUnwrap(cluster.urls.last)) saved; stat -c mode%a saved",
             says: "mode600"
         )
-        try shell("tandem backup \(secret) - | tandem restore --check -", says: "1 message, 0 consumers")
+        try shell("tandem backup \(secret) - | tandem restore --check -", says: "2 messages, 0 consumers")
         try shell("echo text >notes; tandem backup \(secret) notes/.", status: 1, says: "is not a backup")
         try shell("tandem backup \(secret) /dev/full", status: 1, says: "No space left")
         try shell("\(send) too-late")

@@ -28,6 +28,15 @@ final class GatewayContractTests: CommandTestCase {
         }
     }
 
+    func testGatewayFiltersByAttributeAndKeepsGroupAndPriority() async throws {
+        for kind in ["new", "paid"] {
+            let extra: String = #","group":"g","priority":7,"attributes":{"kind":"\#(kind)"}"#
+            _ = try await node.expect(201, "POST /messages", message("1", extra: extra))
+        }
+        let found = try await node.expect(200, "GET /messages?recipient=\(party)&attribute=kind=paid").messages.items
+        XCTAssertEqual(found.map { "\($0.group) \($0.priority) \($0.attributes.kind)" }, ["g 7 paid"])
+    }
+
     func testIdempotencyKeyDeduplicatesAcrossGateways() async throws {
         let key = ["Idempotency-Key": party]
         let first = try await node.expect(201, "POST /messages", message("1"), headers: key)
