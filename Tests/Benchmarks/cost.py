@@ -151,7 +151,7 @@ def writes(servers, clients=64, batch=1, consumers=0):
 
 
 def jobs(servers, programs, batch, groups=0):
-    count = 3000 if batch == 1 else 30_000
+    count = 2000 if batch == 1 else 20_000
     data.store_jobs(servers.url, 2 * count, groups)
     data.create_queue(servers.url, lease="1h")
 
