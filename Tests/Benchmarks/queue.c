@@ -64,14 +64,14 @@ static char *read_body(struct peer *peer, size_t size) {
     return peer->body;
 }
 
-static char *http(struct peer *peer, const char *request, const char *body) {
+static char *http(struct peer *peer, const char *request, const char *body, int may_be_busy) {
     fprintf(peer->out, "%s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n", request);
     fprintf(peer->out, "Content-Length: %zu\r\n\r\n%s", strlen(body), body);
-    const int succeeded = !strncmp(read_line(peer), "HTTP/1.1 2", 10);
+    const int status = atoi(read_line(peer) + strlen("HTTP/1.1 "));
     size_t size = 0;
     while (strcmp(read_line(peer), "\r\n"))
         if (!strncasecmp(peer->line, "Content-Length:", 15)) size = atol(peer->line + 15);
-    require(succeeded, read_body(peer, size));
+    require(status / 100 == 2 || (may_be_busy && status == 503), read_body(peer, size));
     return peer->body;
 }
 
@@ -98,11 +98,12 @@ static void *tandem_work(void *peer) {
         if (count == 0) {
             require(now() - start < 60, "the queue is empty too early");
             sprintf(body, "{\"max\":%d}", batch);
-            reply = http(peer, "POST /consumers/jobs/lease?wait=1s", body);
+            // The first leases may get 503 while the primary looks for the groups of a large backlog.
+            reply = http(peer, "POST /consumers/jobs/lease?wait=1s", body, 1);
             continue;
         }
         sprintf(end - 1, "],\"next\":{\"max\":%d}}", batch);
-        reply = http(peer, "POST /consumers/jobs/ack", body);
+        reply = http(peer, "POST /consumers/jobs/ack", body, 0);
         start = record(count, start);
     }
     return NULL;

@@ -28,6 +28,11 @@ def ask(url, body=None, seconds=1.0):
         return None
 
 
+def is_listening(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
 class Servers:
     """Processes that end, and a folder that goes, with the `with` block."""
 
@@ -91,7 +96,10 @@ class Tandem(Servers):
         return ask(url + "/status") or {}
 
     def start(self):
-        for name in self.urls:
+        for name, url in self.urls.items():
+            # The load must never reach a node that this run did not start.
+            if is_listening(int(url.rsplit(":", 1)[1])):
+                raise Failure(f"{url} is in use; stop the program that listens there")
             self.launch(name)
         self.primary = self.wait(self.find_primary)
         self.url = self.urls[self.primary]
@@ -119,12 +127,7 @@ class Floor(Servers):
     def start(self):
         for name, port in zip("abc", self.ports):
             self.run(name, self.program, port, self.folder / name, *(self.ports[1:] if name == "a" else []))
-        self.wait(lambda: all(self.is_listening(port) for port in self.ports))
-
-    @staticmethod
-    def is_listening(port):
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", port)) == 0
+        self.wait(lambda: all(is_listening(port) for port in self.ports))
 
 
 class Etcd(Servers):
