@@ -1,7 +1,9 @@
 package import Messaging
 
 /// A request that the primary decides. It takes effect completely or not at all.
-package enum ConsumerRequest: Sendable {
+///
+/// It and the large cases of the results are indirect, because a request is copied many times on its way.
+package indirect enum ConsumerRequest: Sendable {
     /// A consumer whose filter is not `visible` is treated as missing.
     case consumer(ExactText, ConsumerOperation, visible: (@Sendable (MessageFilter) -> Bool)? = nil)
     /// Returns `.scheduled` or `.repeated`.
@@ -97,13 +99,13 @@ package enum ConsumerOperation: Sendable {
 /// The result of a successful request.
 package enum ConsumerResult: Hashable, Sendable {
     case done
-    case consumer(Consumer, isNew: Bool)
+    indirect case consumer(Consumer, isNew: Bool)
     case leased([LeasedMessage])
     case extended(until: Timestamp)
     case count(Int)
     case sent(ids: ClosedRange<UInt64>, stamps: [HybridTimestamp])
     case scheduled([ScheduledDraft])
-    case recurring(Recurring, isNew: Bool)
+    indirect case recurring(Recurring, isNew: Bool)
     /// These log entries were already stored under the idempotency key. The caller checks that they match.
     case repeated(ids: ClosedRange<UInt64>)
 }
@@ -114,7 +116,7 @@ package enum ConsumerError: Error, Hashable, Sendable {
     case invalid(field: String, rule: String)
     case noSuchConsumer
     /// The consumer exists with another filter.
-    case consumerDiffers(ConsumerSettings)
+    indirect case consumerDiffers(ConsumerSettings)
     case positionDiffers(after: UInt64)
     case leaseLost([Lease])
     /// The scheduled message was delivered or cancelled, or the id was never assigned.

@@ -178,25 +178,32 @@ package struct ConsumerState: Sendable {
     }
 
     private mutating func updateOpen(_ name: ExactText, _ body: (inout OpenMessages) -> Void) {
-        // Taking the value out of the map avoids a copy on write.
-        var messages = open.set(name, OpenMessages()) ?? OpenMessages()
-        func size() -> Int {
+        func size(_ messages: OpenMessages) -> Int {
             let packedBytes = messages.packed.isEmpty ? 0 : 2 + name.text.utf8.count + messages.packed.encodedSize
             return messages.isEmpty ? 0 : 6 + name.text.utf8.count + messages.detailedBytes + packedBytes
         }
-        variableBytes -= size()
-        body(&messages)
-        variableBytes += size()
-        if messages.isEmpty { open.remove(name) } else { open.set(name, messages) }
+        var growth: Int = 0
+        open.update(name, default: OpenMessages()) { messages in
+            growth -= size(messages)
+            body(&messages)
+            growth += size(messages)
+            return !messages.isEmpty
+        }
+        variableBytes += growth
     }
 
     private mutating func updateLanes(_ name: ExactText, _ body: (inout LaneCursors) -> Void) {
-        var cursors: LaneCursors = lanes.remove(name) ?? LaneCursors()
-        func size() -> Int { cursors.byLane.isEmpty ? 0 : 14 + name.text.utf8.count + cursors.byteCount }
-        variableBytes -= size()
-        body(&cursors)
-        variableBytes += size()
-        if !cursors.byLane.isEmpty { lanes.set(name, cursors) }
+        func size(_ cursors: LaneCursors) -> Int {
+            cursors.byLane.isEmpty ? 0 : 14 + name.text.utf8.count + cursors.byteCount
+        }
+        var growth: Int = 0
+        lanes.update(name, default: LaneCursors()) { cursors in
+            growth -= size(cursors)
+            body(&cursors)
+            growth += size(cursors)
+            return !cursors.byLane.isEmpty
+        }
+        variableBytes += growth
     }
 
     // MARK: Coding

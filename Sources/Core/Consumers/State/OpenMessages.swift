@@ -86,9 +86,9 @@ struct OpenMessages: Sendable {
         }
         let group: ExactText = message.lane.group
         guard !group.text.isEmpty else { return ungrouped.count(message, sign) }
-        // Taking the value out of the map avoids a copy on write.
-        var activity: GroupActivity = groups.set(group, GroupActivity()) ?? GroupActivity()
-        activity.count(message, sign)
-        if activity.isEmpty { groups.remove(group) } else { groups.set(group, activity) }
+        groups.update(group, default: GroupActivity()) { activity in
+            activity.count(message, sign)
+            return !activity.isEmpty
+        }
     }
 }

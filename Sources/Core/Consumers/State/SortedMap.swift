@@ -4,62 +4,99 @@ import Coding
 struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable, Sequence {
     typealias Element = (key: Key, value: Value)
 
+    /// Keys and values are separate, so that a search does not copy the values that it passes.
+    fileprivate struct Chunk {
+        var keys: [Key]
+        var values: [Value]
+
+        var count: Int { keys.count }
+
+        subscript(offset: Int) -> Element { (keys[offset], values[offset]) }
+
+        /// A copy without spare capacity.
+        func part(_ range: Range<Int>) -> Chunk {
+            Chunk(keys: range.map { keys[$0] }, values: range.map { values[$0] })
+        }
+    }
+
     /// No chunk is empty.
-    private var chunks: [[Element]] = []
+    private var chunks: [Chunk] = []
     private(set) var count = 0
 
     private static var chunkMax: Int { 128 }
 
     var isEmpty: Bool { count == 0 }
-    var first: Element? { chunks.first?.first }
+    var first: Element? { chunks.first?[0] }
 
     /// Where the key is, or would be inserted.
     private func locate(_ key: Key) -> (chunk: Int, offset: Int, isFound: Bool) {
         guard !chunks.isEmpty else { return (0, 0, false) }
-        let chunk = partitionPoint(chunks.count - 1) { key < chunks[$0 + 1][0].key }
-        let elements = chunks[chunk]
-        let offset = partitionPoint(elements.count) { !(elements[$0].key < key) }
-        return (chunk, offset, offset < elements.count && elements[offset].key == key)
+        let chunk = partitionPoint(chunks.count - 1) { key < chunks[$0 + 1].keys[0] }
+        let keys = chunks[chunk].keys
+        let offset = partitionPoint(keys.count) { !(keys[$0] < key) }
+        return (chunk, offset, offset < keys.count && keys[offset] == key)
     }
 
     subscript(key: Key) -> Value? {
         let (chunk, offset, isFound) = locate(key)
-        return isFound ? chunks[chunk][offset].value : nil
+        return isFound ? chunks[chunk].values[offset] : nil
     }
 
     /// Returns the previous value.
     @discardableResult
     mutating func set(_ key: Key, _ value: Value) -> Value? {
         let (chunk, offset, isFound) = locate(key)
-        if isFound {
-            defer { chunks[chunk][offset].value = value }
-            return chunks[chunk][offset].value
-        }
-        count += 1
-        // When appending at the end, the usual case, start a new chunk only once the last one is full.
-        if chunks.isEmpty || chunk == chunks.count - 1 && offset == Self.chunkMax {
-            chunks.append([(key, value)])
+        guard isFound else {
+            insert(key, value, in: chunk, at: offset)
             return nil
         }
-        chunks[chunk].insert((key, value), at: offset)
-        if chunks[chunk].count > Self.chunkMax {
-            let (full, half) = (chunks[chunk], Self.chunkMax / 2)
-            chunks.replaceSubrange(chunk...chunk, with: [Array(full[..<half]), Array(full[half...])])
+        var previous = value
+        swap(&previous, &chunks[chunk].values[offset])
+        return previous
+    }
+
+    /// Changes a value in place, which avoids a copy on write. `body` returns whether the map keeps the key.
+    mutating func update(_ key: Key, default initial: @autoclosure () -> Value, _ body: (inout Value) -> Bool) {
+        let (chunk, offset, isFound) = locate(key)
+        if isFound {
+            if !body(&chunks[chunk].values[offset]) { remove(in: chunk, at: offset) }
+        } else {
+            var value = initial()
+            if body(&value) { insert(key, value, in: chunk, at: offset) }
         }
-        return nil
     }
 
     @discardableResult
     mutating func remove(_ key: Key) -> Value? {
         let (chunk, offset, isFound) = locate(key)
-        guard isFound else { return nil }
+        return isFound ? remove(in: chunk, at: offset) : nil
+    }
+
+    private mutating func insert(_ key: Key, _ value: Value, in chunk: Int, at offset: Int) {
+        count += 1
+        // When appending at the end, the usual case, start a new chunk only once the last one is full.
+        if chunks.isEmpty || chunk == chunks.count - 1 && offset == Self.chunkMax {
+            return chunks.append(Chunk(keys: [key], values: [value]))
+        }
+        chunks[chunk].keys.insert(key, at: offset)
+        chunks[chunk].values.insert(value, at: offset)
+        if chunks[chunk].count > Self.chunkMax {
+            let (full, half) = (chunks[chunk], Self.chunkMax / 2)
+            chunks.replaceSubrange(chunk...chunk, with: [full.part(0..<half), full.part(half..<full.count)])
+        }
+    }
+
+    @discardableResult
+    private mutating func remove(in chunk: Int, at offset: Int) -> Value {
         count -= 1
-        let value = chunks[chunk].remove(at: offset).value
-        if chunks[chunk].isEmpty {
+        chunks[chunk].keys.remove(at: offset)
+        let value = chunks[chunk].values.remove(at: offset)
+        let remaining = chunks[chunk].count
+        if remaining == 0 {
             chunks.remove(at: chunk)
-        } else if chunks[chunk].capacity > 4 * chunks[chunk].count + 8 {
+        } else if chunks[chunk].keys.capacity > 4 * remaining + 8 {
             // Shrink the chunk, so that a few long-lived elements don't pin its full capacity.
-            chunks[chunk] = chunks[chunk].map { $0 }
+            chunks[chunk] = chunks[chunk].part(0..<remaining)
         }
         return value
     }
@@ -81,7 +118,7 @@ struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable, Sequenc
     func makeIterator() -> Iterator { Iterator(chunks: chunks, chunk: 0, offset: 0) }
 
     struct Iterator: IteratorProtocol, Sequence {
-        let chunks: [[Element]]
+        fileprivate let chunks: [Chunk]
         var chunk: Int
         var offset: Int
 

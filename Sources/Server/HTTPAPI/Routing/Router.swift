@@ -182,7 +182,7 @@ package struct Router: Sendable {
 
     private func find(_ request: Request) -> Match? {
         if let routes = literal(request.path) { return (routes, [:]) }
-        guard request.target.utf8.contains(UInt8(ascii: "%")) else { return find(request.path) }
+        guard request.target.utf8.contains(UInt8(ascii: "%")) else { return find(PathTemplate.split(request.path)) }
         // A name can contain an encoded slash, so split the path before decoding it.
         return find(
             PathTemplate.split(request.encodedPath).map {

@@ -51,6 +51,7 @@ extension ConsumerAttempt {
             guard response.status.kind == .successful else { return }
             let sent = response.body
             response.body = .object { json in
+                json.reserveCapacity(size + sent.count)
                 json.add("deliveries", objects: deliveries) { $0.add($1) }
                 guard !sent.isEmpty else { return }
                 json.append(jsonKey: "sent")

@@ -15,13 +15,36 @@ import Threads
 /// Each step calls its continuation on success. Otherwise it responds with the error, or forwards the whole request to
 /// the primary. An error that a continuation throws becomes the response.
 package struct ConsumerAttempt: Sendable {
-    let handler: ClientHandler
-    var pending: PendingRequest
-    package let caller: Caller
+    /// Every continuation captures the attempt, so a copy must retain only one object.
+    private final class Values: Sendable {
+        let handler: ClientHandler
+        let pending: PendingRequest
+        let caller: Caller
+
+        init(handler: ClientHandler, pending: PendingRequest, caller: Caller) {
+            self.handler = handler
+            self.pending = pending
+            self.caller = caller
+        }
+    }
+
+    private var values: Values
     let copies: Int
     /// How long the request may wait for messages, from its arrival.
     package let wait: Duration
 
+    init(handler: ClientHandler, pending: PendingRequest, caller: Caller, copies: Int, wait: Duration) {
+        values = Values(handler: handler, pending: pending, caller: caller)
+        self.copies = copies
+        self.wait = wait
+    }
+
+    var handler: ClientHandler { values.handler }
+    var pending: PendingRequest {
+        get { values.pending }
+        set { values = Values(handler: handler, pending: newValue, caller: caller) }
+    }
+    package var caller: Caller { values.caller }
     var replica: any ReplicaService { handler.replica }
     package var request: Request { pending.exchange.request }
     package var now: Timestamp { replica.time }

@@ -13,14 +13,19 @@ import Replica
 ///
 /// The primary can't see the client's connection if the request was forwarded. It therefore lists the leases in a
 /// header, and the forwarding node releases them if the client has disconnected.
-struct LeaseReturn: Sendable {
-    let relay: Relay
-    let logger: Logger
+final class LeaseReturn: Sendable {
+    private let relay: Relay
+    private let logger: Logger
+
+    init(relay: Relay, logger: Logger) {
+        self.relay = relay
+        self.logger = logger
+    }
 
     /// The receipt for a response with leases that this node has granted.
     func receipt(for leases: [Lease], of name: ExactText, request: Request) -> DeliveryReceipt {
         let authorization = request.authorization
-        return DeliveryReceipt { release(leases, of: name, authorization: authorization) }
+        return DeliveryReceipt { self.release(leases, of: name, authorization: authorization) }
     }
 
     /// The header for a forwarding node: the consumer's path segment, then the leases. A stamp that repeats the
@@ -42,13 +47,14 @@ struct LeaseReturn: Sendable {
         return TransformingResponder(exchange: exchange) { response in
             guard let header = response.header(.leases) else { return }
             response.headers[.leases] = nil
-            response.receipt = DeliveryReceipt { release(listedIn: header, authorization: authorization) }
+            response.receipt = DeliveryReceipt { self.release(listedIn: header, authorization: authorization) }
         }
     }
 
     private func release(_ leases: [Lease], of name: ExactText, authorization: String?) {
         let request = ConsumerRequest.consumer(name, .release(leases))
-        relay.replica.perform(request, key: nil, copies: 1, hold: relay.configuration.hold, next: nil) { outcome in
+        relay.replica.perform(request, key: nil, copies: 1, hold: relay.configuration.hold, next: nil) {
+            [self] outcome in
             switch outcome {
             case .success: break
             case .failure(.leaseLost(let lost)):
@@ -85,9 +91,10 @@ struct LeaseReturn: Sendable {
         let body = [UInt8].object { $0.add("leases", leases.map(\.description)) }
         let path = "/consumers/\(segment)/release"
         let request = Request(method: .post, target: path, path: path, headers: headers, body: body)
-        relay.replica.awaitPrimary(otherThan: nil, within: relay.configuration.hold) { primary in
+        relay.replica.awaitPrimary(otherThan: nil, within: relay.configuration.hold) { [self] primary in
             guard let primary else { return report("No primary is known.") }
-            _ = relay.forwarder.send(request, to: primary, within: relay.configuration.requestTimeout) { result, _ in
+            _ = relay.forwarder.send(request, to: primary, within: relay.configuration.requestTimeout) {
+                [self] result, _ in
                 switch result {
                 case .success(let response) where response.status.kind == .successful: break
                 case .success(let response): report("The primary responded with \(response.status.code).")
