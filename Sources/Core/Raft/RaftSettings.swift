@@ -12,6 +12,9 @@ package struct RaftSettings: Hashable, Sendable {
     package var appendBytesMax: Int
     /// The maximum number of entries in one append. A larger batch is sent alone.
     package var appendEntriesMax: Int
+    /// Multiplies both limits for a peer that lacks committed entries. With the same limits as its peers, it would
+    /// never catch up with a leader under full load.
+    package var catchUpFactor: Int
     /// The maximum number of appends in flight to one peer. An HTTP connection carries one at a time.
     package var appendsInFlightMax: Int
     /// The maximum bytes of uncommitted proposals. Further proposals are rejected.
@@ -36,6 +39,7 @@ package struct RaftSettings: Hashable, Sendable {
         electionTimeout: Duration = .milliseconds(150),
         appendBytesMax: Int = 1 << 20,
         appendEntriesMax: Int = 1024,
+        catchUpFactor: Int = 4,
         appendsInFlightMax: Int = 1,
         uncommittedBytesMax: Int = 64 << 20,
         retainedBytesMax: Int = 32 << 20,
@@ -44,12 +48,14 @@ package struct RaftSettings: Hashable, Sendable {
     ) {
         precondition(heartbeatInterval > .zero && electionTimeout > heartbeatInterval, "timeouts must be ordered")
         precondition(appendsInFlightMax > 0 && appendEntriesMax > 0 && appendBytesMax > 0, "windows must be open")
+        precondition(catchUpFactor > 0, "a lagging peer's window must be open")
         self.heartbeatInterval = heartbeatInterval
         self.idleHeartbeatInterval = idleHeartbeatInterval
         self.idleAfter = idleAfter
         self.electionTimeout = electionTimeout
         self.appendBytesMax = appendBytesMax
         self.appendEntriesMax = appendEntriesMax
+        self.catchUpFactor = catchUpFactor
         self.appendsInFlightMax = appendsInFlightMax
         self.uncommittedBytesMax = uncommittedBytesMax
         self.retainedBytesMax = retainedBytesMax

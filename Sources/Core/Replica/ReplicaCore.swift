@@ -221,7 +221,7 @@ package final class ReplicaCore: ReplicaComponent {
                 let read = DiskWork.EntriesToRead(
                     append: append,
                     range: from...through,
-                    bytesMax: settings.raft.appendBytesMax,
+                    bytesMax: settings.raft.appendBytesMax * settings.raft.catchUpFactor,
                     withoutPayloads: node.membership[peer]?.kind == .witness,
                     peer: peer,
                     epoch: epoch

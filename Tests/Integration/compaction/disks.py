@@ -84,7 +84,7 @@ class SmallCluster:
         kill(node.process)
 
     def start(self, node: Node) -> None:
-        """Does not wait until the node has caught up, which can take minutes under a load that saturates the CPU."""
+        """Does not wait until the node has caught up."""
         node.launch()
         wait_for_http(f"{node.url}/status")
 

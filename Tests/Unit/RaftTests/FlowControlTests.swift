@@ -52,6 +52,18 @@ final class FlowControlTests: XCTestCase {
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b").map { $0.entries.count }, [2])
     }
 
+    func testPeerThatLacksCommittedEntriesGetsLargerAppends() {
+        for settings in [RaftSettings(appendBytesMax: 20), RaftSettings(appendEntriesMax: 2)] {
+            let node = leader(settings)
+            for _ in 0..<20 { propose([10], to: node) }
+            XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b").map { $0.entries.count }, [2])
+            node.receive(accepted(4), from: "b")
+            XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b").map { $0.entries.count }, [2])
+            node.receive(accepted(2), from: "c")
+            XCTAssertEqual(node.persistAll(now: .zero).appends(to: "c").map { $0.entries.count }, [8])
+        }
+    }
+
     func testWindowLimitsAppendsInFlight() {
         let node = leader(RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3))
         for _ in 0..<5 { propose([1], to: node) }

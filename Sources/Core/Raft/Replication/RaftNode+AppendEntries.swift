@@ -37,11 +37,12 @@ extension RaftNode {
                 let through = min(limit, log.firstInMemory.previous)
                 return .requestFromLog(append: append, from: from, through: through, to: peer.id)
             }
+            let factor: Int = peer.next <= commit ? settings.catchUpFactor : 1
             append.entries = log.batches(
                 from: peer.next,
                 through: limit,
-                entriesMax: settings.appendEntriesMax,
-                bytesMax: settings.appendBytesMax
+                entriesMax: settings.appendEntriesMax * factor,
+                bytesMax: settings.appendBytesMax * factor
             )
             if peer.kind == .witness { append.entries = append.entries.map(\.withoutPayload) }
         }

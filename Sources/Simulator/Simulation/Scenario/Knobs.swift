@@ -8,6 +8,7 @@ package struct Knobs: Hashable, Sendable {
     package var idleAfter = 0
     package var appendBytesMax = 1 << 20
     package var appendEntriesMax = 1024
+    package var catchUpFactor = 1
     package var appendsInFlightMax = 1
     package var uncommittedBytesMax = 64 << 20
     package var retainedBytesMax = 16 << 20
@@ -92,7 +93,7 @@ package struct Knobs: Hashable, Sendable {
         ("idleHeartbeat", \.idleHeartbeat), ("idleAfter", \.idleAfter),
         ("appendEntriesMax", \.appendEntriesMax), ("appendsInFlightMax", \.appendsInFlightMax),
         ("uncommittedBytesMax", \.uncommittedBytesMax), ("retainedBytesMax", \.retainedBytesMax),
-        ("degradeAfter", \.degradeAfter),
+        ("degradeAfter", \.degradeAfter), ("catchUpFactor", \.catchUpFactor),
         ("segmentBytes", \.segmentBytes), ("firstSegmentBytes", \.firstSegmentBytes), ("reserveBytes", \.reserveBytes),
         ("trimAfter", \.trimAfter), ("keepMessages", \.keepMessages), ("checkpointAfter", \.checkpointAfter),
         ("scrub", \.scrub), ("compaction", \.compaction),

@@ -57,6 +57,8 @@ package struct Swarm {
         knobs.electionTimeout = knobs.heartbeat * random.next(in: 3...6)
         knobs.appendBytesMax = 1 << random.next(in: 6...20)
         knobs.appendEntriesMax = random.pick([1, 3, 16, 1024])
+        // Appends of a single entry stay that small for a lagging peer too, because they expose the most races.
+        knobs.catchUpFactor = knobs.appendEntriesMax == 1 ? 1 : 4
         knobs.appendsInFlightMax = random.pick([1, 1, 1, 2, 4, 8])
         knobs.retainedBytesMax = random.pick([0, 1000, 4000, 16 << 20])
         knobs.uncommittedBytesMax = random.pick([1000, 10_000, 64 << 20])

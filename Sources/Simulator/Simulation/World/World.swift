@@ -187,6 +187,7 @@ extension RaftSettings {
             electionTimeout: .microseconds(knobs.electionTimeout),
             appendBytesMax: knobs.appendBytesMax,
             appendEntriesMax: knobs.appendEntriesMax,
+            catchUpFactor: knobs.catchUpFactor,
             appendsInFlightMax: knobs.appendsInFlightMax,
             uncommittedBytesMax: knobs.uncommittedBytesMax,
             retainedBytesMax: knobs.retainedBytesMax,
