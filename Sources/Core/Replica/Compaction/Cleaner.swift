@@ -199,7 +199,8 @@ final class Cleaner: ReplicaComponent {
         isDue = false
         guard node.leadingSince?.rawValue ?? .max <= applied else { return false }
         if work.isErasureDue, now >= work.nextErasure { return beginErasure(state.broker) }
-        appended += log.bytes(after: measuredThrough ?? applied, through: applied)
+        let growth: Int = log.bytes(after: measuredThrough ?? applied, through: applied)
+        appended += growth
         measuredThrough = applied
         work.quotas.recordApplied(through: applied)
 
@@ -211,7 +212,7 @@ final class Cleaner: ReplicaComponent {
         let segmentBytes: Int = log.largestSegmentBytes
         bytesUntilDue = segmentBytes / 4
         isBehind = isFreeingSpace && stored > 2 * (work.estimate?.liveBytes ?? stored) + segmentBytes * 3 / 2
-        if work.census == nil, isCensusDue(state.broker, stored: stored) {
+        if work.census == nil, isCensusDue(state.broker, stored: stored, isBusy: growth > 0) {
             work.census = Census()
             work.lastCensus = (now, appended)
         }
@@ -262,7 +263,7 @@ final class Cleaner: ReplicaComponent {
         return hasGrown || disk.isShortOfSpace || now.since(last.at) >= tuning.sampleInterval
     }
 
-    private func isCensusDue(_ broker: Broker, stored: Int) -> Bool {
+    private func isCensusDue(_ broker: Broker, stored: Int, isBusy: Bool) -> Bool {
         let rules: RetentionRules = broker.compaction.rules
         let bytesMax: Int? = broker.retention?.maxBytes.map { Int(clamping: $0) }
         let isShareContended: Bool = bytesMax.map { work.estimate?.protectedBytes ?? 0 > $0 / 8 * 3 } ?? false
@@ -274,6 +275,9 @@ final class Cleaner: ReplicaComponent {
 
         var pause: Duration = max(tuning.sampleInterval, .seconds(1) * stored / tuning.censusBytesPerSecond)
         if hasLimits { pause /= 10 }
+        // A census that serves only the usage report yields to clients, for a minute by default.
+        let onlyReports: Bool = !hasLimits && broker.retention?.isUnlimited != false
+        if onlyReports, isBusy { pause = max(pause, tuning.sampleInterval * 6) }
         // Wait at most a third of `eraseWithin`, to leave time for the census itself and for the pass.
         if let time = broker.compaction.options.eraseWithin { pause = min(pause, .milliseconds(time) / 3) }
         let growthMax: Int = isShareContended ? (bytesMax ?? 0) / 8 : max(stored / 2, log.largestSegmentBytes)
