@@ -108,7 +108,8 @@ package struct WallClock: Sendable {
     /// clocks have reached. Nil just after this clock was set, and while fewer than a quorum of clocks are measured.
     package func trustedTime(at now: Instant) -> Int64? {
         guard let trustedCorrection else { return nil }
-        return time(at: now).map { $0 + (trustedCorrection - correction) * 1000 }
+        // Never exceed `time`, which stamps messages. A schedule would otherwise get a timestamp before its due time.
+        return time(at: now).map { $0 + min(0, trustedCorrection - correction) * 1000 }
     }
 
     /// Whether a clock that is this many microseconds ahead of this one is correct.
