@@ -125,7 +125,8 @@ final class BackgroundIndexer: Sendable {
                 // A trim or a snapshot removed the entries while they were being read.
                 pause = nil
                 wait(Self.pauseMin)
-                recheck()
+                // `recheck` would not signal if `wait` has consumed the signal of an earlier call.
+                wakeUp.signal()
             } catch {
                 if pause == nil {
                     // Only log this, because readers can scan the log for the unindexed entries.
