@@ -113,7 +113,8 @@ package struct CleaningRun: Sendable {
     private func passTarget(_ estimate: GarbageEstimate, slack: Int) -> UInt64? {
         // The index is hashed, because passes of equal length would otherwise trigger each other for ever.
         let isChosen: Bool = ((broker.appliedIndex &* 0x9E37_79B9_7F4A_7C15) >> 32).isMultiple(of: 3)
-        if tuning.cleaning.carriesNeedlessly, isChosen { return broker.appliedIndex }
+        // A log beyond `maxBytes` is also estimated during a pass, which must not extend it for ever.
+        if tuning.cleaning.carriesNeedlessly, takesSample, isChosen { return broker.appliedIndex }
         let isWasteful: Bool = estimate.garbageBytes > estimate.liveBytes / 2 + slack
         if isShortOfSpace, estimate.hasRemovableContent || estimate.garbageBytes > slack {
             return estimate.longestPrefix(withGarbageShare: Self.urgentShare)
