@@ -101,8 +101,8 @@ let package = Package(
         library(
             "Sources/Command/CommandSupport",
             [
-                "CSystem", "Coding", "HTTPAPI", "HTTPServer", "Messaging", "Security", "TandemAPI", argumentParser,
-                logging,
+                "CSystem", "Coding", "HTTPAPI", "HTTPClient", "HTTPServer", "HTTPTransport", "Messaging", "Security",
+                "TandemAPI", "Threads", argumentParser, httpTypes, logging,
             ]
         ),
         program(

@@ -2648,7 +2648,13 @@ paths:
 
 components:
   securitySchemes:
-    bearer: { type: http, scheme: bearer, bearerFormat: JWT }
+    bearer:
+      type: http
+      scheme: bearer
+      bearerFormat: JWT
+      description: |
+        A token of `tandem token new` or of an application (HS256), or of an identity provider that `--issuer` names
+        (RS256, ES256 or EdDSA). A provider's token has the scopes that `--grant` gives it.
     basic: { type: http, scheme: basic, description: The password is the token. The user name is ignored. }
 
   parameters:
@@ -3897,6 +3903,7 @@ components:
             - not-a-member
             - overloaded
             - promoted-apart
+            - provider-unavailable
             - recipient-full
             - recurring-blocked
             - repairing

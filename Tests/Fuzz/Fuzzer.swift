@@ -26,12 +26,13 @@ enum Fuzzer {
         switch ProcessInfo.processInfo.environment["FUZZ_TARGET"] {
         case "json": JSONTarget()
         case "token": TokenTarget()
+        case "provider": ProviderTarget()
         case "request": HTTPTarget()
         case "peer": PeerTarget()
         case "signature": SignatureTarget()
         case "consumers": ConsumerTarget()
         case "backup": BackupTarget()
-        default: fatalError("set FUZZ_TARGET to json, token, request, peer, signature, consumers or backup")
+        default: fatalError("set FUZZ_TARGET to json, token, provider, request, peer, signature, consumers or backup")
         }
     }()
 

@@ -51,6 +51,16 @@ service:
 hosts: []
 clusterDomain: cluster.local
 
+# Identity providers by their short names: see docs/operate/identity-providers.md. For example:
+#   staff:
+#     issuer: https://login.example.com/realms/main
+#     grants: ["send:user/{sub} receive:user/{sub}"]
+#     grantsIf: { groups=operators: admin }
+# Optional: keys (the URL or file of the key set) and ca (a PEM file). Mount files with extraVolumes.
+providers: {}
+# Required with providers: the claim aud of their tokens.
+audiences: []
+
 # Other options of `tandem serve` or `tandem-gateway`, such as TANDEM_RETAIN_AGE: 7d.
 env: {}
 # /readyz?exclude=leader keeps serving stale reads while there is no primary.

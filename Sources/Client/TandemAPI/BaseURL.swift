@@ -35,6 +35,16 @@ package struct BaseURL: Hashable, Sendable {
         }
     }
 
+    /// The origin of a URL with a path. Accepts only plain ASCII without a user name, so that libcurl can't parse a
+    /// different host from it.
+    package init?(originOf url: String) {
+        guard url.utf8.count <= 2048, url.utf8.allSatisfy({ (0x21...0x7E).contains($0) }),
+            let scheme = url.firstRange(of: "://")
+        else { return nil }
+        let end = url[scheme.upperBound...].firstIndex { "/?#".contains($0) } ?? url.endIndex
+        try? self.init(parsingReachable: String(url[..<end]))
+    }
+
     /// Whether `url` can be stored verbatim in the membership. Host and port are not parsed, because released nodes
     /// accept forms that `Authority` rejects, such as IPv6 zones.
     package static func isValidMemberURL(_ url: String) -> Bool {

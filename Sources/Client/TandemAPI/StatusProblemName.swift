@@ -22,6 +22,7 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
     case notAMember = "not-a-member"
     case overloaded
     case promotedApart = "promoted-apart"
+    case providerUnavailable = "provider-unavailable"
     case recipientFull = "recipient-full"
     case recurringBlocked = "recurring-blocked"
     case repairing

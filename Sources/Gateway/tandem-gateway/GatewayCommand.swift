@@ -87,6 +87,12 @@ struct GatewayCommand: AsyncParsableCommand {
         )
         let gateway = StatelessGateway(configuration: configuration, engine: engine, logger: Logger(label: "http"))
         do { try gateway.start() } catch let error as HTTPServerError { throw CommandFailure(error) }
+        let refreshers = KeyRefresher.start(
+            for: configuration.server.credentials,
+            options: security.providers,
+            directory: nil
+        )
+        defer { for refresher in refreshers { refresher.stop() } }
         engine.start { [partitions = nats.partitions] error in
             guard let error else { return logger.notice("ready", metadata: ["partitions": "\(partitions)"]) }
             end.yield(.failure(error))

@@ -1,5 +1,5 @@
 import Coding
-import HTTPAPI
+package import HTTPAPI
 package import HTTPServer
 import HTTPTypes
 package import Messaging
@@ -72,6 +72,20 @@ package final class SQSAdapter: ConsumerAdapter {
         guard request.header(.adapterOperation) == "SendMessageBatch" else { return 1 }
         // Count an invalid body as one message. The handler reports the error.
         return (try? Batch(request, fields: SQSCall.sendFields, isBatch: true).entries.count) ?? 1
+    }
+
+    private static let audited: Set<String> = [
+        "CreateQueue", "DeleteQueue", "PurgeQueue", "SetQueueAttributes", "TagQueue", "UntagQueue",
+    ]
+
+    package func auditedAction(of request: Request) -> AuditedAction? {
+        guard let operation = request.header(.adapterOperation), Self.audited.contains(operation) else { return nil }
+        // An invalid body has no target. The handler reports the error.
+        let others: [String] = ["Attributes", "Tags", "TagKeys", "tags"]
+        let isCreation: Bool = operation == "CreateQueue"
+        let fields = try? JSONFields(request, [isCreation ? "QueueName" : "QueueUrl"] + others)
+        let queue: String? = isCreation ? try? fields?.required("QueueName") : try? fields?.queueName().text
+        return AuditedAction("SQS \(operation)", target: queue ?? "")
     }
 
     package func handle(_ call: ConsumerAttempt) throws {

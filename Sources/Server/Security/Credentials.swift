@@ -10,7 +10,7 @@ package enum SecurityMode: String, Sendable {
     case on
 }
 
-/// A node's current secret and certificates. Safe to use from any thread.
+/// A node's current secret, certificates and identity providers. Safe to use from any thread.
 package final class Credentials: Sendable {
     private struct State {
         var minted: NodeCertificates?
@@ -33,6 +33,7 @@ package final class Credentials: Sendable {
     package static let off = Credentials()
 
     package let mode: SecurityMode
+    package let providers: [IdentityProvider]
     private let secretFile: SecretFile?
     private let certificateFiles: CertificateFiles?
     private let names: [String]
@@ -41,6 +42,7 @@ package final class Credentials: Sendable {
 
     private init() {
         mode = .off
+        providers = []
         secretFile = nil
         certificateFiles = nil
         names = []
@@ -51,8 +53,10 @@ package final class Credentials: Sendable {
         secretFile: SecretFile,
         certificateFiles: CertificateFiles? = nil,
         names: [String] = [],
+        providers: [IdentityProvider] = [],
         allowsInsecure: Bool = false
     ) throws(SecurityError) {
+        self.providers = providers
         mode = allowsInsecure ? .mixed : .on
         self.secretFile = secretFile
         self.certificateFiles = certificateFiles

@@ -5,7 +5,7 @@ import Glibc
 package struct SecurityError: Error, Equatable, CustomStringConvertible {
     package let description: String
 
-    init(_ description: String) { self.description = description }
+    package init(_ description: String) { self.description = description }
 
     init(gnuTLS code: Int32) {
         let text = String(cString: cgnutls_error_text(code))

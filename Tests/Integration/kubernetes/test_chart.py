@@ -38,6 +38,8 @@ def error_of(sandbox, *command):
         ("readReplicas=-1", "minimum"),
         ("replicas=5", "'replicas' not allowed"),
         ("gateway.nats={nats://nats}", "gateway.partitions"),
+        ("providers.staff.issuer=https://login.test", "Set audiences"),
+        ("audiences={a\\,b}", "Remove the comma"),
         ("env.TANDEM_VOTER=a", "Remove env.TANDEM_VOTER"),
     ],
 )
@@ -56,6 +58,19 @@ def test_values_reach_the_pods(sandbox):
     assert len(container["command"][-1].split(",")) == 5
     assert list(pod["affinity"]["podAntiAffinity"]) == ["preferredDuringSchedulingIgnoredDuringExecution"]
     assert pod["volumes"][0]["secret"]["secretName"] == "own" and ("Secret", "tandem") not in objects
+
+
+def test_providers_become_options(sandbox):
+    staff = {"issuer": "https://a.test", "grants": ["send:user/{sub} status"], "grantsIf": {"groups=ops": "admin"}}
+    pods = {"issuer": "https://b.test", "keys": "/keys.json", "grants": ["status"]}
+    values = sandbox.write("values.yaml", json.dumps({"providers": {"staff": staff, "pods": pods}, "audiences": ["t"]}))
+    documents = yaml.safe_load_all(sandbox.run(*TEMPLATE, f"--values={values}"))
+    [workload] = [item for item in documents if item and item["kind"] == "StatefulSet"]
+    env = {item["name"]: item.get("value") for item in workload["spec"]["template"]["spec"]["containers"][0]["env"]}
+    assert env["TANDEM_ISSUER"] == "pods=https://b.test,staff=https://a.test"
+    assert env["TANDEM_GRANT"] == "pods=status,staff=send:user/{sub} status,staff:groups=ops=admin"
+    assert env["TANDEM_ISSUER_KEYS"] == "pods=/keys.json" and "TANDEM_ISSUER_CA" not in env
+    assert env["TANDEM_AUDIENCE"] == "t"
 
 
 class Release:

@@ -4,29 +4,9 @@ import Synchronization
 import XCTest
 
 final class RequestLogTests: APITestCase {
-    /// Records the logged metadata.
-    private final class Lines: Sendable {
-        let all = Mutex<[Logger.Metadata]>([])
-    }
-
-    private struct Handler: LogHandler {
-        let lines: Lines
-        var logLevel: Logger.Level
-        var metadata: Logger.Metadata = [:]
-
-        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
-            get { metadata[key] }
-            set { metadata[key] = newValue }
-        }
-
-        func log(event: LogEvent) {
-            lines.all.withLock { $0.append(event.metadata ?? [:]) }
-        }
-    }
-
     private func lines(at level: Logger.Level) async throws -> [Logger.Metadata] {
-        let lines = Lines()
-        logger = Logger(label: "requests") { _ in Handler(lines: lines, logLevel: level) }
+        let lines = LogLines()
+        logger = lines.logger(level: level)
         _ = try await ask(.get, "/messages/7")
         return lines.all.withLock { $0 }
     }
@@ -41,8 +21,8 @@ final class RequestLogTests: APITestCase {
     }
 
     func testTokensAreNotLogged() async throws {
-        let lines = Lines()
-        logger = Logger(label: "requests") { _ in Handler(lines: lines, logLevel: .debug) }
+        let lines = LogLines()
+        logger = lines.logger(level: .debug)
         for target in [
             "/messages?access_token=secret", "/status?access_token=secret", "/messages/1&access_token=secret",
         ] {
@@ -53,8 +33,8 @@ final class RequestLogTests: APITestCase {
     }
 
     func testRefusalIsLoggedWithItsCauseButNoContent() async throws {
-        let lines = Lines()
-        logger = Logger(label: "requests") { _ in Handler(lines: lines, logLevel: .debug) }
+        let lines = LogLines()
+        logger = lines.logger(level: .debug)
         for body in [#"[{"sender":"a","content":"secret"}]"#, #"{"secret":1}"#, "{secret}"] {
             _ = try await ask(.post, "/messages", Self.json, body)
         }
@@ -71,8 +51,8 @@ final class RequestLogTests: APITestCase {
     }
 
     func testATokenInAMistypedURLIsRedacted() throws {
-        let lines = Lines()
-        logger = Logger(label: "requests") { _ in Handler(lines: lines, logLevel: .debug) }
+        let lines = LogLines()
+        logger = lines.logger(level: .debug)
         for start in ["/messages/", "/messages&access_token=", "/messages?", "/messages?after=1?access_token="] {
             let text = try exchange(.get, start + "eyJhbGciOiJ9.e30.SIGNATURE", [:]).text
             XCTAssertTrue(text.contains("redacted") && !text.contains("SIGNATURE"), text)

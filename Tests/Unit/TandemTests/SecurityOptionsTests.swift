@@ -27,6 +27,25 @@ final class SecurityOptionsTests: XCTestCase {
         }
     }
 
+    func testInvalidProviderOptionsNameTheRemedy() throws {
+        let valid = "--secret s --issuer p=https://login.test --audience tandem --grant p=status"
+        XCTAssertNoThrow(try configuration(valid))
+        for (old, new, remedy) in [
+            ("--secret s", "", "requires a secret"), ("--audience tandem", "", "--audience"),
+            ("--grant p=status", "", "has no scopes"), ("p=status", "q=status", "--issuer q=URL"),
+            ("p=status", "p=root", "is not a scope"), ("https", "http", "https://"),
+            ("p=https", "https", "provider's name"), ("p=", "tandem=", "reserved"),
+            ("--secret s", "--secret s --issuer p=https://other.test", "twice"),
+            ("--secret s", "--secret s --issuer q=https://login.test", "same issuer"),
+            ("--secret s", "--secret s --issuer-keys p=http://keys.test/", "https://"),
+            ("--secret s", "--secret s --issuer-refresh 0s", "from 1s"),
+        ] {
+            XCTAssertThrowsError(try configuration(valid.replacing(old, with: new)), remedy) {
+                XCTAssert(Serve.message(for: $0).contains(remedy), Serve.message(for: $0))
+            }
+        }
+    }
+
     func testMemberURLsAreStoredAsHTTP() throws {
         let node = try configuration(
             "--secret s --listen 0.0.0.0:1 --id a --voter a=https://h:1 --voter b=https://[::1]"

@@ -14,6 +14,9 @@
 {{- fail (printf "Remove env.%s: the chart controls this option. See the values hosts, secret, voters, readReplicas and gateway." .) }}
 {{- end }}
 {{- end }}
+{{- if and .Values.providers (not .Values.audiences) }}
+{{- fail "Set audiences to the claim aud of the providers' tokens; see docs/operate/identity-providers.md." }}
+{{- end }}
 {{- if ne (empty .Values.gateway.nats) (empty .Values.gateway.partitions) }}
 {{- fail "Set both gateway.nats and gateway.partitions; see docs/operate/gateway.md." }}
 {{- end }}

@@ -83,6 +83,11 @@ spec:
             - { name: TANDEM_LISTEN, value: "0.0.0.0:12345" }
             - { name: TANDEM_HOST, value: {{ concat $hosts .Values.hosts | join "," | quote }} }
             - { name: TANDEM_SECRET, value: /etc/tandem/tandem.secret }
+            {{- range $key, $values := include "tandem.providerOptions" . | fromJson }}
+            {{- if $values }}
+            - { name: {{ $key }}, value: {{ join "," $values | quote }} }
+            {{- end }}
+            {{- end }}
             {{- range $key, $value := .Values.env }}
             {{- /* Helm would print a large number as 1e+06. */}}
             - name: {{ quote $key }}

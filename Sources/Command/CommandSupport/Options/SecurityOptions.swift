@@ -58,6 +58,8 @@ package struct SecurityOptions: ParsableArguments {
     )
     package var connectionsPerAddress: Int?
 
+    @OptionGroup package var providers: ProviderOptions
+
     private static let defaultConnectionsPerAddress = 2000
 
     package var connectionsPerAddressMax: Int? {
@@ -75,6 +77,7 @@ package struct SecurityOptions: ParsableArguments {
         if tlsCert != nil || !proxy.isEmpty {
             throw ValidationError("\(tlsCert == nil ? "--proxy" : "--tls-cert") requires a secret. \(remedy).")
         }
+        if !providers.issuer.isEmpty { throw ValidationError("--issuer requires a secret. \(remedy).") }
         if let url = urls.first(where: \.isHTTPS) {
             throw ValidationError("\(url.text) requires TLS. \(remedy), or use \(url.memberURL).")
         }
@@ -104,6 +107,7 @@ package struct SecurityOptions: ParsableArguments {
             secretFile: SecretFile(path: secret),
             certificateFiles: tlsCert.flatMap { chain in tlsKey.map { CertificateFiles(certificate: chain, key: $0) } },
             names: names + aliases,
+            providers: providers.settings().map { try IdentityProvider($0) },
             allowsInsecure: insecure
         )
         guard insecure else { return }

@@ -83,7 +83,7 @@ struct Serve: AsyncParsableCommand {
         if let mistake = node.addressMistake { logger.warning("\(credentials.showingScheme(in: mistake))") }
         configuration.replica.credentials = credentials
         configuration.adapter = SQSAdapter(credentials: credentials)
-        try await Server(configuration: configuration).run()
+        try await Server(configuration: configuration, providers: security.providers).run()
     }
 
     /// Warns of unknown variables. On a new node, fails if the variable for the member list seems misspelt, because the

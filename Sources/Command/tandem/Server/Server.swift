@@ -22,6 +22,7 @@ struct Server {
     }
 
     let configuration: ServerConfiguration
+    let providers: ProviderOptions
     private let logger = Logger(label: "tandem")
 
     /// Returns after a clean shutdown. Throws `CommandFailure` if the node can't start or continue.
@@ -32,6 +33,7 @@ struct Server {
         defer { withExtendedLifetime(signals) {} }
 
         let parts = try start { end.yield(.failure($0)) }
+        defer { for refresher in parts.refreshers { refresher.stop() } }
         announce(parts.replica)
         for await reason in ends {
             switch reason {
@@ -55,6 +57,7 @@ struct Server {
         var client: HTTPClient
         var replica: NodeRuntime
         var api: NodeServer
+        var refreshers: [KeyRefresher]
     }
 
     private func start(onFailure: @escaping @Sendable (String) -> Void) throws -> Parts {
@@ -95,13 +98,19 @@ struct Server {
             )
             // Listen first: a node that can't bind its port must not take part in elections.
             _ = try api.start()
+            let refreshers = KeyRefresher.start(
+                for: configuration.api.server.credentials,
+                options: providers,
+                directory: configuration.directory
+            )
             replica.start()
             return Parts(
                 directory: directory,
                 view: view,
                 client: client,
                 replica: replica,
-                api: api
+                api: api,
+                refreshers: refreshers
             )
         } catch let error as StorageError {
             throw CommandFailure(status: .refused, message: "\(error)")

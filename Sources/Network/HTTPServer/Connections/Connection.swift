@@ -41,6 +41,7 @@ final class Connection {
     unowned let loop: ConnectionLoop
 
     var transport = Transport.plain
+    var address = IPAddress(bits: 0)
     /// Set for TLS. `socket` is then one end of a socket pair.
     var tunnel: Tunnel?
     var permit: AddressLimiter.Permit?

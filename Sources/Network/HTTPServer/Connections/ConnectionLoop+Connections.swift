@@ -13,6 +13,7 @@ extension ConnectionLoop {
         if let (incoming, tunnel) = arriving.removeValue(forKey: socket.descriptor) {
             connection.isServedOnce = incoming.isServedOnce
             connection.transport = incoming.transport
+            connection.address = incoming.address
             connection.permit = incoming.permit
             connection.tunnel = tunnel
         }

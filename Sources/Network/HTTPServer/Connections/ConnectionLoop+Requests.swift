@@ -167,7 +167,8 @@ extension ConnectionLoop {
             body: dropsBody ? [] : body,
             reservation: dropsBody ? nil : reservation,
             transport: connection.transport,
-            attachment: connection.admission?.attachment
+            attachment: connection.admission?.attachment,
+            address: connection.address
         )
         let exchange = Exchange(
             request: request,

@@ -20,14 +20,20 @@ package final class Request: Sendable {
     package let transport: Transport
     /// The value that ``HTTPServerConfiguration/admit`` attached.
     package let attachment: (any AnyObject & Sendable)?
+    private let address: IPAddress
+
+    /// The other end of the connection. Nil unless the server has TLS, proxies or a limit for each address.
+    package var remoteAddress: String? { address.bits == 0 ? nil : address.text }
 
     init(
         head: RequestHead,
         body: [UInt8],
         reservation: MemoryReservation? = nil,
         transport: Transport = .plain,
-        attachment: (any AnyObject & Sendable)? = nil
+        attachment: (any AnyObject & Sendable)? = nil,
+        address: IPAddress = IPAddress(bits: 0)
     ) {
+        self.address = address
         self.transport = transport
         self.attachment = attachment
         self.reservation = reservation
@@ -49,6 +55,7 @@ package final class Request: Sendable {
         self.transport = transport
         self.attachment = attachment
         reservation = nil
+        address = IPAddress(bits: 0)
         let target = RequestTarget(raw: target, path: path, authority: nil, query: query)
         head = RequestHead(method: method, target: target, headers: HeaderBlock(headers))
         self.body = body

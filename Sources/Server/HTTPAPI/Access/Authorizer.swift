@@ -33,7 +33,7 @@ package final class Authorizer: Sendable {
         limits = configuration.subjectLimits
         hold = configuration.hold
         allowsInsecure = credentials.mode == .mixed
-        verifier = TokenVerifier { credentials.secret }
+        verifier = TokenVerifier(providers: credentials.providers) { credentials.secret }
     }
 
     /// Identifies the caller, checks the requirement and charges the request. Uses only the request's head.
@@ -92,6 +92,13 @@ package final class Authorizer: Sendable {
         let token: VerifiedToken
         do { token = try verifier.verify(text, now: authority.time.seconds) } catch { throw Problem(error) }
         if let problem = revocation(of: token) { throw problem }
+        return .token(token)
+    }
+
+    /// Who sent a denied request. It also names the subject of a revoked token, so it must not be used for access.
+    func identify(_ request: Request) -> Caller {
+        guard let text = try? request.token(), let token = try? verifier.verify(text, now: authority.time.seconds)
+        else { return .anonymous }
         return .token(token)
     }
 

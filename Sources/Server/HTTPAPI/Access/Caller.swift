@@ -14,6 +14,8 @@ package enum Requirement: Equatable, Sendable {
     case peerOr(Scope)
     /// The certificate of a node.
     case peer
+
+    var isAdministrative: Bool { [.scope(.admin), .peerOr(.admin), .scope(.revoke)].contains(self) }
 }
 
 /// The authenticated origin of a request.

@@ -90,6 +90,14 @@ extension StatusProblemName {
                     + "node uses the previous contents, but would fail to restart.",
                 remedy: "Fix the file that `detail` names, and check that the node's user can read it."
             )
+        case .providerUnavailable:
+            ProblemPage(
+                title: "The keys of an identity provider can't be refreshed",
+                meaning: "The provider of an `--issuer` is unreachable, or its key set is invalid. The node keeps the "
+                    + "last good keys, so it neither learns of new keys nor of withdrawn ones. Without keys, it "
+                    + "rejects the provider's tokens.",
+                remedy: "Fix the cause that `detail` names. The node retries every 5 seconds."
+            )
         case .consumerStuck:
             ProblemPage(
                 title: "A consumer can't make progress",

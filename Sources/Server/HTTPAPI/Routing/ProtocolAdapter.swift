@@ -17,31 +17,37 @@ package protocol ProtocolAdapter: Sendable {
     /// - Parameter now: nil if only the head has arrived, in which case a signature can't be verified yet.
     func normalize(_ request: Request, now: Timestamp?) throws(Failure) -> Request
 
+    /// Describes a normalized request for the audit log; nil unless it is administrative or destructive.
+    func auditedAction(of request: Request) -> AuditedAction?
+
     /// Converts any response, including a problem, to the adapter's protocol.
     func translate(_ response: inout Response)
 }
 
 extension ProtocolAdapter {
     /// The exchange with its request normalized; nil if the request was rejected.
-    func adapt(_ exchange: any Responder, now: Timestamp) -> (any Responder)? {
+    func adapt(_ exchange: any Responder, now: Timestamp, audit: AuditLog?) -> (any Responder)? {
         // The forwarding node has already normalized the request, and will translate the response.
         if exchange.request.isForwarded { return exchange }
         do throws(Failure) {
             let request = try normalize(exchange.request, now: now)
             return TransformingResponder(exchange: exchange, replacement: request, amend: translate)
         } catch {
-            TransformingResponder(exchange: exchange, amend: translate).respond(error.response(to: exchange.request))
+            let response: Response = error.response(to: exchange.request)
+            audit?.record(response, ofAdapted: exchange.request)
+            TransformingResponder(exchange: exchange, amend: translate).respond(response)
             return nil
         }
     }
 
     /// Rejects unknown keys before their bodies are buffered. The request is authenticated once it is complete.
-    func admit(_ head: Request, by authorizer: Authorizer?) -> Admission {
+    func admit(_ head: Request, by authorizer: Authorizer?, audit: AuditLog?) -> Admission {
         do {
             _ = try authorizer?.authenticate(head.isForwarded ? head : normalize(head, now: nil))
             return .accept(nil)
         } catch {
             var response = (error as? any ResponseError ?? Problem(.tokenInvalid, "\(error)")).response(to: head)
+            audit?.record(response, ofAdapted: head)
             if !head.isForwarded { translate(&response) }
             return .refuse(response)
         }

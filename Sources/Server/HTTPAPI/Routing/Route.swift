@@ -25,9 +25,16 @@ package final class Route: Sendable {
     let audience: Audience
     /// Whether a response may contain a node's URL. `POST /messages` rewrites such URLs itself, only when needed.
     let namesNodes: Bool
+    /// Whether the audit log has a line for every call, and not only for denials.
+    let isAudited: Bool
     let handler: Handler
     let metrics = RouteMetrics()
     let observer: RouteMetrics.Observer
+
+    /// The writes of everyday work. Every other write is audited, so that a new route is never forgotten.
+    private static let routineWrites: Set<String> = Set(
+        ["/", "/messages"] + ["lease", "ack", "nack", "release", "extend"].map { "/consumers/{name}/\($0)" }
+    )
 
     /// Define an OPTIONS route only if it must do more than list the path's methods, which `Router` does by default.
     package init(
@@ -47,6 +54,8 @@ package final class Route: Sendable {
         self.requirement = requirement
         audience = requirement == .peer ? .peers : .clients
         namesNodes = method != .post || path != "/messages"
+        let isRoutine: Bool = method == .post ? Self.routineWrites.contains(path) : [.get, .options].contains(method)
+        isAudited = path == "/backup" || (requirement != .peer && !isRoutine)
         self.handler = handler
         observer = RouteMetrics.Observer(metrics, isLongPoll: false)
     }

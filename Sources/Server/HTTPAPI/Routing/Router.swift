@@ -18,6 +18,7 @@ package struct Router: Sendable {
     private let clusters: ClusterCheck
     let origins: OriginPolicy
     private let log: RequestLog
+    private let audit: AuditLog?
     /// Paths without variables, in table order (most frequent first). A linear search is cheaper than hashing.
     private let literals: [(path: ExactText, routes: [Route])]
     private let templates: [(template: PathTemplate, routes: [Route])]
@@ -36,6 +37,7 @@ package struct Router: Sendable {
         self.authorizer = authorizer
         self.origins = origins
         log = RequestLog(logger: logger)
+        audit = authorizer == nil ? nil : AuditLog(logger: logger)
         clusters = ClusterCheck(cluster: cluster)
         let byPath = Dictionary(grouping: routes, by: \.path)
         literals = routes.filter { route in route.path.isLiteral && byPath[route.path]?.first === route }
@@ -61,20 +63,23 @@ package struct Router: Sendable {
         let method = request.routedMethod
         let route = found?.routes.first { $0.method == method }
         guard route == nil, let (adapter, adapterRoute, now) = adapted, adapter.recognizes(request) else {
-            return try dispatch(exchange, to: route, found)
+            return try dispatch(exchange, to: route, found, received: request)
         }
-        guard let exchange = adapter.adapt(exchange, now: now()) else { return }
+        guard let exchange = adapter.adapt(exchange, now: now(), audit: audit) else { return }
         do throws(Problem) {
-            try dispatch(exchange, to: adapterRoute, ([adapterRoute], [:]))
+            try dispatch(exchange, to: adapterRoute, ([adapterRoute], [:]), received: request)
         } catch {
             exchange.refuse(error)
         }
     }
 
-    private func dispatch(_ exchange: any Responder, to route: Route?, _ found: Match?) throws(Problem) {
+    /// - Parameter received: the request as it arrived, before an adapter normalized it.
+    private func dispatch(_ exchange: any Responder, to route: Route?, _ found: Match?, received: Request)
+        throws(Problem)
+    {
         let request = exchange.request
         let method = request.routedMethod
-        let caller = try caller(of: request, route)
+        let caller = try caller(of: request, route, found, received: received)
         var exchange = exchange
         if found?.routes.first?.audience != .peers {
             if route?.namesNodes != false { exchange = exchange.showingHTTPS(hasMessages: request.returnsUserData) }
@@ -103,7 +108,11 @@ package struct Router: Sendable {
         }
         // From here on, every response is counted, and logged if request logging is enabled.
         exchange.observe(with: route.observer)
-        let answering = log.follow(exchange)
+        var followed = log.follow(exchange)
+        let action: AuditedAction? = auditedAction(of: request, route, pathValues)
+        if let action, let audit { followed = audit.follow(followed, action, by: caller, from: received.remoteAddress) }
+        let answering = followed
+        let unaudited: Request? = action == nil ? received : nil
         do throws(Problem) {
             let query = try Query(request.query, for: route)
             let call = RoutedRequest(
@@ -123,18 +132,31 @@ package struct Router: Sendable {
             if route.audience == .clients, method != .get, method != .options {
                 try call.checkWritePreconditions()
             }
-            guard let authorizer, authorizer.mustWait(caller, for: route.requirement) else { return run(route, call) }
-            authorizer.awaitRevocations(for: answering) { run(route, call) }
+            guard let authorizer, authorizer.mustWait(caller, for: route.requirement) else {
+                return run(route, call, unaudited: unaudited)
+            }
+            authorizer.awaitRevocations(for: answering) { run(route, call, unaudited: unaudited) }
         } catch {
             answering.refuse(error)
         }
     }
 
-    private func run(_ route: Route, _ call: RoutedRequest) {
+    private func auditedAction(of request: Request, _ route: Route, _ pathValues: [String: String]) -> AuditedAction? {
+        if route.isAudited { return AuditedAction(route, request, pathValues: pathValues) }
+        return route === adapted?.route ? adapted?.adapter.auditedAction(of: request) : nil
+    }
+
+    /// - Parameter unaudited: the request as it arrived, unless the audit log already follows its response.
+    private func run(_ route: Route, _ call: RoutedRequest, unaudited: Request?) {
         do throws(Problem) {
             try authorizer?.confirm(call.exchange.request, from: call.caller)
             try route.handler(call)
         } catch {
+            if let unaudited {
+                let request = call.exchange.request
+                let action = AuditedAction(route, request, pathValues: call.pathValues)
+                audit?.record(error, of: request, action, by: call.caller, from: unaudited.remoteAddress)
+            }
             call.exchange.refuse(error)
         }
     }
@@ -142,12 +164,13 @@ package struct Router: Sendable {
     /// Authorizes a request by its head, so that the server never buffers a body for an unauthorized client.
     func admit(_ head: Request) -> Admission {
         let method = head.routedMethod
-        let route = find(head)?.routes.first { $0.method == method }
+        let found = find(head)
+        let route = found?.routes.first { $0.method == method }
         if route == nil, let adapter = adapted?.adapter, adapter.recognizes(head) {
-            return adapter.admit(head, by: authorizer)
+            return adapter.admit(head, by: authorizer, audit: audit)
         }
         do throws(Problem) {
-            let caller = try caller(of: head, route)
+            let caller = try caller(of: head, route, found, received: head)
             let readsBody = route != nil && method != .get && method != .options
             let admitted = AdmittedCaller(caller)
             return readsBody ? .accept(admitted) : .acceptWithoutBody(admitted)
@@ -160,10 +183,24 @@ package struct Router: Sendable {
         }
     }
 
-    private func caller(of request: Request, _ route: Route?) throws(Problem) -> Caller {
+    private func caller(of request: Request, _ route: Route?, _ found: Match?, received: Request) throws(Problem)
+        -> Caller
+    {
         guard let authorizer else { return .unrestricted }
         if let admitted = request.attachment as? AdmittedCaller { return admitted.caller }
-        return try authorizer.admit(request, for: route?.requirement ?? .nothing)
+        do throws(Problem) {
+            return try authorizer.admit(request, for: route?.requirement ?? .nothing)
+        } catch {
+            guard let route else { throw error }
+            audit?.record(
+                error,
+                of: request,
+                AuditedAction(route, request, pathValues: found?.pathValues ?? [:]),
+                by: authorizer.identify(request),
+                from: received.remoteAddress
+            )
+            throw error
+        }
     }
 
     /// Whether the request may be a long poll or a stream, based on its head.

@@ -1,15 +1,22 @@
 import Coding
 import FoundationEssentials
+import Messaging
 
-/// Signs and verifies JSON Web Tokens (RFC 7519). The only algorithm is HS256.
+/// Signs and verifies JSON Web Tokens (RFC 7519). Tokens that are derived from the secret use HS256.
 package enum JWT {
     package static let bytesMax = 4096
-    private static let tooLong = TokenError.invalid("it is longer than \(bytesMax) bytes; use fewer or shorter claims")
+    /// Providers add claims of their own, such as a user's groups. The limit leaves 4 KiB for other headers.
+    static let providerBytesMax = 12 << 10
+
+    private static func requireLength(of token: String, atMost limit: Int) throws(TokenError) {
+        guard token.utf8.count > limit else { return }
+        throw .invalid("it is longer than \(limit) bytes; use fewer or shorter claims")
+    }
 
     package static func sign(_ claims: TokenClaims, with secret: Secret) throws(TokenError) -> String {
         try claims.validate()
         let token = sign(payload: base64URL(claims.json), issuer: claims.issuer, by: secret.signer)
-        guard token.utf8.count <= bytesMax else { throw tooLong }
+        try requireLength(of: token, atMost: bytesMax)
         return token
     }
 
@@ -19,22 +26,38 @@ package enum JWT {
     }
 
     /// Checks the syntax and the signature. `TokenVerifier` also checks the time.
-    package static func verify(_ text: String, secret: Secret?) throws(TokenError) -> VerifiedToken {
-        guard text.utf8.count <= bytesMax else { throw tooLong }
+    package static func verify(_ text: String, secret: Secret?, providers: [IdentityProvider] = [])
+        throws(TokenError) -> VerifiedToken
+    {
+        try requireLength(of: text, atMost: providers.isEmpty ? bytesMax : providerBytesMax)
         let bytes = Array(text.utf8)
         let parts = bytes.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
-        guard parts.count == 3, let head = decoded(parts[0]), let payload = decoded(parts[1]),
+        guard parts.count == 3, let head = decoded(parts[0]), let body = decoded(parts[1]),
             let given = decoded(parts[2])
         else { throw .invalid("it is not a JWT, which has three base64url parts separated by dots") }
         let header = try TokenObject(head, part: "header")
-        guard header.values["alg"] == .string("HS256") else { throw .invalid("the algorithm (alg) must be HS256") }
         guard header.values["crit"] == nil else { throw .invalid("the header parameter crit is not supported") }
-        let claims = try TokenClaims(json: payload)
+        let payload = try TokenObject(body, part: "payload")
         let content = Array(bytes[..<parts[1].endIndex])
+        // The issuer alone selects the keys, so that `alg` can't make a public key serve as an HMAC key.
+        let issuer = ExactText(try payload.string("iss"))
+        if let provider = providers.first(where: { $0.settings.issuer == issuer }) {
+            let key = try provider.key(thatSigned: content, as: given, header: header)
+            return VerifiedToken(try provider.settings.claims(of: payload), signer: .provider(key))
+        }
+        guard header.values["alg"] == .string("HS256") else {
+            throw .invalid("the algorithm (alg) must be HS256, unless iss is exactly that of a provider (--issuer)")
+        }
+        try requireLength(of: text, atMost: bytesMax)
+        let claims = try TokenClaims(payload)
+        // An application with a provider's name would share the idempotency keys and revocations of its users.
+        guard !providers.contains(where: { $0.settings.name == claims.issuer }) else {
+            throw .invalid("its issuer (iss) is the name of an identity provider; give the application another name")
+        }
         for generation in secret?.generations ?? [] {
             let expected = signature(of: content, issuer: claims.issuer, by: generation)
             if Crypto.constantTimeEqual(given, expected) {
-                return VerifiedToken(claims, signer: generation.fingerprint)
+                return VerifiedToken(claims, signer: .generation(generation.fingerprint))
             }
         }
         let remedy =
@@ -55,7 +78,7 @@ package enum JWT {
     }
 
     /// Accepts only the canonical encoding, so that each token has a single spelling.
-    private static func decoded(_ text: ArraySlice<UInt8>) -> [UInt8]? {
+    static func decoded(_ text: ArraySlice<UInt8>) -> [UInt8]? {
         var standard = text.map {
             $0 == UInt8(ascii: "-") ? UInt8(ascii: "+") : $0 == UInt8(ascii: "_") ? UInt8(ascii: "/") : $0
         }

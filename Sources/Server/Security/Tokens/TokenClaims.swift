@@ -7,6 +7,8 @@ package enum TokenError: Error, Equatable {
     /// The reason never quotes the token.
     case invalid(String)
     case expired
+
+    var reason: String { if case .invalid(let reason) = self { reason } else { "it has expired" } }
 }
 
 /// The payload of a token. Times are seconds since 1970.
@@ -89,15 +91,18 @@ package struct TokenClaims: Equatable, Sendable {
 
     /// Parses and validates a payload. Unknown claims are ignored.
     package init(json: [UInt8]) throws(TokenError) {
-        let object = try TokenObject(json, part: "payload", lists: ["scope", "to"])
+        try self.init(TokenObject(json, part: "payload"))
+    }
+
+    init(_ object: TokenObject) throws(TokenError) {
         (issuer, subject) = (try object.string("iss"), try object.string("sub"))
         guard let issuedAt = try object.seconds("iat") else { throw .invalid("the claim iat is missing") }
         self.issuedAt = issuedAt
         (expiresAt, notBefore) = (try object.seconds("exp"), try object.seconds("nbf"))
-        guard let names = object.lists["scope"] else { throw .invalid("the claim scope is missing") }
+        guard let names = try object.strings("scope") else { throw .invalid("the claim scope is missing") }
         scopes = names.compactMap { Scope($0) }
         guard scopes.count == names.count else { throw .invalid("each scope must be \(Scope.forms)") }
-        recipients = object.lists["to"]?.map { ExactText($0) }
+        recipients = try object.strings("to")?.map { ExactText($0) }
         if let value = object.values["rate"] {
             guard let number = value.wholeNumber else { throw .invalid("the claim rate must be an integer") }
             rate = number

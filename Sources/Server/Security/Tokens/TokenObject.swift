@@ -1,36 +1,40 @@
 import Coding
 
-/// The header or the payload of a token: a JSON object without duplicate names.
+/// A JSON object without duplicate names, such as the header or the payload of a token.
 struct TokenObject {
     private(set) var values: [String: JSONDocument.Value] = [:]
-    private(set) var lists: [String: [String]] = [:]
 
-    /// - Parameter listNames: the members that must be arrays of strings.
-    init(_ json: [UInt8], part: String, lists listNames: [String] = []) throws(TokenError) {
+    init(_ json: [UInt8], part: String) throws(TokenError) {
         var scanner = JSONScanner(json)
-        var violation: String?
+        var hasDuplicate = false
         do {
             try scanner.object { scanner, name throws(JSONSyntaxError) in
-                var elements = scanner
-                let value = try scanner.value()
-                if values.updateValue(value, forKey: name) != nil { violation = "the \(part) has a duplicate name" }
-                guard listNames.contains(name) else { return }
-                lists[name] = if case .array = value { try Self.strings(&elements) } else { nil }
-                if lists[name] == nil { violation = "the claim \(name) must be an array of strings" }
+                if values.updateValue(try scanner.value(), forKey: name) != nil { hasDuplicate = true }
             }
             try scanner.end()
         } catch {
             throw .invalid("the \(part) is not a JSON object (\(error))")
         }
-        if let violation { throw .invalid(violation) }
+        if hasDuplicate { throw .invalid("the \(part) has a duplicate name") }
     }
 
-    private static func strings(_ scanner: inout JSONScanner) throws(JSONSyntaxError) -> [String]? {
-        var strings: [String]? = []
-        try scanner.array { scanner throws(JSONSyntaxError) in
-            if case .string(let text) = try scanner.value() { strings?.append(text) } else { strings = nil }
+    /// Looks up a member, or a nested one such as `realm_access.roles`. Names may contain dots themselves.
+    func value(at path: String) -> JSONDocument.Value? {
+        if let value = values[path] { return value }
+        for dot in path.indices where path[dot] == "." {
+            let nested: TokenObject? = values[String(path[..<dot])]?.members
+            if let value = nested?.value(at: String(path[dot...].dropFirst())) { return value }
         }
-        return strings
+        return nil
+    }
+
+    /// Nil if the member is missing.
+    func strings(_ name: String) throws(TokenError) -> [String]? {
+        guard let value = values[name] else { return nil }
+        guard let elements = value.elements, elements.allSatisfy({ $0.asString != nil }) else {
+            throw .invalid("the claim \(name) must be an array of strings")
+        }
+        return elements.compactMap(\.asString)
     }
 
     func string(_ name: String) throws(TokenError) -> String {
@@ -47,4 +51,30 @@ struct TokenObject {
         }
         return UInt64(number)
     }
+}
+
+extension JSONDocument.Value {
+    var asString: String? { if case .string(let text) = self { text } else { nil } }
+
+    /// Nil unless the value is an object without duplicate names.
+    var members: TokenObject? {
+        guard case .object(let source) = self else { return nil }
+        return try? TokenObject(Array(source), part: "value")
+    }
+
+    /// Nil unless the value is an array.
+    var elements: [JSONDocument.Value]? {
+        guard case .array(let source) = self else { return nil }
+        var scanner = JSONScanner(Array(source))
+        var elements: [JSONDocument.Value] = []
+        do {
+            try scanner.array { scanner throws(JSONSyntaxError) in elements.append(try scanner.value()) }
+        } catch {
+            return nil
+        }
+        return elements
+    }
+
+    /// The string itself, or the strings of an array.
+    var oneOrMoreStrings: [String] { (elements ?? [self]).compactMap(\.asString) }
 }

@@ -3,13 +3,20 @@ import Synchronization
 
 /// A token with a valid signature.
 package final class VerifiedToken: Sendable {
+    enum Signer {
+        /// The fingerprint of a generation of the secret.
+        case generation(String)
+        case provider(ProviderKey)
+    }
+
     package let claims: TokenClaims
     /// An ASCII hash of issuer and subject. It is stored with idempotency keys, so it must never change.
     package let owner: String
-    /// The fingerprint of the generation that signed the token.
-    fileprivate let signer: String
+    fileprivate let signer: Signer
 
-    init(_ claims: TokenClaims, signer: String) {
+    fileprivate var hasWithdrawnKey: Bool { if case .provider(let key) = signer { key.isWithdrawn } else { false } }
+
+    init(_ claims: TokenClaims, signer: Signer) {
         self.claims = claims
         self.signer = signer
         let hash = Crypto.sha256(Array("\(claims.issuer):\(claims.subject)".utf8))
@@ -26,11 +33,17 @@ package final class TokenVerifier: Sendable {
     }
 
     private let secret: @Sendable () -> Secret?
+    private let providers: [IdentityProvider]
     private let cacheBytesMax: Int
     private let cache = Mutex(Cache())
 
     /// - Parameter secret: returns the current secret.
-    package init(cacheBytesMax: Int = 4 << 20, secret: @escaping @Sendable () -> Secret?) {
+    package init(
+        cacheBytesMax: Int = 4 << 20,
+        providers: [IdentityProvider] = [],
+        secret: @escaping @Sendable () -> Secret?
+    ) {
+        self.providers = providers
         self.cacheBytesMax = cacheBytesMax
         self.secret = secret
     }
@@ -41,9 +54,13 @@ package final class TokenVerifier: Sendable {
     package func verify(_ text: String, now: UInt64) throws(TokenError) -> VerifiedToken {
         let key = text.withBytes { $0.suffix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) } }
         let cached = cache.withLock { $0.tokens[key] }.flatMap { Self.isSame($0.text, text) ? $0.token : nil }
-        let token = if let cached { cached } else { try JWT.verify(text, secret: secret()) }
+        // A provider may publish a withdrawn key again, so such a token is verified anew.
+        if let cached, !cached.hasWithdrawnKey {
+            try recheck(cached, now: now)
+            return cached
+        }
+        let token = try JWT.verify(text, secret: secret(), providers: providers)
         try recheck(token, now: now)
-        guard cached == nil else { return token }
         cache.withLock { cache in
             // Clear a full cache. Tokens that are still in use are cached again on their next request.
             if cache.bytes + text.utf8.count > cacheBytesMax { cache = Cache() }
@@ -65,10 +82,15 @@ package final class TokenVerifier: Sendable {
         }
     }
 
-    /// Checks what can change after a token is verified: the time and the trusted generations.
+    /// Checks what can change after a token is verified: the time and the trusted keys.
     package func recheck(_ token: VerifiedToken, now: UInt64) throws(TokenError) {
-        guard secret()?.generations.contains(where: { $0.fingerprint == token.signer }) == true else {
-            throw .invalid("it was signed with a generation of the secret that has been dropped; get a new token")
+        switch token.signer {
+        case .generation(let fingerprint):
+            guard secret()?.generations.contains(where: { $0.fingerprint == fingerprint }) == true else {
+                throw .invalid("it was signed with a generation of the secret that has been dropped; get a new token")
+            }
+        case .provider(let key):
+            if key.isWithdrawn { throw .invalid("its provider has withdrawn the signing key; get a new token") }
         }
         if let end = token.claims.expiresAt, now >= end { throw .expired }
         let start = max(token.claims.issuedAt, token.claims.notBefore ?? 0)

@@ -24,6 +24,19 @@ int cgnutls_random(uint8_t *bytes, size_t count);
 /* A descriptor of an empty file that exists only in memory, or -1 with errno set. */
 int cgnutls_memory_file(void);
 
+/* --- Signatures ---------- */
+
+/* The algorithms of JSON Web Signatures. Each has its own type of key. */
+enum cgnutls_algorithm { CGNUTLS_RS256, CGNUTLS_ES256, CGNUTLS_ED25519 };
+
+/* A public key is two byte strings: the modulus and the exponent, or x and y. The second is empty for Ed25519. */
+bool cgnutls_key_is_valid(enum cgnutls_algorithm algorithm, const uint8_t *first, size_t first_count,
+                          const uint8_t *second, size_t second_count);
+/* `signature` is in the format of RFC 7518. Any failure returns false. */
+bool cgnutls_key_verifies(enum cgnutls_algorithm algorithm, const uint8_t *first, size_t first_count,
+                          const uint8_t *second, size_t second_count, const uint8_t *bytes, size_t count,
+                          const uint8_t *signature, size_t signature_count);
+
 /* --- Certificates ---------- */
 
 enum cgnutls_role { CGNUTLS_AUTHORITY, CGNUTLS_SERVER, CGNUTLS_SERVER_AND_CLIENT };

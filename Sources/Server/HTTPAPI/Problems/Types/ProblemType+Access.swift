@@ -17,7 +17,8 @@ extension ProblemType {
         "Invalid token",
         means: "The token is malformed, has an invalid claim, or was not signed for this cluster. `detail` says which.",
         remedy: "Use a JWT with the algorithm HS256 and the claims `iss`, `sub`, `iat`, `exp` and `scope`. Sign it "
-            + "with the text that `tandem token key ISSUER` prints. Keys change when the secret is rotated."
+            + "with the text that `tandem token key ISSUER` prints. Keys change when the secret is rotated. An "
+            + "identity provider's token needs the `iss` of an `--issuer`, and the `aud` of an `--audience`."
     )
 
     package static let tokenExpired = ProblemType(

@@ -1,0 +1,46 @@
+import Coding
+import Messaging
+
+/// Scopes for the tokens of an identity provider: `NAME=SCOPES`, or `NAME:CLAIM=VALUE=SCOPES` for only some tokens.
+package struct Grant: Sendable {
+    /// The provider's short name.
+    package let provider: String
+    private let condition: (claim: String, value: ExactText)?
+    let templates: [ScopeTemplate]
+
+    package init(parsing text: String) throws(SecurityError) {
+        let form = SecurityError(
+            "expected NAME=SCOPES or NAME:CLAIM=VALUE=SCOPES, such as 'staff=receive:user/{sub}' or "
+                + "'staff:groups=operators=admin'"
+        )
+        // Claims may contain colons, and values may contain equals signs. Scopes can't contain the latter.
+        guard let first = text.firstIndex(of: "="), let last = text.lastIndex(of: "=") else { throw form }
+        let head = text[..<first].split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+        provider = String(head[0])
+        if head.count == 2 {
+            let value = String(text[first..<last].dropFirst())
+            guard !head[1].isEmpty, !value.isEmpty else { throw form }
+            condition = (String(head[1]), ExactText(value))
+        } else {
+            guard first == last else { throw form }
+            condition = nil
+        }
+        var templates: [ScopeTemplate] = []
+        for word in text[last...].dropFirst().split(whereSeparator: \.isWhitespace) {
+            templates.append(try ScopeTemplate(parsing: String(word)))
+        }
+        guard Issuer.isValid(provider), !templates.isEmpty else { throw form }
+        self.templates = templates
+    }
+
+    func applies(to payload: TokenObject) -> Bool {
+        guard let (claim, wanted) = condition else { return true }
+        guard let value = payload.value(at: claim) else { return false }
+        if case .boolean(let flag) = value { return wanted.text == "\(flag)" }
+        // OAuth separates scopes with spaces (RFC 8693 §4.2). In any other claim, a space is part of the value.
+        if claim == "scope" || claim == "scp", let text = value.asString {
+            return text.utf8.split(separator: UInt8(ascii: " ")).contains { $0.elementsEqual(wanted.text.utf8) }
+        }
+        return value.oneOrMoreStrings.contains { ExactText($0) == wanted }
+    }
+}

@@ -1,0 +1,88 @@
+import APITestSupport
+import HTTPServer
+import HTTPTypes
+import Logging
+import Messaging
+import Security
+import Synchronization
+import XCTest
+
+@testable import HTTPAPI
+
+final class AuditLogTests: SecuredTestCase {
+    private let log = LogLines()
+    private var lines: [[String: String]] { log.all.withLock { $0 }.map { $0.mapValues(\.description) } }
+
+    override func setUpWithError() throws {
+        try super.setUpWithError()
+        logger = log.logger(level: .info)
+    }
+
+    func testAdministrativeCallNamesItsCallerTargetAndOutcome() throws {
+        let call = try post("/revocations", staff(.admin), #"{"subject":"bob","issuer":"shop"}"#)
+        call.expire()
+        XCTAssertEqual(call.outcome, "200")
+        let expected = [
+            "action": "POST /revocations", "target": "shop bob", "issuer": "tandem", "subject": "ops",
+            "outcome": "succeeded", "status": "200",
+        ]
+        XCTAssertEqual(lines, [expected])
+    }
+
+    func testEveryWriteExceptEverydayWorkIsAudited() throws {
+        let routine = router.routes.filter { $0.audience == .clients && $0.method != .get && !$0.isAudited }
+        let work = ["lease", "ack", "nack", "release", "extend"].map { "POST /consumers/{name}/\($0)" }
+        XCTAssertEqual(
+            Set(routine.map { "\($0.method) \($0.path)" }),
+            Set(work + ["POST /messages", "OPTIONS /readyz"])
+        )
+        XCTAssertEqual(router.routes.filter { $0.method == .get && $0.isAudited }.map(\.path.description), ["/backup"])
+        XCTAssertEqual(try post("/messages", user("alice")).outcome, "201")
+        XCTAssertEqual(try get("/messages/1", user("bob")).outcome, "200")
+        XCTAssertEqual(lines, [])
+    }
+
+    func testLinesHaveNoBodiesOrTokens() throws {
+        let token = try token("bob")
+        _ = try post("/revocations", staff(.admin), #"{"issuer":"Shop","subject":"\#(token)","note":"private"}"#)
+        _ = try post("/consumers/bob/seek", user("bob"), #"{"id":"private"}"#)
+        _ = try post("/messages", user("bob"), #"{"sender":"a","recipient":"b","content":"private"}"#)
+        XCTAssertEqual(lines.map { $0["target"] }, ["Shop [redacted]", "bob", nil])
+        XCTAssertEqual(lines.map { $0["outcome"] }, ["failed", "failed", "denied"])
+        XCTAssertFalse("\(lines)".contains("private"))
+    }
+
+    func testDenialNamesTheSubjectOnlyIfItsSignatureIsValid() throws {
+        revoke("eve")
+        _ = try post("/leader", user("bob"), "{}")
+        _ = try get("/messages/1", user("eve"))
+        _ = try get("/backup", [.authorization: "Bearer \(token("ops", secret: .generate()))"])
+        XCTAssertEqual(lines.map { $0["subject"] }, ["bob", "eve", nil])
+        XCTAssertEqual(
+            lines.map { $0["problem"] },
+            ["scope-missing", "token-revoked", "token-invalid"].map { "/problems/\($0)" }
+        )
+    }
+
+    func testOnlyAPeerCanSayThatItForwardedACall() throws {
+        let headers = try user("bob") + [.forwardedBy: "b"]
+        _ = try exchange(.delete, "/messages/7", headers)
+        transport = .peer
+        _ = try exchange(.delete, "/messages/7", headers)
+        XCTAssertEqual(lines.map { $0["via"] }, [nil, "b"])
+    }
+
+    func testCallThatGetsNoResponseIsLoggedAsUnknown() throws {
+        let exchange = FakeExchange(Request(method: .delete, target: "/", path: "/"))
+        _ = AuditLog(logger: logger).follow(exchange, AuditedAction("a", target: "b"), by: .anonymous, from: "c")
+        XCTAssertEqual(lines, [["action": "a", "target": "b", "address": "c", "outcome": "unknown"]])
+    }
+
+    func testFloodOfDenialsIsLimitedAndHidesNoOtherStatus() throws {
+        for _ in 1...1000 { _ = try get("/status") }
+        XCTAssertLessThan(lines.count, 500)
+        _ = try get("/status", user("bob"))
+        XCTAssertEqual(lines.last?["subject"], "bob")
+        eventually { (try? get("/status")) != nil && lines.last?["suppressed"] != nil }
+    }
+}
