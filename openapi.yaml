@@ -2146,6 +2146,54 @@ paths:
         '504': { $ref: '#/components/responses/TimedOut' }
         '505': { $ref: '#/components/responses/UnsupportedVersion' }
 
+  /usage:
+    get:
+      operationId: listUsage
+      tags: [administration]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: List the subjects that use the most of a resource on this node.
+      description: |
+        Scope: `admin`.
+
+        Each node counts the requests that clients sent to it in the last one to two hours, and starts from zero after
+        a restart. Tokens without limits are not counted.
+
+        ```
+        curl -s 'http://127.0.0.1:12345/usage?by=storedBytes&limit=10'
+        ```
+      parameters:
+        - name: by
+          in: query
+          description: The figure to rank by. The default is `requests`. Subjects for which it is 0 are omitted.
+          schema: { type: string, enum: [requests, rejections, storedBytes, responseBytes, memoryBytes] }
+        - name: limit
+          in: query
+          description: The maximum number of subjects in the response. The default is 100.
+          schema: { type: integer, minimum: 1, maximum: 1000 }
+      responses:
+        '200':
+          description: The subjects, largest first.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [subjects]
+                properties:
+                  subjects: { type: array, items: { $ref: '#/components/schemas/SubjectUsage' } }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/WriteUnavailable' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
   /revocations:
     get:
       operationId: listRevocations
@@ -4077,6 +4125,18 @@ components:
       properties:
         issuer: { type: string, pattern: '^[a-z0-9-]{1,64}$' }
         subject: { type: string, minLength: 1, description: Required for the issuer `tandem`. }
+    SubjectUsage:
+      type: object
+      additionalProperties: false
+      required: [issuer, subject, requests, rejections, storedBytes, responseBytes, memoryBytes]
+      properties:
+        issuer: { type: string }
+        subject: { type: string }
+        requests: { type: integer, format: int64, minimum: 0, description: Includes rejected requests. }
+        rejections: { type: integer, format: int64, minimum: 0, description: Requests that a limit rejected with 429. }
+        storedBytes: { type: integer, format: int64, minimum: 0, description: Taken from the daily allowance. }
+        responseBytes: { type: integer, format: int64, minimum: 0, description: Excludes the responses to sends. }
+        memoryBytes: { type: integer, format: int64, minimum: 0, description: The memory that the subject holds now. }
     Revocation:
       type: object
       additionalProperties: false
@@ -4246,7 +4306,11 @@ components:
       x-problems: [rate-limited]
       headers:
         Retry-After: { description: Seconds to wait., schema: { type: integer } }
-        RateLimit: { description: 'The exceeded limit, such as `"rate";r=0;t=2`.', schema: { type: string } }
+        RateLimit:
+          description: |
+            The exceeded limit, such as `"rate";r=0;t=2`. The others are `streams`, `stored`, `issuer-stored` and
+            `revocations`.
+          schema: { type: string }
       content: *problem
     BackupInProgress:
       description: The node is serving another backup, or the token's rate limit is exceeded.

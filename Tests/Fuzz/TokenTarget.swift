@@ -9,7 +9,8 @@ struct TokenTarget: FuzzTarget {
         let payloads = [
             #"{"iss":"tandem","sub":"root","iat":1800000000,"scope":["admin","status","send"],"aud":{"a":[1]}}"#,
             #"{"iss":"shop","sub":"b\u00f6b","iat":1.8e9,"nbf":1800000000.5,"exp":1800003600,"rate":5,"#
-                + #""scope":["send:bob","receive:bob","sent:bob","revoke"],"to":["alice"]}"#,
+                + #""scope":["send:bob","receive:bob","sent:bob","revoke"],"to":["alice"],"#
+                + #""tandem_quota":{"storedPerDay":1e9}}"#,
         ]
         return payloads.flatMap { payload in
             let forged = token(Array(header.utf8), Array(payload.utf8), key: "wrong")

@@ -21,6 +21,19 @@ extension TandemClient {
         return try Self.status(in: try await performOnce(call, at: url), of: call)
     }
 
+    /// Returns the subjects that use the most of a resource on the node at `url`, largest first, without retrying.
+    /// Each node counts its own clients. Requires the scope `admin`.
+    ///
+    /// - Parameter limit: The maximum number of subjects, or nil for the server's default.
+    public func usage(of url: String, by resource: SubjectUsage.Resource = .requests, limit: Int? = nil)
+        async throws(TandemError) -> [SubjectUsage]
+    {
+        var call = Call(.get, "/usage", isWrite: false)
+        call.query("by", resource.rawValue)
+        call.query("limit", limit)
+        return try Self.decode(UsageReport.self, from: try await performOnce(call, at: url), of: call).subjects
+    }
+
     private static func status(in response: HTTPClientResponse, of call: Call) throws(TandemError) -> ClusterStatus {
         struct Report: Decodable { let engine: String? }
         guard try decode(Report.self, from: response, of: call).engine == nil else {

@@ -21,7 +21,7 @@ struct Tandem: AsyncParsableCommand {
             Serve.self, Send.self, Receive.self, Work.self, ConsumerCommand.self, ScheduledCommand.self,
             RecurringCommand.self, Delete.self, Status.self, Member.self,
             Transfer.self, Promote.self, Backup.self, Restore.self, Salvage.self, Retention.self, SecretCommand.self,
-            TokenCommand.self, Bench.self, Version.self,
+            TokenCommand.self, UsageCommand.self, Bench.self, Version.self,
         ]
     )
 

@@ -31,6 +31,7 @@ extension Routes {
             Route(.post, "/promote", needs: .scope(.admin), administration.promote),
             Route(.get, "/revocations", needs: .scope(.admin), administration.listRevocations),
             Route(.post, "/revocations", needs: .scope(.revoke), administration.revoke),
+            Route(.get, "/usage", needs: .scope(.admin), query: ["by", "limit"], clients.listUsage),
             Route(.get, "/backup", needs: .scope(.admin), clients.backup),
 
             Route(.get, "/status", needs: .peerOr(.status), status.report),

@@ -69,7 +69,8 @@ package final class SQSAdapter: ConsumerAdapter {
     }
 
     package func messageCount(of request: Request) -> Int {
-        guard request.header(.adapterOperation) == "SendMessageBatch" else { return 1 }
+        let operation: String? = request.header(.adapterOperation)
+        guard operation == "SendMessageBatch" else { return operation == "SendMessage" ? 1 : 0 }
         // Count an invalid body as one message. The handler reports the error.
         return (try? Batch(request, fields: SQSCall.sendFields, isBatch: true).entries.count) ?? 1
     }

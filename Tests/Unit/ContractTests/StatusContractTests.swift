@@ -112,7 +112,7 @@ final class StatusContractTests: XCTestCase {
         case "OPTIONS /readyz": readinessWays(.options)
         case _ where operation.path.hasPrefix("/retention"): retentionWays(operation)
         case "POST /revocations": directiveWays(.post, "/revocations", #"{"issuer":"shop"}"#)
-        case "GET /status", "GET /version", "GET /revocations":
+        case "GET /status", "GET /version", "GET /revocations", "GET /usage":
             documentWays(operation.path).merging([
                 "406": { try $0.ask(.get, operation.path, [.accept: "text/html"]) }
             ]) { $1 }

@@ -41,6 +41,8 @@ final class TokenTests: XCTestCase {
             ("2000", "87401", "24 hours"), ("1000", "1800000000000", "milliseconds"), ("1000", "-1", "seconds"),
             ("2000", "1e999", "seconds"), ("]", #"],"s\u0075b":"eve""#, "duplicate"), ("]", #"],"rate":0"#, "rate"),
             (#""bob""#, "7", "must be a string"), (#""bob""#, #""""#, "empty"), ("}", "}}", "not a JSON object"),
+            ("]", #"],"tandem_quota":7"#, "an object"), ("]", #"],"tandem_quota":{"storedPerDay":0}"#, "at least 1"),
+            ("]", #"],"tandem_quota":{"storedPerDay":"1GiB"}"#, "an integer"),
             ("}", String(repeating: " ", count: 4000) + "}", "4096"),
         ]
         for (old, new, reason) in changes { assertInvalid(try sign(payload.replacing(old, with: new)), reason) }

@@ -37,6 +37,15 @@ package struct RequestLimitOptions: ParsableArguments {
     )
     package var streamsPerSubject = SubjectLimits().streams
 
+    @Option(
+        "Bytes that each subject of an application's tokens may store in a day. 0 disables the limit.",
+        default: "4GiB"
+    )
+    package var storedPerSubject = ByteCount(bytes: SubjectLimits().storedPerSubject)
+
+    @Option("Bytes that all subjects of one application may store in a day. 0 disables the limit.", default: "256GiB")
+    package var storedPerIssuer = ByteCount(bytes: SubjectLimits().storedPerIssuer)
+
     /// The effective limit. A larger value is capped, not rejected, because earlier releases accepted it.
     package var contentBytesMax: Int { min(maxMessage.bytes, Self.messageBytesMax) }
 
@@ -55,6 +64,8 @@ package struct RequestLimitOptions: ParsableArguments {
         api.server.connectionsMax = connectionsMax
         api.server.memory = MemoryBudget(limit: memoryBudget(cgroupLimit: ControlGroup.memoryLimit()))
         (api.subjectLimits.rate, api.subjectLimits.streams) = (rate, streamsPerSubject)
+        api.subjectLimits.storedPerSubject = storedPerSubject.bytes
+        api.subjectLimits.storedPerIssuer = storedPerIssuer.bytes
     }
 
     package func validate() throws {

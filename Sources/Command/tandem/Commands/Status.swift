@@ -47,10 +47,16 @@ struct Status: AsyncParsableCommand {
         json ? try JSONLine.text(of: reports) : StatusTable(reports).text
     }
 
+    /// The failure if no node has responded.
+    static func unreachability(in reports: [NodeReport]) -> CommandFailure? {
+        guard reports.allSatisfy({ $0.status == nil }) else { return nil }
+        if let denial = reports.compactMap(\.denial).first { return CommandFailure(denial) }
+        return CommandFailure(status: .tryAgain, message: "no node is reachable")
+    }
+
     private static func failure(in reports: [NodeReport]) -> CommandFailure? {
+        if let failure = unreachability(in: reports) { return failure }
         let statuses = reports.compactMap(\.status)
-        if statuses.isEmpty, let denial = reports.compactMap(\.denial).first { return CommandFailure(denial) }
-        if statuses.isEmpty { return CommandFailure(status: .tryAgain, message: "no node is reachable") }
         if statuses.allSatisfy({ $0.leader == nil }) {
             return CommandFailure(status: .tryAgain, message: "no node reports a primary")
         }

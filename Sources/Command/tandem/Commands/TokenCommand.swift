@@ -44,6 +44,9 @@ struct TokenCommand: ParsableCommand {
         @Option("Limit the requests or messages per second, on each node.", valueName: "count")
         var rate: UInt64?
 
+        @Option("Limit the bytes stored in a day, on each node.")
+        var storedPerDay: ByteCount?
+
         @Flag(help: "Print an access key for AWS SDKs instead of a token.")
         var sqs = false
 
@@ -63,6 +66,7 @@ struct TokenCommand: ParsableCommand {
             claims.expiresAt = valid.map { now + UInt64($0.components.seconds) }
             claims.recipients = to.isEmpty ? nil : to.map { ExactText($0) }
             claims.rate = rate
+            claims.storedPerDay = storedPerDay?.bytes
             do {
                 return try JWT.sign(claims, with: secret)
             } catch {

@@ -240,7 +240,8 @@ extension ConnectionLoop {
         guard length > MemoryBudget.exemptBytesMax, response.mayHaveBody else {
             return connection.library.queue(response, serverName: serverName, closes: closes)
         }
-        connection.reservation = response.reservation ?? environment.memory.charge(length, to: .responses)
+        connection.reservation =
+            response.reservation ?? environment.memory.charge(length, to: .responses, share: connection.memoryShare)
         connection.unsent = response.body[...]
         connection.progress = TransferProgress(at: .now)
         return connection.library.queueStream(

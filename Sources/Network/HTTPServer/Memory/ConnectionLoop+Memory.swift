@@ -7,7 +7,7 @@ extension ConnectionLoop {
         guard bytes > MemoryBudget.exemptBytesMax else { return true }
         let cost = bytes * environment.configuration.bodyCopies
         if let reservation = connection.reservation { return reservation.grow(to: cost) }
-        connection.reservation = environment.memory.reserve(cost, for: .requests)
+        connection.reservation = environment.memory.reserve(cost, for: .requests, share: connection.memoryShare)
         connection.progress = TransferProgress(at: .now)
         return connection.reservation != nil
     }
@@ -19,7 +19,13 @@ extension ConnectionLoop {
         connection.phase = .awaitingMemory
         connection.hasAwaitedMemory = true
         suspend(connection)
-        environment.memory.reserve(bytes * configuration.bodyCopies, for: .requests, within: configuration.memoryWait) {
+        let cost = bytes * configuration.bodyCopies
+        environment.memory.reserve(
+            cost,
+            for: .requests,
+            share: connection.memoryShare,
+            within: configuration.memoryWait
+        ) {
             [inbox = environment.inbox, id = connection.id] in inbox.post(.memoryWaitEnded(id, $0))
         }
     }

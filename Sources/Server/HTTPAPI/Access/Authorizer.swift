@@ -18,13 +18,17 @@ package final class Authorizer: Sendable {
     let insecureRequests = Atomic(0)
     let rateRejections = Atomic(0)
     let streamRejections = Atomic(0)
+    let storageRejections = Atomic(0)
+    let ledger: SubjectLedger
+    let limits: SubjectLimits
+    let limiter = Mutex(RateLimiter())
     private let authority: any TokenAuthority
     private let verifier: TokenVerifier
     private let allowsInsecure: Bool
-    private let limits: SubjectLimits
     private let hold: Duration
-    private let limiter = Mutex(RateLimiter())
     private let startedAt = ContinuousClock.now
+
+    var uptime: Duration { ContinuousClock.now - startedAt }
 
     package init?(configuration: APIConfiguration, authority: any TokenAuthority) {
         let credentials = configuration.server.credentials
@@ -33,7 +37,13 @@ package final class Authorizer: Sendable {
         limits = configuration.subjectLimits
         hold = configuration.hold
         allowsInsecure = credentials.mode == .mixed
-        verifier = TokenVerifier(providers: credentials.providers) { credentials.secret }
+        let ledger = SubjectLedger(limits: configuration.subjectLimits, memoryLimit: configuration.server.memory.limit)
+        self.ledger = ledger
+        verifier = TokenVerifier(
+            providers: credentials.providers,
+            secret: { credentials.secret },
+            attach: { ledger.account(for: $0) }
+        )
     }
 
     /// Identifies the caller, checks the requirement and charges the request. Uses only the request's head.
@@ -153,41 +163,6 @@ package final class Authorizer: Sendable {
         exchange.refuse(removal ?? Problem(.forming, detail))
     }
 
-    /// Charges for decompressing a body. That work is already done, so a rejected request pays for it too.
-    func charge(_ call: RoutedRequest, inflatedBytes: Int) throws(Problem) {
-        let request = call.exchange.request
-        let paid = RateLimiter.cost(bodyBytes: request.body.count)
-        try charge(RateLimiter.cost(bodyBytes: inflatedBytes), paid: paid, isSpent: true, request, call.caller)
-    }
-
-    /// Charges the remaining cost of a write. The full cost is known only after the body is parsed.
-    package func charge(_ call: RoutedRequest, messages: Int, bodyBytes: Int) throws(Problem) {
-        let request = call.exchange.request
-        try charge(
-            messages,
-            paid: RateLimiter.cost(bodyBytes: max(bodyBytes, request.body.count)),
-            request,
-            call.caller
-        )
-    }
-
-    private func charge(_ cost: Int, paid: Int, isSpent: Bool = false, _ request: Request, _ caller: Caller)
-        throws(Problem)
-    {
-        guard cost > paid, let token = caller.token else { return }
-        let rate = token.claims.rate ?? (token.claims.isFromApplication ? limits.rate : 0)
-        guard rate > 0, !request.isForwardedByPeer else { return }
-        do throws(Problem) {
-            try limiter.withLock { limiter throws(Problem) in
-                let now = ContinuousClock.now - startedAt
-                try limiter.charge(cost, paid: paid, isSpent: isSpent, to: token.owner, rate: rate, now: now)
-            }
-        } catch {
-            rateRejections.add(1, ordering: .relaxed)
-            throw error
-        }
-    }
-
     /// Returns a responder that delivers messages only while the caller's token is valid.
     ///
     /// - Parameters:
@@ -198,13 +173,18 @@ package final class Authorizer: Sendable {
     {
         guard let token = call.caller.token else { return call.exchange }
         let time = outlastsExpiry ? authority.time : nil
-        let read = GuardedRead(call.exchange, registry: staysOpen ? openReads : nil) { [self] in
+        var meter: GuardedRead.Meter?
+        if staysOpen, token.account != nil, !call.exchange.request.isForwardedByPeer {
+            meter = { [self] in charge(token, sentBytes: $0, bytesPerUnit: RateLimiter.readBytesPerUnit) }
+        }
+        let read = GuardedRead(call.exchange, registry: staysOpen ? openReads : nil, meter: meter) { [self] in
             denial(of: token, at: time) ?? removal(for: call.exchange.request)
         }
         let limit = limits.streams
         let isLimited = limit > 0 && token.claims.isFromApplication && !call.exchange.request.isForwardedByPeer
         guard !staysOpen || openReads.add(read, owner: isLimited ? token.owner : nil, limit: limit) else {
             streamRejections.add(1, ordering: .relaxed)
+            token.account?.count(now: uptime) { $0.rejections += 1 }
             let detail = "The token's subject already has \(limit) streams and long polls on this node. Close one."
             throw .rateLimited(detail, policy: "streams", limit: limit, retryAfter: 1)
         }

@@ -1,3 +1,4 @@
+package import HTTPServer
 package import Messaging
 package import Security
 
@@ -28,6 +29,10 @@ package enum Caller: Sendable {
 
     package var token: VerifiedToken? { if case .token(let token) = self { token } else { nil } }
     var isAnonymous: Bool { if case .anonymous = self { true } else { false } }
+
+    /// Whether a rate or a quota may apply.
+    package var isLimited: Bool { token.map { $0.attachment != nil || $0.claims.isFromApplication } ?? false }
+    package var memoryShare: MemoryShare? { token?.account?.memory }
 
     package func has(_ scope: Scope) -> Bool {
         switch self {

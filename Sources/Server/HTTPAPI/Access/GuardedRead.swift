@@ -1,3 +1,4 @@
+import Dispatch
 import HTTPServer
 import HTTPTypes
 import Synchronization
@@ -5,7 +6,12 @@ import Synchronization
 /// Wraps the responder and the stream of a read, and ends the read once its token is invalid. A waiting request gets
 /// 401, and a message stream ends with the event `unauthorized`. A download has no events, so its connection is closed.
 final class GuardedRead: Responder, StreamWriting {
+    /// Charges the bytes of a stream, and returns how long the stream should pause.
+    typealias Meter = @Sendable (Int) -> Duration
+
     private struct State {
+        var unchargedBytes = 0
+        var pausedUntil: ContinuousClock.Instant?
         var isAnswered = false
         var isClosed = false
         var stream: (any StreamWriting)?
@@ -17,11 +23,13 @@ final class GuardedRead: Responder, StreamWriting {
 
     private let exchange: any Responder
     private let registry: OpenReads?
+    private let meter: Meter?
     private let denial: @Sendable () -> Problem?
     private let state = Mutex(State())
 
     /// - Parameter denial: returns a problem if the token is no longer valid.
-    init(_ exchange: any Responder, registry: OpenReads?, denial: @escaping @Sendable () -> Problem?) {
+    init(_ exchange: any Responder, registry: OpenReads?, meter: Meter?, denial: @escaping @Sendable () -> Problem?) {
+        self.meter = meter
         self.exchange = exchange
         self.registry = registry
         self.denial = denial
@@ -100,7 +108,21 @@ final class GuardedRead: Responder, StreamWriting {
     // MARK: StreamWriting
 
     func write(_ bytes: [UInt8], holding reservation: MemoryReservation?) -> Bool {
-        recheck() && state.withLock { $0.stream?.write(bytes, holding: reservation) ?? false }
+        guard recheck() else { return false }
+        if let meter { charge(bytes.count, to: meter) }
+        return state.withLock { $0.stream?.write(bytes, holding: reservation) ?? false }
+    }
+
+    /// Charges only whole units, so that most small writes take no shared lock.
+    private func charge(_ count: Int, to meter: Meter) {
+        let due: Int = state.withLock { state in
+            let total: Int = state.unchargedBytes + count
+            state.unchargedBytes = total % RateLimiter.readBytesPerUnit
+            return total - state.unchargedBytes
+        }
+        guard due > 0 else { return }
+        let pause: Duration = meter(due)
+        state.withLock { $0.pausedUntil = pause > .zero ? ContinuousClock.now + pause : nil }
     }
 
     func finish() { finish(with: []) }
@@ -118,9 +140,17 @@ final class GuardedRead: Responder, StreamWriting {
         if isClosed { body() }
     }
 
-    var bufferedBytes: Int { state.withLock { $0.stream }?.bufferedBytes ?? 0 }
+    /// A stream whose subject is in debt appears congested, so that its writer waits for `whenDrained`.
+    var bufferedBytes: Int {
+        let (stream, isPaused) = state.withLock { ($0.stream, $0.pausedUntil != nil) }
+        return isPaused ? .max : stream?.bufferedBytes ?? 0
+    }
 
     func whenDrained(_ body: @escaping @Sendable () -> Void) {
-        if let stream = state.withLock({ $0.stream }) { stream.whenDrained(body) } else { body() }
+        let (stream, pausedUntil) = state.withLock { ($0.stream, $0.pausedUntil.take()) }
+        guard let stream else { return body() }
+        guard let pausedUntil else { return stream.whenDrained(body) }
+        let seconds: Double = (pausedUntil - ContinuousClock.now) / .seconds(1)
+        DispatchQueue.global().asyncAfter(deadline: .now() + max(0, seconds)) { [self] in whenDrained(body) }
     }
 }

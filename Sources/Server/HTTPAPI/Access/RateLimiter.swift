@@ -6,6 +6,10 @@ package struct SubjectLimits: Sendable {
     package var rate: UInt64 = 100
     /// Open streams and long polls.
     package var streams = 32
+    /// The bytes that a subject may store in a day, unless its token has the claim `tandem_quota`.
+    package var storedPerSubject: Int = 4 << 30
+    /// The same for all subjects of an issuer together. No claim raises it.
+    package var storedPerIssuer: Int = 256 << 30
 
     package init() {}
 }
@@ -18,8 +22,21 @@ struct RateLimiter {
     /// The capacity of a bucket, expressed as time at its rate.
     private static let burst = Duration.seconds(10)
 
+    /// The bytes that cost as much as one request. Reading is cheaper than writing, which every node repeats.
+    static let writtenBytesPerUnit = 16 << 10
+    static let readBytesPerUnit = 64 << 10
+
     /// The cost of a request by its size. A write costs at least its number of messages.
-    static func cost(bodyBytes: Int) -> Int { max(1, bodyBytes / (16 << 10)) }
+    static func cost(bodyBytes: Int) -> Int { max(1, (bodyBytes + writtenBytesPerUnit - 1) / writtenBytesPerUnit) }
+
+    /// Takes `cost` for work that is already done.
+    ///
+    /// - Returns: the time until the bucket is half full. A stream that waits this long leaves room for other requests.
+    mutating func addDebt(_ cost: Int, to owner: String, rate: UInt64, now: Duration) -> Duration {
+        let used = max(.zero, (fullAt[owner] ?? now) - now) + Duration.nanoseconds(1_000_000_000 / rate) * cost
+        fullAt[owner] = now + used
+        return max(.zero, used - Self.burst / 2)
+    }
 
     /// Takes `cost` from a bucket. A request that costs more than the burst needs a full bucket, and leaves a debt.
     ///

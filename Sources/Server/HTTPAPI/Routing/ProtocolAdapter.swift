@@ -1,6 +1,7 @@
 package import HTTPServer
 import HTTPTypes
 package import Messaging
+import Security
 
 /// Serves another protocol on the same port. An adapter sees only requests that match no route.
 package protocol ProtocolAdapter: Sendable {
@@ -43,8 +44,12 @@ extension ProtocolAdapter {
     /// Rejects unknown keys before their bodies are buffered. The request is authenticated once it is complete.
     func admit(_ head: Request, by authorizer: Authorizer?, audit: AuditLog?) -> Admission {
         do {
-            _ = try authorizer?.authenticate(head.isForwarded ? head : normalize(head, now: nil))
-            return .accept(nil)
+            guard let authorizer else { return .accept(nil) }
+            let caller: Caller = try authorizer.authenticate(head.isForwarded ? head : normalize(head, now: nil))
+            // A forwarded request has the token itself.
+            if head.isForwarded { return .accept(AdaptedUpload(memoryShare: caller.memoryShare)) }
+            let share = authorizer.ledger.unverifiedShare(owner: caller.token?.owner, address: head.remoteAddress)
+            return .accept(AdaptedUpload(memoryShare: share))
         } catch {
             var response = (error as? any ResponseError ?? Problem(.tokenInvalid, "\(error)")).response(to: head)
             audit?.record(response, ofAdapted: head)
@@ -52,4 +57,10 @@ extension ProtocolAdapter {
             return .refuse(response)
         }
     }
+}
+
+private final class AdaptedUpload: MemoryOwner {
+    let memoryShare: MemoryShare?
+
+    init(memoryShare: MemoryShare?) { self.memoryShare = memoryShare }
 }

@@ -53,7 +53,7 @@ package struct Query: Sendable {
     }
 
     /// A case of an enumeration, by its raw value.
-    func word<Word: RawRepresentable<String> & CaseIterable>(_ name: String) throws(Problem) -> Word? {
+    package func word<Word: RawRepresentable<String> & CaseIterable>(_ name: String) throws(Problem) -> Word? {
         guard let text = try one(name) else { return nil }
         guard let word = Word(rawValue: text) else {
             throw Self.invalid(name, text, "one of", Word.allCases.map(\.rawValue))

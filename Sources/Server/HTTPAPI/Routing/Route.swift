@@ -27,6 +27,8 @@ package final class Route: Sendable {
     let namesNodes: Bool
     /// Whether the audit log has a line for every call, and not only for denials.
     let isAudited: Bool
+    /// Whether the subject pays for the response. That of `POST /messages` only repeats what it has paid for.
+    let isMetered: Bool
     let handler: Handler
     let metrics = RouteMetrics()
     let observer: RouteMetrics.Observer
@@ -56,6 +58,7 @@ package final class Route: Sendable {
         namesNodes = method != .post || path != "/messages"
         let isRoutine: Bool = method == .post ? Self.routineWrites.contains(path) : [.get, .options].contains(method)
         isAudited = path == "/backup" || (requirement != .peer && !isRoutine)
+        isMetered = requirement != .nothing && (method != .post || path != "/messages")
         self.handler = handler
         observer = RouteMetrics.Observer(metrics, isLongPoll: false)
     }

@@ -111,6 +111,7 @@ package struct Router: Sendable {
         var followed = log.follow(exchange)
         let action: AuditedAction? = auditedAction(of: request, route, pathValues)
         if let action, let audit { followed = audit.follow(followed, action, by: caller, from: received.remoteAddress) }
+        if route.isMetered, let authorizer { followed = authorizer.metering(followed, of: caller) }
         let answering = followed
         let unaudited: Request? = action == nil ? received : nil
         do throws(Problem) {
@@ -244,8 +245,10 @@ package struct Router: Sendable {
 }
 
 /// Passes the result of `Router.admit` on to the complete request. It is a class because that makes the cast cheap.
-private final class AdmittedCaller: Sendable {
+private final class AdmittedCaller: MemoryOwner {
     let caller: Caller
+
+    var memoryShare: MemoryShare? { caller.memoryShare }
 
     init(_ caller: Caller) { self.caller = caller }
 }

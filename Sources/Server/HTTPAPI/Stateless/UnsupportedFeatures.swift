@@ -12,6 +12,7 @@ enum UnsupportedFeatures {
         "scheduled": ("/scheduled", nil), "recurring": ("/recurring", nil),
         "members": ("/members", natsTools), "leader": ("/leader", natsTools), "promote": ("/promote", natsTools),
         "retention": ("/retention", natsTools), "backup": ("/backup", natsTools),
+        "usage": ("/usage", "The audit log names the subjects that exceed a limit."),
         "revocations": ("/revocations", "Use short-lived tokens, or rotate the secret."),
         "console": ("The web console", nil),
     ]

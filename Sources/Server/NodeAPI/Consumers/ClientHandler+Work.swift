@@ -72,6 +72,7 @@ extension ClientHandler {
         let request = call.exchange.request
         try call.caller.requireSend(body)
         try authorizer?.charge(call, messages: body.payloads.count, bodyBytes: request.body.count)
+        try authorizer?.charge(call, storedBytes: body.payloadBytes, messages: body.payloads.count)
         if key == nil, let overdue = body.overdue(at: replica.time) { throw overdue }
         guard !body.isScheduled else {
             return try acknowledge(call, operation([]), scheduling: body.drafts(), key: key, next: next)

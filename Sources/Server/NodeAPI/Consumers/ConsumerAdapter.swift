@@ -1,11 +1,10 @@
 package import HTTPAPI
 package import HTTPServer
 import HTTPTypes
-import Security
 
 /// A protocol adapter whose requests a node serves with its consumers.
 package protocol ConsumerAdapter: ProtocolAdapter {
-    /// The number of messages in a normalized request, for the rate limit.
+    /// The number of messages that a normalized request sends, for the subject's limits.
     func messageCount(of request: Request) -> Int
 
     /// Handles a normalized request on the primary.
@@ -16,8 +15,10 @@ extension ConsumerAdapter {
     func route(using clients: ClientHandler) -> Route {
         Route(.post, "/", needs: .receive, query: ["wait"], mayLast: ["wait"]) { call throws(Problem) in
             let request = call.exchange.request
-            if call.caller.token.map({ $0.claims.rate != nil || $0.claims.isFromApplication }) == true {
-                try clients.authorizer?.charge(call, messages: messageCount(of: request), bodyBytes: request.body.count)
+            if let authorizer = clients.authorizer, call.caller.isLimited {
+                let count: Int = messageCount(of: request)
+                try authorizer.charge(call, messages: count, bodyBytes: request.body.count)
+                if count > 0 { try authorizer.charge(call, storedBytes: request.body.count, messages: count) }
             }
             let isRepeatable = request.waitsForMessages || request.header(.idempotencyKey) != nil
             try clients.begin(call, isRepeatable: isRepeatable, alwaysForwards: true) { step in

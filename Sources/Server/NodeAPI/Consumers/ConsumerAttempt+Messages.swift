@@ -62,7 +62,7 @@ extension ConsumerAttempt {
         let size = deliveries.map(\.message).approximateBytes
         let memory = handler.configuration.server.memory
         guard size > MemoryBudget.exemptBytesMax else { return respond { render(deliveries) } }
-        if let reservation = granted ?? memory.reserve(size, for: .responses) {
+        if let reservation = granted ?? memory.reserve(size, for: .responses, share: caller.memoryShare) {
             return respond { render(deliveries).holding(reservation) }
         }
         // Hold only the leases while waiting for memory, and read the messages again afterwards.
@@ -71,7 +71,7 @@ extension ConsumerAttempt {
         let start = now.millisecondsSinceEpoch
         let remaining = Duration.milliseconds(max(start, deliveries[0].until.millisecondsSinceEpoch) - start)
         let timeout = min(handler.configuration.server.memoryWait, remaining / 2)
-        memory.reserve(size, for: .responses, within: timeout) { reservation in
+        memory.reserve(size, for: .responses, share: caller.memoryShare, within: timeout) { reservation in
             guard let reservation else { return pending.refuse(Problem(Refusal.overloaded)) }
             messages(leases.map { $0.lease.id }) { messages in
                 let restored = zip(leases, messages).compactMap { held, message in
@@ -155,8 +155,9 @@ extension ConsumerAttempt {
         for use: MemoryBudget.Use,
         then next: @escaping @Sendable (MemoryReservation) -> Void
     ) {
-        if let reservation = budget.reserve(bytes, for: use) { return next(reservation) }
-        budget.reserve(bytes, for: use, within: (pending.answerBy - .now) / 2) { reservation in
+        let share: MemoryShare? = caller.memoryShare
+        if let reservation = budget.reserve(bytes, for: use, share: share) { return next(reservation) }
+        budget.reserve(bytes, for: use, share: share, within: (pending.answerBy - .now) / 2) { reservation in
             guard let reservation else { return pending.refuse(Problem(Refusal.overloaded)) }
             next(reservation)
         }

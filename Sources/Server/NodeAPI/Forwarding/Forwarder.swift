@@ -71,7 +71,11 @@ struct Forwarder: Sendable {
                 completion(result.map { Self.response(from: $0, of: primary) }, wasResent)
             }
         }
-        let memory = ResponseMemory(budget: configuration.server.memory, use: isPiece ? .streams : .responses)
+        let memory = ResponseMemory(
+            budget: configuration.server.memory,
+            use: isPiece ? .streams : .responses,
+            share: isPiece ? nil : request.memoryShare
+        )
         outgoing.admitsResponse = memory.admits
         return sender.start(outgoing) { result in
             let (isRefused, reservation) = memory.state.withLock { ($0.isRefused, $0.reservation.take()) }
@@ -132,12 +136,17 @@ private final class ResponseMemory: Sendable {
     let state = Mutex<(isRefused: Bool, reservation: MemoryReservation?)>((false, nil))
     private let budget: MemoryBudget
     private let use: MemoryBudget.Use
+    private let share: MemoryShare?
 
-    init(budget: MemoryBudget, use: MemoryBudget.Use) { (self.budget, self.use) = (budget, use) }
+    init(budget: MemoryBudget, use: MemoryBudget.Use, share: MemoryShare?) {
+        self.budget = budget
+        self.use = use
+        self.share = share
+    }
 
     func admits(_ bytes: Int) -> Bool {
         guard bytes > MemoryBudget.exemptBytesMax else { return true }
-        let reservation = budget.reserve(bytes, for: use)
+        let reservation = budget.reserve(bytes, for: use, share: share)
         state.withLock { $0 = (reservation == nil, reservation) }
         return reservation != nil
     }

@@ -23,6 +23,8 @@ package struct TokenClaims: Equatable, Sendable {
     package var recipients: [ExactText]?
     /// Requests per second. Replaces the node's default.
     package var rate: UInt64?
+    /// The bytes that the subject may store in a day, from `tandem_quota`. Replaces the node's default.
+    package var storedPerDay: Int?
 
     /// How far an issuer's clock may be ahead of the cluster's.
     static let clockSkew: UInt64 = 30
@@ -57,6 +59,7 @@ package struct TokenClaims: Equatable, Sendable {
             if let rule = Draft.partyViolation(name.text) { throw .invalid("a recipient (to) \(rule)") }
         }
         if let rate, !(1...1_000_000_000).contains(rate) { throw .invalid("the rate must be from 1 to 1000000000") }
+        if let storedPerDay, storedPerDay < 1 { throw .invalid("storedPerDay must be at least 1 byte") }
         guard isFromApplication else { return }
         guard let expiresAt else { throw .invalid("the claim exp is missing") }
         guard expiresAt <= issuedAt + Issuer.lifetimeMax else {
@@ -85,6 +88,7 @@ package struct TokenClaims: Equatable, Sendable {
             }
             json.append("]")
         }
+        if let storedPerDay { json.append(",\"tandem_quota\":{\"storedPerDay\":\(storedPerDay)}") }
         json.append("}")
         return json
     }
@@ -107,6 +111,16 @@ package struct TokenClaims: Equatable, Sendable {
             guard let number = value.wholeNumber else { throw .invalid("the claim rate must be an integer") }
             rate = number
         }
+        storedPerDay = try Self.quota("storedPerDay", in: object)
         try validate()
+    }
+
+    /// Unknown quotas are ignored, so that tokens for a later version work.
+    private static func quota(_ name: String, in object: TokenObject) throws(TokenError) -> Int? {
+        guard let claim = object.values["tandem_quota"] else { return nil }
+        guard let quotas = claim.members else { throw .invalid("the claim tandem_quota must be an object") }
+        guard let value = quotas.values[name] else { return nil }
+        guard let number = value.wholeNumber else { throw .invalid("\(name) in tandem_quota must be an integer") }
+        return Int(clamping: number)
     }
 }

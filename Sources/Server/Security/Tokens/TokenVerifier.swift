@@ -12,11 +12,14 @@ package final class VerifiedToken: Sendable {
     package let claims: TokenClaims
     /// An ASCII hash of issuer and subject. It is stored with idempotency keys, so it must never change.
     package let owner: String
+    /// The value that the verifier's `attach` returned.
+    package let attachment: (any AnyObject & Sendable)?
     fileprivate let signer: Signer
 
     fileprivate var hasWithdrawnKey: Bool { if case .provider(let key) = signer { key.isWithdrawn } else { false } }
 
-    init(_ claims: TokenClaims, signer: Signer) {
+    init(_ claims: TokenClaims, signer: Signer, attachment: (any AnyObject & Sendable)? = nil) {
+        self.attachment = attachment
         self.claims = claims
         self.signer = signer
         let hash = Crypto.sha256(Array("\(claims.issuer):\(claims.subject)".utf8))
@@ -34,15 +37,20 @@ package final class TokenVerifier: Sendable {
 
     private let secret: @Sendable () -> Secret?
     private let providers: [IdentityProvider]
+    private let attach: (@Sendable (VerifiedToken) -> (any AnyObject & Sendable)?)?
     private let cacheBytesMax: Int
     private let cache = Mutex(Cache())
 
-    /// - Parameter secret: returns the current secret.
+    /// - Parameters:
+    ///   - secret: returns the current secret.
+    ///   - attach: returns a value to cache with a valid token, so that its requests need no lookup of their own.
     package init(
         cacheBytesMax: Int = 4 << 20,
         providers: [IdentityProvider] = [],
-        secret: @escaping @Sendable () -> Secret?
+        secret: @escaping @Sendable () -> Secret?,
+        attach: (@Sendable (VerifiedToken) -> (any AnyObject & Sendable)?)? = nil
     ) {
+        self.attach = attach
         self.providers = providers
         self.cacheBytesMax = cacheBytesMax
         self.secret = secret
@@ -59,8 +67,9 @@ package final class TokenVerifier: Sendable {
             try recheck(cached, now: now)
             return cached
         }
-        let token = try JWT.verify(text, secret: secret(), providers: providers)
-        try recheck(token, now: now)
+        let signed = try JWT.verify(text, secret: secret(), providers: providers)
+        try recheck(signed, now: now)
+        let token = VerifiedToken(signed.claims, signer: signed.signer, attachment: attach?(signed))
         cache.withLock { cache in
             // Clear a full cache. Tokens that are still in use are cached again on their next request.
             if cache.bytes + text.utf8.count > cacheBytesMax { cache = Cache() }

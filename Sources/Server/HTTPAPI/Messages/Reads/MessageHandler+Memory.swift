@@ -19,8 +19,10 @@ extension MessageHandler {
         let size = messages.approximateBytes
         let memory = configuration.server.memory
         guard size > MemoryBudget.exemptBytesMax else { return exchange.respond(render()) }
-        guard let reservation = granted ?? memory.reserve(size, for: .responses) else {
-            return memory.reserve(size, for: .responses, within: configuration.server.memoryWait) { reservation in
+        let share: MemoryShare? = exchange.request.memoryShare
+        guard let reservation = granted ?? memory.reserve(size, for: .responses, share: share) else {
+            return memory.reserve(size, for: .responses, share: share, within: configuration.server.memoryWait) {
+                reservation in
                 guard let reservation else { return exchange.refuse(Problem(Refusal.overloaded)) }
                 readAgain(reservation)
             }

@@ -26,13 +26,16 @@ extension MessageHandler {
         try call.caller.requireSend(body)
         if let authorizer, granted == nil {
             try authorizer.charge(call, messages: body.payloads.count, bodyBytes: (inflated ?? request.body).count)
+            try authorizer.charge(call, storedBytes: body.payloadBytes, messages: body.payloads.count)
         }
         let key = try IdempotencyKey.read(from: request, scope: call.caller.token?.owner ?? "")
         let isExpired = body.hasTimes && body.overdue(at: log.time) != nil
         if isExpired, key == nil { throw body.expiryProblem(at: log.time) }
         var reservation = granted
         if granted == nil, body.isBatch || inflated != nil, let cost = expansionCost(of: request, to: body) {
-            reservation = request.reservation ?? configuration.server.memory.reserve(cost, for: .requests)
+            reservation =
+                request.reservation
+                ?? configuration.server.memory.reserve(cost, for: .requests, share: call.caller.memoryShare)
             guard reservation?.grow(to: cost) == true else { return send(call, scheduler, afterReserving: cost) }
         }
         let reply = SendResponse(
@@ -71,7 +74,8 @@ extension MessageHandler {
     private func send(_ call: RoutedRequest, _ scheduler: (any MessageScheduler)?, afterReserving bytes: Int) {
         let (request, server) = (call.exchange.request, configuration.server)
         request.reservation?.correct(to: request.body.count)
-        server.memory.reserve(bytes, for: .requests, within: server.memoryWait) { [self] reservation in
+        server.memory.reserve(bytes, for: .requests, share: call.caller.memoryShare, within: server.memoryWait) {
+            [self] reservation in
             do throws(Problem) {
                 guard let reservation else { throw Problem(Refusal.overloaded) }
                 try send(call, scheduler: scheduler, granted: reservation)

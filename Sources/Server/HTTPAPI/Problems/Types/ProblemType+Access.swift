@@ -69,9 +69,10 @@ extension ProblemType {
         "rate-limited",
         .tooManyRequests,
         "Limit exceeded",
-        means: "The token's subject has exceeded its request rate or its number of open streams, or its issuer has too "
-            + "many revocations. The `RateLimit` header names the limit.",
-        remedy: "Retry after `Retry-After` seconds. To allow more, set the token's `rate` claim, or raise `--rate` or "
-            + "`--streams-per-subject`."
+        means: "The token's subject has exceeded its request rate, its number of open streams or its daily allowance "
+            + "of stored bytes. Or its issuer has used its own allowance, or has too many revocations. The "
+            + "`RateLimit` header names the limit.",
+        remedy: "Retry after `Retry-After` seconds. To allow more, set the token's `rate` or `tandem_quota` claim, or "
+            + "raise `--rate`, `--streams-per-subject`, `--stored-per-subject` or `--stored-per-issuer`."
     )
 }

@@ -1,0 +1,77 @@
+import ArgumentParser
+import CommandSupport
+import TandemAPI
+import TandemClient
+
+/// `tandem usage`
+struct UsageCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "usage",
+        abstract: "Show which subjects use the most of a resource.",
+        discussion: "Each node reports its own clients of the last one to two hours. Unlimited tokens are not counted."
+    )
+
+    private struct Row: Encodable {
+        let node: String
+        let usage: SubjectUsage
+    }
+
+    @OptionGroup(title: "Cluster") var cluster: ClientOptions
+
+    @Option(
+        help: ArgumentHelp(
+            "Rank by requests, rejections, storedBytes, responseBytes or memoryBytes. (default: requests)",
+            valueName: "resource"
+        ),
+        transform: { try SubjectUsage.Resource.choice(parsing: $0) }
+    )
+    var by: SubjectUsage.Resource?
+
+    @Option("How many rows to print, up to 1000.", valueName: "count")
+    var limit: Int = 20
+
+    @Flag(help: "Print a JSON array with each row's node and usage.")
+    var json = false
+
+    func validate() throws {
+        if !(1...1000).contains(limit) { throw ValidationError("--limit must be from 1 to 1000.") }
+    }
+
+    func run() async throws {
+        let resource: SubjectUsage.Resource = by ?? .requests
+        let survey = ClusterSurvey(
+            urls: try cluster.urls(),
+            areGuesses: cluster.url.isEmpty,
+            configuration: try cluster.credentials.configuration(timeout: cluster.timeout)
+        )
+        let reports: [NodeReport] = await survey.reports(within: min(cluster.timeout, .seconds(2)))
+        if let failure = Status.unreachability(in: reports) { throw failure }
+        try await cluster.withClient { client in
+            var rows: [Row] = []
+            for report in reports {
+                guard let node = report.status?.node.id else {
+                    StandardError.write("Skipping \(report.url): \(report.error ?? "no response")")
+                    continue
+                }
+                let users: [SubjectUsage] = try await client.usage(of: report.url, by: resource, limit: limit)
+                rows += users.map { Row(node: node, usage: $0) }
+            }
+            let largest: [Row] = Array(rows.sorted { $0.usage[resource] > $1.usage[resource] }.prefix(limit))
+            try StandardOutput.print(json ? try JSONLine.text(of: largest) : Self.text(of: largest))
+        }
+    }
+
+    private static func text(of rows: [Row]) -> String {
+        var table: [[String]] = [
+            ["ISSUER", "SUBJECT", "NODE", "REQUESTS", "REJECTED", "STORED", "RESPONSES", "MEMORY"]
+        ]
+        for row in rows {
+            let usage: SubjectUsage = row.usage
+            let names: [String] = [usage.issuer, usage.subject, row.node].map { PlainText.line($0) }
+            let bytes: [Int] = [usage.storedBytes, usage.responseBytes, usage.memoryBytes]
+            let sizes: [String] = bytes.map { StatusTable.bytes(UInt64(clamping: $0)) }
+            table.append(names + ["\(usage.requests)", "\(usage.rejections)"] + sizes)
+        }
+        return StatusTable.aligned(table)
+    }
+}

@@ -1,0 +1,94 @@
+import HTTPServer
+import HTTPTypes
+import Security
+import Synchronization
+package import TandemAPI
+
+/// Charges requests to their subjects. The node that the client has called does this, not the primary.
+extension Authorizer {
+    /// Charges for decompressing a body. That work is already done, so a rejected request pays for it too.
+    func charge(_ call: RoutedRequest, inflatedBytes: Int) throws(Problem) {
+        let request = call.exchange.request
+        let paid = RateLimiter.cost(bodyBytes: request.body.count)
+        try charge(RateLimiter.cost(bodyBytes: inflatedBytes), paid: paid, isSpent: true, request, call.caller)
+    }
+
+    /// Charges the remaining cost of a write. The full cost is known only after the body is parsed.
+    package func charge(_ call: RoutedRequest, messages: Int, bodyBytes: Int) throws(Problem) {
+        let request = call.exchange.request
+        let paid = RateLimiter.cost(bodyBytes: max(bodyBytes, request.body.count))
+        try charge(messages, paid: paid, request, call.caller)
+    }
+
+    /// An estimate of what a message occupies in the log and the index, besides its own bytes.
+    private static let messageOverheadBytes = 64
+
+    /// Takes messages from the daily allowances.
+    package func charge(_ call: RoutedRequest, storedBytes: Int, messages: Int) throws(Problem) {
+        guard let token = call.caller.token, let account = token.account, !call.exchange.request.isForwardedByPeer
+        else { return }
+        let limit: Int = token.claims.storedPerDay ?? (token.claims.isFromApplication ? limits.storedPerSubject : 0)
+        let now: Duration = uptime
+        do throws(Problem) {
+            try account.store(storedBytes + messages * Self.messageOverheadBytes, limit: limit, now: now)
+        } catch {
+            storageRejections.add(1, ordering: .relaxed)
+            account.count(now: now) { $0.rejections += 1 }
+            throw error
+        }
+    }
+
+    /// - Parameter paid: 0 for the first charge of a request.
+    func charge(_ cost: Int, paid: Int, isSpent: Bool = false, _ request: Request, _ caller: Caller) throws(Problem) {
+        guard cost > paid, caller.isLimited, let token = caller.token, !request.isForwardedByPeer else { return }
+        let now: Duration = uptime
+        if paid == 0 { token.account?.count(now: now) { $0.requests += 1 } }
+        let rate: UInt64 = rate(of: token)
+        guard rate > 0 else { return }
+        do throws(Problem) {
+            try limiter.withLock { limiter throws(Problem) in
+                try limiter.charge(cost, paid: paid, isSpent: isSpent, to: token.owner, rate: rate, now: now)
+            }
+        } catch {
+            rateRejections.add(1, ordering: .relaxed)
+            token.account?.count(now: now) { $0.rejections += 1 }
+            throw error
+        }
+    }
+
+    /// Returns a responder that charges the size of the response.
+    func metering(_ exchange: any Responder, of caller: Caller) -> any Responder {
+        guard let token = caller.token, token.account != nil, !exchange.request.isForwardedByPeer else {
+            return exchange
+        }
+        // Leased messages cost as much as written ones, because a nack can copy them to `deadTo`.
+        let isLease: Bool = exchange.request.method == .post
+        let unit: Int = isLease ? RateLimiter.writtenBytesPerUnit : RateLimiter.readBytesPerUnit
+        return TransformingResponder(exchange: exchange) { [self] response in
+            _ = charge(token, sentBytes: response.body.count, bytesPerUnit: unit)
+        }
+    }
+
+    /// Charges bytes that are already sent, as a debt.
+    ///
+    /// - Returns: how long a stream should pause.
+    func charge(_ token: VerifiedToken, sentBytes: Int, bytesPerUnit: Int) -> Duration {
+        let now: Duration = uptime
+        token.account?.count(now: now) { $0.responseBytes += sentBytes }
+        let rate: UInt64 = rate(of: token)
+        guard rate > 0, sentBytes >= bytesPerUnit else { return .zero }
+        return limiter.withLock { $0.addDebt(sentBytes / bytesPerUnit, to: token.owner, rate: rate, now: now) }
+    }
+
+    private func rate(of token: VerifiedToken) -> UInt64 {
+        token.claims.rate ?? (token.claims.isFromApplication ? limits.rate : 0)
+    }
+
+    package func largestUsers(of resource: SubjectUsage.Resource, limit: Int) -> [SubjectUsage] {
+        ledger.largest(by: resource, limit: limit, now: uptime)
+    }
+}
+
+extension VerifiedToken {
+    var account: SubjectAccount? { attachment as? SubjectAccount }
+}

@@ -1,0 +1,18 @@
+import Dispatch
+import HTTPAPI
+import HTTPServer
+import TandemAPI
+
+extension ClientHandler {
+    /// `GET /usage`: the largest users of a resource on this node.
+    func listUsage(_ call: RoutedRequest) throws(Problem) {
+        try MediaType.requireAcceptsJSON(call.exchange.request)
+        let resource: SubjectUsage.Resource = try call.query.word("by") ?? .requests
+        let limit: Int = try pageLimit(call)
+        guard let authorizer else { return call.exchange.respond(.json(UsageReport([]))) }
+        // Ranking many subjects would delay the other connections of this thread.
+        DispatchQueue.global().async {
+            call.exchange.respond(.json(UsageReport(authorizer.largestUsers(of: resource, limit: limit))))
+        }
+    }
+}

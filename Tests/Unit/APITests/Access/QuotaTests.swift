@@ -1,0 +1,160 @@
+import APITestSupport
+import HTTPTypes
+import Messaging
+import Replica
+import Security
+import TandemAPI
+import XCTest
+
+@testable import HTTPAPI
+@testable import HTTPServer
+
+final class QuotaTests: SecuredTestCase {
+    private func send(_ bytes: Int, as name: String, _ change: (inout TokenClaims) -> Void = { _ in }) throws
+        -> FakeExchange
+    {
+        let body = #"{"sender":"\#(name)","recipient":"bob","content":"\#(String(repeating: "x", count: bytes))"}"#
+        return try post("/messages", user(name, change), body)
+    }
+
+    /// The name of the exceeded limit, or the status.
+    private func limit(of exchange: FakeExchange) -> String {
+        exchange.response?.headers[.rateLimit].map { String($0.split(separator: "\"")[0]) } ?? exchange.outcome
+    }
+
+    private func usage(by resource: String) throws -> [SubjectUsage] {
+        let listing = try get("/usage?by=\(resource)", staff(.admin))
+        eventually { listing.response != nil }
+        return try JSONDecoder().decode(UsageReport.self, from: Data(listing.text.utf8)).subjects
+    }
+
+    func testBodySizeIsRoundedUp() {
+        XCTAssertEqual([0, 16_384, 16_385, 32_767].map { RateLimiter.cost(bodyBytes: $0) }, [1, 1, 2, 2])
+    }
+
+    func testLargePageLeavesADebtOnlyForItsReader() throws {
+        configuration.subjectLimits.rate = 1
+        replica.store(String(repeating: "x", count: 4 << 20))
+        XCTAssertEqual(try get("/messages?recipient=bob", user("bob")).outcome, "200")
+        XCTAssertEqual(limit(of: try get("/messages/1", user("bob"))), "rate")
+        XCTAssertEqual(try get("/messages?recipient=carol", user("carol")).outcome, "200")
+        XCTAssertEqual(try usage(by: "responseBytes").map(\.subject), ["bob", "carol"])
+    }
+
+    func testLeasedBytesCostAsMuchAsWrittenOnes() throws {
+        configuration.subjectLimits.rate = 1
+        replica.store(String(repeating: "x", count: 600 << 10))
+        replica.update { $0.consumers.outcomes = [.leased($0.messages[0])] }
+        XCTAssertEqual(try post("/consumers/bob/lease", user("bob"), "{}").outcome, "200")
+        let wait = try get("/messages/1", user("bob")).response?.headers[.retryAfter].flatMap { Int($0) }
+        XCTAssertGreaterThan(wait ?? 0, 10)
+    }
+
+    func testStreamPausesWhileItsSubjectIsInDebt() throws {
+        configuration.subjectLimits.rate = 1
+        let target = "/messages?recipient=bob&follow=true"
+        let streams = [try get(target, user("bob")), try get(target, staff(.admin))]
+        for content in [String(repeating: "x", count: 4 << 20), "second"] { replica.store(content) }
+        eventually { streams[1].text.utf8.count > 4 << 20 && streams[1].text.suffix(400).contains("second") }
+        XCTAssertGreaterThan(streams[0].text.utf8.count, 4 << 20)
+        XCTAssertFalse(streams[0].text.suffix(400).contains("second"))
+        for read in streams { read.stream?.end() }
+    }
+
+    func testPausedStreamContinuesOnceTheDebtIsPaid() throws {
+        configuration.subjectLimits.rate = 12
+        let read = try get("/messages?recipient=bob&follow=true", user("bob"))
+        for content in [String(repeating: "x", count: 4 << 20), "second"] { replica.store(content) }
+        eventually { read.text.suffix(400).contains("second") }
+        read.stream?.end()
+    }
+
+    func testDailyAllowanceRefillsEvenly() {
+        var allowance = DailyAllowance()
+        XCTAssertEqual(allowance.wait(for: 100_000, limit: 86_400, now: 0), 0)
+        allowance.take(86_000)
+        XCTAssertEqual([0, 599, 600].map { allowance.wait(for: 1000, limit: 86_400, now: $0) }, [600, 1, 0])
+        XCTAssertEqual(allowance.wait(for: .max, limit: 0, now: 600), 0)
+    }
+
+    func testExhaustedAllowanceRejectsOnlyTheWritesOfItsSubject() throws {
+        configuration.subjectLimits.storedPerSubject = 10_000
+        XCTAssertEqual(try [6000, 6000, 100].map { limit(of: try send($0, as: "eve")) }, ["201", "stored", "201"])
+        XCTAssertEqual(replica.read(\.proposals).count, 2)
+        let ack =
+            #"{"through":1,"send":[{"sender":"eve","recipient":"x","content":"\#(String(repeating: "x", count: 6000))"}]}"#
+        XCTAssertEqual(limit(of: try post("/consumers/eve/ack", user("eve"), ack)), "stored")
+        XCTAssertEqual(try get("/messages?recipient=eve", user("eve")).outcome, "200")
+        XCTAssertEqual(try send(6000, as: "alice").outcome, "201")
+        try assertMetric(#"rate_limited_total{limit="stored"} 2"#)
+        let users = try usage(by: "rejections")
+        XCTAssertEqual(users.map { "\($0.issuer) \($0.subject) \($0.requests) \($0.rejections)" }, ["shop eve 5 2"])
+        XCTAssertEqual(try usage(by: "storedBytes").map(\.subject), ["eve", "alice"])
+    }
+
+    func testClaimRaisesTheAllowanceOfASubjectButNotOfItsIssuer() throws {
+        configuration.subjectLimits.storedPerSubject = 1000
+        configuration.subjectLimits.storedPerIssuer = 15_000
+        let outcomes = try (1...3).map { _ in limit(of: try send(6000, as: "eve") { $0.storedPerDay = 1 << 40 }) }
+        XCTAssertEqual(outcomes, ["201", "201", "issuer-stored"])
+        XCTAssertEqual(try send(6000, as: "eve") { $0.issuer = "blog" }.outcome, "201")
+    }
+
+    func testOperatorsTokenHasAnAllowanceOnlyByItsClaim() throws {
+        configuration.subjectLimits.storedPerSubject = 1
+        configuration.subjectLimits.storedPerIssuer = 1
+        for _ in 1...2 { XCTAssertEqual(try send(6000, as: "ops") { $0.issuer = "tandem" }.outcome, "201") }
+        let outcomes = try (1...2).map { _ in
+            limit(of: try send(6000, as: "cron") { ($0.issuer, $0.storedPerDay) = ("tandem", 10_000) })
+        }
+        XCTAssertEqual(outcomes, ["201", "stored"])
+        XCTAssertEqual(try usage(by: "requests").map(\.subject), ["cron"])
+    }
+
+    func testUnreadPagesHoldOnlyTheShareOfTheirSubject() throws {
+        configuration.server.memory = MemoryBudget(limit: 800_000)
+        configuration.server.memoryWait = .milliseconds(1)
+        for name in ["eve", "bob"] { replica.store(from: "alice", to: name, String(repeating: "x", count: 60_000)) }
+        func page(_ name: String) throws -> FakeExchange {
+            let head = try Request.reading(
+                .get,
+                "/messages?recipient=\(name)",
+                headers: user(name),
+                body: [],
+                transport: .tls
+            )
+            let attachment = router.admit(head).attachment
+            let exchange = FakeExchange(
+                Request(
+                    method: .get,
+                    target: head.target,
+                    path: head.path,
+                    query: head.query,
+                    transport: .tls,
+                    attachment: attachment
+                )
+            )
+            router.handle(exchange)
+            return exchange
+        }
+        let pages = try ["eve", "eve", "bob"].map(page)
+        eventually { pages[1].response != nil }
+        XCTAssertEqual(pages.map(\.outcome), ["200", "overloaded", "200"])
+        XCTAssertEqual(try usage(by: "memoryBytes").count, 2)
+        withExtendedLifetime(pages) {}
+    }
+
+    func testLedgerForgetsOnlyIdleAccountsThatStoredLittle() throws {
+        let ledger = SubjectLedger(limits: SubjectLimits(), memoryLimit: 800, subjectsKept: 2)
+        let secret = configuration.server.credentials.secret
+        func account(_ name: String) throws -> SubjectAccount {
+            try XCTUnwrap(ledger.account(for: JWT.verify(token(name), secret: secret)))
+        }
+        let cached = try account("cached")
+        for number in 1...20 { try account("\(number)").store(100 - number, limit: 1000, now: .zero) }
+        let kept = ledger.largest(by: .storedBytes, limit: 100, now: .zero).map(\.subject)
+        XCTAssertTrue(kept.starts(with: ["1", "2"]) && kept.count <= 5, "\(kept)")
+        XCTAssertIdentical(try account("cached"), cached)
+        XCTAssertEqual(ledger.largest(by: .storedBytes, limit: 100, now: .seconds(7200)), [])
+    }
+}
