@@ -4,7 +4,7 @@
 public struct SubjectUsage: Hashable, Codable, Sendable {
     /// The figures by which subjects can be ranked.
     public enum Resource: String, CaseIterable, Sendable {
-        case requests, rejections, storedBytes, responseBytes, memoryBytes
+        case requests, rejections, storedBytes, keys, schedules, deletions, responseBytes, memoryBytes
     }
 
     /// The application or identity provider, or `tandem`.
@@ -17,6 +17,12 @@ public struct SubjectUsage: Hashable, Codable, Sendable {
     public var rejections: Int = 0
     /// The bytes that were taken from the daily allowance.
     public var storedBytes: Int = 0
+    /// The number of writes with an idempotency key.
+    public var keys: Int = 0
+    /// The days of delay of the messages that were scheduled while this node was the primary.
+    public var schedules: Int = 0
+    /// The number of messages that were deleted while this node was the primary.
+    public var deletions: Int = 0
     /// The size of the responses and streams, except those to sends.
     public var responseBytes: Int = 0
     /// The part of the memory budget that the subject holds now.
@@ -33,6 +39,9 @@ public struct SubjectUsage: Hashable, Codable, Sendable {
         case .requests: requests
         case .rejections: rejections
         case .storedBytes: storedBytes
+        case .keys: keys
+        case .schedules: schedules
+        case .deletions: deletions
         case .responseBytes: responseBytes
         case .memoryBytes: memoryBytes
         }

@@ -107,6 +107,8 @@ struct Tandem: AsyncParsableCommand {
         case is Retention.Rule.Set.Type: Set(Retention.Rule.Set.commandLineOnly)
         case is RecurringCommand.Set.Type: Set(RecurringCommand.Set.commandLineOnly)
         case is ScheduledCommand.List.Type, is ScheduledCommand.Cancel.Type: Set(ScheduledCommand.commandLineOnly)
+        // An inherited prefix would silently change the key that a released script prints.
+        case is TokenCommand.New.Type, is TokenCommand.Key.Type: ["prefix"]
         // An inherited key would make unrelated messages look like retries.
         case is Send.Type: ["idempotency-key"]
         default: []

@@ -87,13 +87,7 @@ extension Routes {
         [
             Route(.delete, "/messages/{id}", needs: .send, query: ["copies"], clients.deleteMessage),
 
-            Route(
-                .get,
-                "/consumers",
-                needs: .scope(.receive(nil)),
-                query: ["prefix", "after", "limit"],
-                clients.listConsumers
-            ),
+            Route(.get, "/consumers", needs: .receive, query: ["prefix", "after", "limit"], clients.listConsumers),
             Route(.put, "/consumers/{name}", needs: .receive, query: ["copies"], clients.setConsumer),
             Route(.patch, "/consumers/{name}", needs: .receive, query: ["copies"], clients.changeConsumer),
             Route(.get, "/consumers/{name}", needs: .receive, clients.showConsumer),

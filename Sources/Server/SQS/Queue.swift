@@ -2,6 +2,7 @@ import Coding
 import Consumers
 import HTTPAPI
 import Messaging
+import Security
 
 /// A consumer viewed as an SQS queue. The queue is named after the consumer's recipient, and its tags and extra
 /// attributes are stored in the consumer's labels.
@@ -20,7 +21,7 @@ struct Queue: Equatable, Sendable {
     }
 
     static let account = "123456789012"
-    static let sender = "sqs"
+    static let sender: String = Scope.sqsSender
     static let visibilityRange = 0...43_200
     static let unsupportedAttributes = [
         "Policy", "FifoQueue", "ContentBasedDeduplication", "DeduplicationScope", "FifoThroughputLimit",

@@ -17,7 +17,7 @@ extension SQSCall {
         let (attributes, tags) = (try fields.dictionary("Attributes") ?? [:], try fields.dictionary("tags") ?? [:])
         let create: @Sendable (ConsumerSettings?) throws -> ConsumerSettings = { current in
             let existing = visibleQueue(name, current)
-            if existing == nil { try call.caller.require(.receive(nil)) }
+            if existing == nil { try requireOwnership(of: name) }
             var queue = existing ?? Queue(new: name)
             try queue.setAttributes(attributes)
             try queue.setTags(tags)
@@ -32,6 +32,12 @@ extension SQSCall {
             guard snapshot[name] == nil else { return respondWithURL(of: name) }
             call.update(name, start: .latest, create) { _, _ in respondWithURL(of: name) }
         }
+    }
+
+    /// Creating and deleting a queue need `receive`, and a name inside the caller's prefix.
+    private func requireOwnership(of name: ExactText) throws(Problem) {
+        try call.caller.requireInsidePrefix(name)
+        guard call.caller.hasWithinPrefix(.receive(nil)) else { throw .scopeMissing(.receive(nil)) }
     }
 
     func purgeQueue() throws { try purge(fields("QueueUrl").queueName()) { respond() } }
@@ -61,7 +67,7 @@ extension SQSCall {
 
     func deleteQueue() throws {
         let name = try fields("QueueUrl").queueName()
-        try call.caller.require(.receive(nil))
+        try requireOwnership(of: name)
         // Purge first, or a new queue with this name would get the old one's delayed messages.
         try purge(name) {
             call.perform(try request(.remove, on: name)) { _, _ in respond() }

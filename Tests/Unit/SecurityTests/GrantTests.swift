@@ -27,6 +27,13 @@ final class GrantTests: XCTestCase {
         )
     }
 
+    func testClaimCannotWidenAPrefix() throws {
+        let grant = "p=receive-prefix:team/{team}/"
+        XCTAssertEqual(try scopes(grant, given: #""team":"a""#), ["receive-prefix:team/a/"])
+        for value in ["", "a/b"] { XCTAssertEqual(try scopes(grant, given: #""team":"\#(value)""#), [], value) }
+        XCTAssertThrowsError(try Grant(parsing: "p=receive-prefix:team/{team}"))
+    }
+
     func testRequiredClaimsAreCheckedAndTheLifetimeIsCapped() throws {
         let payload = #"{"aud":"tandem","sub":"bob","iat":1,"exp":999999,"nbf":5}"#
         let claims = try claims([], payload)

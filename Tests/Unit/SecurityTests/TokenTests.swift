@@ -30,6 +30,38 @@ final class TokenTests: XCTestCase {
         XCTAssertEqual(token.owner, "YuvplQ8T-gkwE_YYmKZYeQ", "stored idempotency keys depend on this value")
     }
 
+    func testPrefixCannotBeAddedChangedOrDropped() throws {
+        func token(claiming prefix: ExactText?) throws -> String {
+            var claims = TokenClaims(issuer: "shop", subject: "bob", scopes: [.receive(nil)], issuedAt: 1, expiresAt: 2)
+            claims.prefix = prefix
+            return JWT.sign(payload: JWT.base64URL(claims.json), issuer: "shop", prefix: "a/", by: try secret.signer)
+        }
+        let claims = try JWT.verify(token(claiming: "a/"), secret: secret).claims
+        let scopes: [Scope] = [.receive("a/b"), .sentPrefix("a/"), .receive("b/"), .receivePrefix("a"), .receive(nil)]
+        XCTAssertEqual(scopes.map(claims.grants), [true, true, false, false, false])
+        for prefix: ExactText? in [nil, "a", "b/"] { assertInvalid(try token(claiming: prefix), "signature") }
+        assertInvalid(try sign(payload.replacing("]", with: #"],"tandem_prefix":"b""#)), "signature")
+        assertInvalid(try sign(payload.replacing("]", with: #"],"tandem_prefix":"a/""#)), "must start with")
+    }
+
+    func testConfinedOperatorTokenCannotAdminister() throws {
+        for scope: Scope in [.admin, .status, .revoke] {
+            var claims = TokenClaims(subject: "worker", scopes: [scope], issuedAt: 1)
+            claims.prefix = "a/"
+            XCTAssertThrowsError(try JWT.sign(claims, with: secret), "\(scope)")
+        }
+    }
+
+    func testPrefixScopeIncludesOnlyItsOwnKindAndNames() throws {
+        let scope = try XCTUnwrap(Scope("receive-prefix:a/"))
+        let others = [
+            "receive:a/", "receive:a/b", "receive-prefix:a/b", "receive:a", "receive", "sent:a/b", "send:a/b",
+        ]
+        XCTAssertEqual(others.compactMap(Scope.init).filter(scope.includes).map(\.description), Array(others[..<3]))
+        XCTAssertFalse(Scope.receive("a/").includes(scope))
+        for text in ["send-prefix", "send-prefix:"] { XCTAssertNil(Scope(text), text) }
+    }
+
     func testInvalidClaimsAreExplained() throws {
         for name in ["iss", "sub", "iat", "exp", "scope"] {
             assertInvalid(try sign(payload.replacing(name, with: "x")), "\(name) is missing")

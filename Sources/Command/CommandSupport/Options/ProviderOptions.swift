@@ -1,4 +1,4 @@
-package import ArgumentParser
+import ArgumentParser
 import Security
 
 /// The identity providers whose tokens a server accepts.

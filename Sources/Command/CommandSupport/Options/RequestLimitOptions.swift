@@ -37,14 +37,24 @@ package struct RequestLimitOptions: ParsableArguments {
     )
     package var streamsPerSubject = SubjectLimits().streams
 
-    @Option(
-        "Bytes that each subject of an application's tokens may store in a day. 0 disables the limit.",
-        default: "4GiB"
-    )
-    package var storedPerSubject = ByteCount(bytes: SubjectLimits().storedPerSubject)
+    @Option("The same as --rate for all subjects of a confined application together.", valueName: "count")
+    package var ratePerIssuer = SubjectLimits().ratePerIssuer
 
-    @Option("Bytes that all subjects of one application may store in a day. 0 disables the limit.", default: "256GiB")
-    package var storedPerIssuer = ByteCount(bytes: SubjectLimits().storedPerIssuer)
+    @Option(
+        """
+        A daily allowance for each subject of an application's tokens; repeatable. 0 disables the limit. \
+        (default: stored=4GiB, keys=100000, schedules=100000, deletions=100000)
+        """
+    )
+    package var quotaPerSubject: [QuotaSetting] = []
+
+    @Option(
+        """
+        The same for all subjects of one application together. \
+        (default: stored=256GiB, keys=50000000, schedules=50000000, deletions=5000000)
+        """
+    )
+    package var quotaPerIssuer: [QuotaSetting] = []
 
     /// The effective limit. A larger value is capped, not rejected, because earlier releases accepted it.
     package var contentBytesMax: Int { min(maxMessage.bytes, Self.messageBytesMax) }
@@ -64,8 +74,9 @@ package struct RequestLimitOptions: ParsableArguments {
         api.server.connectionsMax = connectionsMax
         api.server.memory = MemoryBudget(limit: memoryBudget(cgroupLimit: ControlGroup.memoryLimit()))
         (api.subjectLimits.rate, api.subjectLimits.streams) = (rate, streamsPerSubject)
-        api.subjectLimits.storedPerSubject = storedPerSubject.bytes
-        api.subjectLimits.storedPerIssuer = storedPerIssuer.bytes
+        api.subjectLimits.ratePerIssuer = ratePerIssuer
+        api.subjectLimits.quotasPerSubject = quotaPerSubject.amounts
+        api.subjectLimits.quotasPerIssuer = quotaPerIssuer.amounts
     }
 
     package func validate() throws {
@@ -76,6 +87,7 @@ package struct RequestLimitOptions: ParsableArguments {
             )
         }
         if rate > 1_000_000_000 { throw ValidationError("--rate must be from 0 to 1000000000.") }
+        if ratePerIssuer > 1_000_000_000 { throw ValidationError("--rate-per-issuer must be from 0 to 1000000000.") }
         if streamsPerSubject < 0 { throw ValidationError("--streams-per-subject must not be negative.") }
         if maxMessage.bytes < 1 { throw ValidationError("--max-message must be at least 1 byte.") }
         if !(1...1_000_000).contains(connectionsMax) {

@@ -44,8 +44,11 @@ struct TokenCommand: ParsableCommand {
         @Option("Limit the requests or messages per second, on each node.", valueName: "count")
         var rate: UInt64?
 
-        @Option("Limit the bytes stored in a day, on each node.")
-        var storedPerDay: ByteCount?
+        @Option("Limit stored, keys, schedules or deletions in a day, on each node, as in stored=1GiB. Repeatable.")
+        var quota: [QuotaSetting] = []
+
+        @Option(help: ArgumentHelp("Confine the token to names that start with this text.", valueName: "text"))
+        var prefix: String?
 
         @Flag(help: "Print an access key for AWS SDKs instead of a token.")
         var sqs = false
@@ -66,7 +69,8 @@ struct TokenCommand: ParsableCommand {
             claims.expiresAt = valid.map { now + UInt64($0.components.seconds) }
             claims.recipients = to.isEmpty ? nil : to.map { ExactText($0) }
             claims.rate = rate
-            claims.storedPerDay = storedPerDay?.bytes
+            claims.quotas = quota.amounts
+            claims.prefix = prefix.map { ExactText($0) }
             do {
                 return try JWT.sign(claims, with: secret)
             } catch {
@@ -89,23 +93,35 @@ struct TokenCommand: ParsableCommand {
             abstract: "Print the key with which an application signs its own tokens.",
             discussion: """
                 Use the printed text, as it is, as the HS256 key of any JWT library. Tokens need the claims iss, sub, \
-                iat, exp and scope, and last at most 24 hours. The key gives access to all messages: keep it on your \
-                server.
+                iat, exp and scope, and last at most 24 hours. Without --prefix, the key gives access to all \
+                messages. Keep it on your server.
                 """
         )
 
         @Argument(help: "The application's name, which its tokens carry in the claim iss.")
         var issuer: String
 
+        @Option(
+            help: ArgumentHelp(
+                "Confine the application to names that start with this text. Its tokens need it as tandem_prefix.",
+                valueName: "text"
+            )
+        )
+        var prefix: String?
+
         @OptionGroup var file: SecretOption
 
         func validate() throws {
             guard Issuer.isValid(issuer) else { throw ValidationError("The issuer \(Issuer.rule).") }
+            if let rule = prefix.flatMap(Draft.partyViolation) { throw ValidationError("--prefix \(rule).") }
             guard issuer != Issuer.builtIn else {
                 throw ValidationError("The issuer tandem is reserved for tandem token new. Choose another name.")
             }
         }
 
-        func run() throws { try StandardOutput.print(file.read().signer.tokenKey(issuer: issuer)) }
+        func run() throws {
+            let key: String = try file.read().signer.tokenKey(issuer: issuer, prefix: prefix.map { ExactText($0) })
+            try StandardOutput.print(key)
+        }
     }
 }

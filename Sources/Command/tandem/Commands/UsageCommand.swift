@@ -20,7 +20,8 @@ struct UsageCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Rank by requests, rejections, storedBytes, responseBytes or memoryBytes. (default: requests)",
+            "Rank by requests (the default), rejections, storedBytes, keys, schedules, deletions, responseBytes or "
+                + "memoryBytes.",
             valueName: "resource"
         ),
         transform: { try SubjectUsage.Resource.choice(parsing: $0) }
@@ -63,14 +64,18 @@ struct UsageCommand: AsyncParsableCommand {
 
     private static func text(of rows: [Row]) -> String {
         var table: [[String]] = [
-            ["ISSUER", "SUBJECT", "NODE", "REQUESTS", "REJECTED", "STORED", "RESPONSES", "MEMORY"]
+            [
+                "ISSUER", "SUBJECT", "NODE", "REQUESTS", "REJECTED", "KEYS", "SCHEDULES", "DELETIONS", "STORED",
+                "RESPONSES", "MEMORY",
+            ]
         ]
         for row in rows {
             let usage: SubjectUsage = row.usage
             let names: [String] = [usage.issuer, usage.subject, row.node].map { PlainText.line($0) }
             let bytes: [Int] = [usage.storedBytes, usage.responseBytes, usage.memoryBytes]
             let sizes: [String] = bytes.map { StatusTable.bytes(UInt64(clamping: $0)) }
-            table.append(names + ["\(usage.requests)", "\(usage.rejections)"] + sizes)
+            let counts: [Int] = [usage.requests, usage.rejections, usage.keys, usage.schedules, usage.deletions]
+            table.append(names + counts.map(\.description) + sizes)
         }
         return StatusTable.aligned(table)
     }

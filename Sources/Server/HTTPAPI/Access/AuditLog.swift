@@ -4,6 +4,7 @@ import HTTPTypes
 import Logging
 import Security
 import Synchronization
+import TandemAPI
 
 /// An administrative or destructive call, as the audit log names it.
 package struct AuditedAction: Sendable {

@@ -1,6 +1,6 @@
 import HTTPServer
 import HTTPTypes
-import Security
+package import Security
 import Synchronization
 package import TandemAPI
 
@@ -23,19 +23,48 @@ extension Authorizer {
     /// An estimate of what a message occupies in the log and the index, besides its own bytes.
     private static let messageOverheadBytes = 64
 
-    /// Takes messages from the daily allowances.
+    /// Takes messages and their idempotency key from the daily allowances.
     package func charge(_ call: RoutedRequest, storedBytes: Int, messages: Int) throws(Problem) {
-        guard let token = call.caller.token, let account = token.account, !call.exchange.request.isForwardedByPeer
-        else { return }
-        let limit: Int = token.claims.storedPerDay ?? (token.claims.isFromApplication ? limits.storedPerSubject : 0)
+        guard call.caller.token?.attachment != nil else { return }
+        let request: Request = call.exchange.request
+        guard !request.isForwardedByPeer else { return }
+        if request.header(.idempotencyKey) != nil { try take(1, of: .keys, from: call.caller) }
+        try take(storedBytes + messages * Self.messageOverheadBytes, of: .stored, from: call.caller)
+    }
+
+    /// Takes an amount from the daily allowances on this node, even for a forwarded request.
+    package func take(_ amount: Int, of quota: Quota, from caller: Caller) throws(Problem) {
+        guard let token = caller.token, let account = token.account else { return }
         let now: Duration = uptime
         do throws(Problem) {
-            try account.store(storedBytes + messages * Self.messageOverheadBytes, limit: limit, now: now)
+            try account.take(amount, of: quota, limits: allowances(of: quota, for: token), now: now)
         } catch {
-            storageRejections.add(1, ordering: .relaxed)
+            quotaRejections.add(1, ordering: .relaxed)
             account.count(now: now) { $0.rejections += 1 }
             throw error
         }
+    }
+
+    /// Rejects a message that repeats so often that `count` of its kind would exceed the subject's daily allowance.
+    package func requireAllowance(of caller: Caller, forRepeating bytes: Int, every interval: Duration, count: Int)
+        throws(Problem)
+    {
+        guard let token = caller.token, token.account != nil else { return }
+        let limit: Int = allowances(of: .stored, for: token).subject
+        guard limit > 0 else { return }
+        let share: Double = Double(limit) / Double(count)
+        let secondsMin: Double = (86_400 * Double(bytes + Self.messageOverheadBytes) / share).rounded(.up)
+        guard interval / .seconds(1) < secondsMin else { return }
+        throw .invalidField("every", "must be at least \(Int(secondsMin))s for this message, to fit the quota stored")
+    }
+
+    private func allowances(of quota: Quota, for token: VerifiedToken) -> (subject: Int, issuer: Int) {
+        let claimed: Int? = token.claims.quotas[quota]
+        guard token.claims.isFromApplication else { return (claimed ?? 0, 0) }
+        return (
+            claimed ?? limits.quotasPerSubject[quota] ?? quota.defaults.subject,
+            limits.quotasPerIssuer[quota] ?? quota.defaults.issuer
+        )
     }
 
     /// - Parameter paid: 0 for the first charge of a request.
@@ -44,10 +73,16 @@ extension Authorizer {
         let now: Duration = uptime
         if paid == 0 { token.account?.count(now: now) { $0.requests += 1 } }
         let rate: UInt64 = rate(of: token)
-        guard rate > 0 else { return }
+        let total: UInt64 = token.claims.prefix != nil && token.claims.isFromApplication ? limits.ratePerIssuer : 0
         do throws(Problem) {
             try limiter.withLock { limiter throws(Problem) in
-                try limiter.charge(cost, paid: paid, isSpent: isSpent, to: token.owner, rate: rate, now: now)
+                if rate > 0 {
+                    try limiter.charge(cost, paid: paid, isSpent: isSpent, to: token.owner, rate: rate, now: now)
+                }
+                guard total > 0 else { return }
+                // No owner has a colon.
+                let issuer: String = ":" + token.claims.issuer
+                try limiter.charge(cost, paid: paid, isOfIssuer: true, to: issuer, rate: total, now: now)
             }
         } catch {
             rateRejections.add(1, ordering: .relaxed)

@@ -18,7 +18,7 @@ package final class Authorizer: Sendable {
     let insecureRequests = Atomic(0)
     let rateRejections = Atomic(0)
     let streamRejections = Atomic(0)
-    let storageRejections = Atomic(0)
+    let quotaRejections = Atomic(0)
     let ledger: SubjectLedger
     let limits: SubjectLimits
     let limiter = Mutex(RateLimiter())
@@ -37,7 +37,7 @@ package final class Authorizer: Sendable {
         limits = configuration.subjectLimits
         hold = configuration.hold
         allowsInsecure = credentials.mode == .mixed
-        let ledger = SubjectLedger(limits: configuration.subjectLimits, memoryLimit: configuration.server.memory.limit)
+        let ledger = SubjectLedger(memoryLimit: configuration.server.memory.limit)
         self.ledger = ledger
         verifier = TokenVerifier(
             providers: credentials.providers,

@@ -38,12 +38,33 @@ package enum Caller: Sendable {
         switch self {
         case .unrestricted: true
         case .anonymous: false
-        case .token(let token): token.claims.scopes.contains { $0.includes(scope) }
+        case .token(let token): token.claims.grants(scope)
         }
     }
 
     package func require(_ scope: Scope) throws(Problem) {
-        guard has(scope) else { throw .scopeMissing(scope) }
+        guard has(scope) else { throw lack(of: scope) }
+    }
+
+    /// The start of every name that a confined caller can use.
+    package var prefix: ExactText? { token?.claims.prefix }
+
+    /// Whether the caller has `send` or `receive` for all names that it can use. Check those names separately.
+    package func hasWithinPrefix(_ scope: Scope) -> Bool {
+        token.map { $0.claims.scopes.contains { $0.includes(scope) } } ?? has(scope)
+    }
+
+    package func mayUse(name: ExactText) -> Bool { prefix.map { name.hasPrefix($0) } ?? true }
+
+    /// The result does not depend on what exists, so it reveals nothing about other applications.
+    package func requireInsidePrefix(_ name: ExactText) throws(Problem) {
+        guard let prefix, !name.hasPrefix(prefix) else { return }
+        throw Problem(.scopeMissing, "The token can use only names that start with \(prefix.text).")
+    }
+
+    private func lack(of scope: Scope) -> Problem {
+        guard let prefix, !scope.isInside(prefix) else { return .scopeMissing(scope) }
+        return .scopeMissing(scope, hint: " It can use only names that start with \(prefix.text).")
     }
 
     /// A nil name stands for every name.
@@ -54,6 +75,7 @@ package enum Caller: Sendable {
     /// The first scope that the caller lacks to receive for all recipients of a filter. Other conditions only narrow it.
     package func missingScope(toReceive filter: MessageFilter) -> Scope? {
         if has(.receive(nil)) { return nil }
+        if let prefix = filter.recipientPrefix { return has(.receivePrefix(prefix)) ? nil : .receivePrefix(prefix) }
         let names: [ExactText?] = filter.recipientNames.isEmpty ? [nil] : filter.recipientNames
         return names.lazy.map(Scope.receive).first { !has($0) }
     }
@@ -61,8 +83,9 @@ package enum Caller: Sendable {
     func requireRead(_ filter: MessageFilter) throws(Problem) {
         guard let scope = missingScope(toReceive: filter) else { return }
         if let sender = filter.sender, has(.sent(sender)) { return }
-        if filter.restrictsRecipients { throw .scopeMissing(scope) }
-        if let sender = filter.sender { throw .scopeMissing(.sent(sender)) }
+        if filter.restrictsRecipients { throw lack(of: scope) }
+        if let sender = filter.sender { throw lack(of: .sent(sender)) }
+        if let prefix { throw .scopeMissing(scope, hint: " Add recipient=NAME or recipientPrefix=\(prefix.text).") }
         throw .scopeMissing(scope, hint: " To read the messages of one recipient, add recipient=NAME.")
     }
 
@@ -79,7 +102,11 @@ package enum Caller: Sendable {
 
     package func denial(of draft: Draft) -> Problem? {
         let scope = Scope.send(ExactText(draft.sender))
-        guard has(scope) else { return .scopeMissing(scope) }
+        guard has(scope) else { return lack(of: scope) }
+        if let prefix, !ExactText(draft.recipient).hasPrefix(prefix) {
+            let detail: String = "The token can send only to names that start with \(prefix.text)."
+            return Problem(.scopeMissing, detail, .init(field: "recipient", scope: scope.description))
+        }
         guard token?.claims.recipients?.contains(ExactText(draft.recipient)) == false else { return nil }
         return Problem(
             .scopeMissing,

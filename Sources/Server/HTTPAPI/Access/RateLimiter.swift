@@ -1,4 +1,5 @@
 import HTTPTypes
+package import Security
 
 /// The limits that each node applies to each token subject of an application. 0 means no limit.
 package struct SubjectLimits: Sendable {
@@ -6,12 +7,33 @@ package struct SubjectLimits: Sendable {
     package var rate: UInt64 = 100
     /// Open streams and long polls.
     package var streams = 32
-    /// The bytes that a subject may store in a day, unless its token has the claim `tandem_quota`.
-    package var storedPerSubject: Int = 4 << 30
-    /// The same for all subjects of an issuer together. No claim raises it.
-    package var storedPerIssuer: Int = 256 << 30
+    /// Requests per second for all subjects of a confined application, which could otherwise claim any rate.
+    package var ratePerIssuer: UInt64 = 5000
+    /// Replaces the default daily allowances of a subject, unless its token has the claim `tandem_quota`.
+    package var quotasPerSubject: [Quota: Int] = [:]
+    /// The same for all subjects of an issuer together. No claim raises them.
+    package var quotasPerIssuer: [Quota: Int] = [:]
 
     package init() {}
+}
+
+extension Quota {
+    var defaults: (subject: Int, issuer: Int) {
+        switch self {
+        case .stored: (4 << 30, 256 << 30)
+        case .keys, .schedules: (100_000, 50_000_000)
+        case .deletions: (100_000, 5_000_000)
+        }
+    }
+
+    var unit: String {
+        switch self {
+        case .stored: "stored bytes"
+        case .keys: "idempotency keys"
+        case .schedules: "days of delay of scheduled messages"
+        case .deletions: "deletions"
+        }
+    }
 }
 
 /// A token bucket for each subject, stored as the time at which it will be full again.
@@ -48,6 +70,7 @@ struct RateLimiter {
         _ cost: Int,
         paid: Int = 0,
         isSpent: Bool = false,
+        isOfIssuer: Bool = false,
         to owner: String,
         rate: UInt64,
         now: Duration
@@ -58,9 +81,10 @@ struct RateLimiter {
         guard wait <= unit * paid else {
             let debt = isSpent ? unit * (cost - paid) : .zero
             fullAt[owner] = now + used + debt
+            let holder: String = isOfIssuer ? "issuer" : "subject"
             throw .rateLimited(
-                "The token's subject has exceeded its rate limit of \(rate) per second on this node.",
-                policy: "rate",
+                "The token's \(holder) has exceeded its rate limit of \(rate) per second on this node.",
+                policy: isOfIssuer ? "issuer-rate" : "rate",
                 limit: Int(rate),
                 retryAfter: Int(((wait + debt) / .seconds(1)).rounded(.up))
             )

@@ -6,14 +6,9 @@ import TandemAPI
 /// What all subjects of an issuer use together on this node.
 final class IssuerAccount: Sendable {
     let memory: MemoryShare
-    /// 0 for no limit.
-    let storedLimit: Int
-    let stored = Mutex(DailyAllowance())
+    let allowances = Mutex<[DailyAllowance]>(Quota.allCases.map { _ in DailyAllowance() })
 
-    init(memory: MemoryShare, storedLimit: Int) {
-        self.memory = memory
-        self.storedLimit = storedLimit
-    }
+    init(memory: MemoryShare) { self.memory = memory }
 }
 
 /// What one subject uses on this node. Its cached tokens refer to it.
@@ -21,12 +16,12 @@ final class SubjectAccount: Sendable {
     struct Counts {
         var requests = 0
         var rejections = 0
-        var storedBytes = 0
+        var taken: [Int] = Quota.allCases.map { _ in 0 }
         var responseBytes = 0
     }
 
     private struct State {
-        var stored = DailyAllowance()
+        var allowances: [DailyAllowance] = Quota.allCases.map { _ in DailyAllowance() }
         /// The hour since the node started that `current` covers.
         var hour: Int64 = 0
         var current = Counts()
@@ -52,7 +47,7 @@ final class SubjectAccount: Sendable {
         memory = MemoryShare(limit: memoryLimit, group: issuer.memory)
     }
 
-    var allowanceUsed: Double { state.withLock { $0.stored.usedBytes } }
+    var allowanceUsed: Double { state.withLock { $0.allowances[Quota.stored.rawValue].used } }
 
     func count(now: Duration, _ change: (inout Counts) -> Void) {
         state.withLock { state in
@@ -61,31 +56,35 @@ final class SubjectAccount: Sendable {
         }
     }
 
-    /// Takes the bytes from the allowances of both the subject and its issuer, or from neither.
-    func store(_ bytes: Int, limit: Int, now: Duration) throws(Problem) {
+    /// Takes the amount from the allowances of both the subject and its issuer, or from neither.
+    ///
+    /// - Parameter limits: 0 for none.
+    func take(_ amount: Int, of quota: Quota, limits: (subject: Int, issuer: Int), now: Duration) throws(Problem) {
         let seconds: Int64 = now.components.seconds
-        let waits: (subject: Int, issuer: Int) = state.withLock { state in
-            let own: Int = state.stored.wait(for: bytes, limit: limit, now: seconds)
-            guard own == 0 else { return (own, 0) }
-            let shared: Int = issuer.stored.withLock { stored in
-                let wait: Int = stored.wait(for: bytes, limit: issuer.storedLimit, now: seconds)
-                if wait == 0 { stored.take(bytes) }
+        let index: Int = quota.rawValue
+        let refusal: (isOfIssuer: Bool, wait: Int)? = state.withLock { state in
+            let own: Int = state.allowances[index].wait(for: amount, limit: limits.subject, now: seconds)
+            guard own == 0 else { return (false, own) }
+            let shared: Int = issuer.allowances.withLock { allowances in
+                let wait: Int = allowances[index].wait(for: amount, limit: limits.issuer, now: seconds)
+                if wait == 0 { allowances[index].take(amount) }
                 return wait
             }
-            guard shared == 0 else { return (0, shared) }
-            if limit > 0 { state.stored.take(bytes) }
+            guard shared == 0 else { return (true, shared) }
+            if limits.subject > 0 { state.allowances[index].take(amount) }
             state.advance(to: now)
-            state.current.storedBytes += bytes
-            return (0, 0)
+            state.current.taken[index] += amount
+            return nil
         }
-        if waits.subject > 0 {
-            let detail = "The token's subject has used its allowance of \(limit) stored bytes a day on this node."
-            throw .rateLimited(detail, policy: "stored", limit: limit, retryAfter: waits.subject)
-        }
-        guard waits.issuer > 0 else { return }
-        let total: Int = issuer.storedLimit
-        let detail = "The token's issuer has used its allowance of \(total) stored bytes a day on this node."
-        throw .rateLimited(detail, policy: "issuer-stored", limit: total, retryAfter: waits.issuer)
+        guard let refusal else { return }
+        let holder: String = refusal.isOfIssuer ? "issuer" : "subject"
+        let limit: Int = refusal.isOfIssuer ? limits.issuer : limits.subject
+        throw .rateLimited(
+            "The token's \(holder) has used its daily allowance of \(limit) \(quota.unit) on this node.",
+            policy: (refusal.isOfIssuer ? "issuer-" : "") + quota.name,
+            limit: limit,
+            retryAfter: refusal.wait
+        )
     }
 
     func usage(now: Duration) -> SubjectUsage {
@@ -97,7 +96,10 @@ final class SubjectAccount: Sendable {
         for counts in periods {
             usage.requests += counts.requests
             usage.rejections += counts.rejections
-            usage.storedBytes += counts.storedBytes
+            usage.storedBytes += counts.taken[Quota.stored.rawValue]
+            usage.keys += counts.taken[Quota.keys.rawValue]
+            usage.schedules += counts.taken[Quota.schedules.rawValue]
+            usage.deletions += counts.taken[Quota.deletions.rawValue]
             usage.responseBytes += counts.responseBytes
         }
         usage.memoryBytes = memory.usedBytes

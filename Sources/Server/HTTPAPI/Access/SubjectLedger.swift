@@ -13,32 +13,30 @@ final class SubjectLedger: Sendable {
 
     private static let unverifiedShareCount: UInt = 256
 
-    private let limits: SubjectLimits
     private let memoryLimit: Int
     private let subjectsKept: Int
     private let state: Mutex<State>
     private let unverifiedShares: [MemoryShare]
 
     /// - Parameter subjectsKept: how many idle accounts survive pruning. An application can invent any number.
-    init(limits: SubjectLimits, memoryLimit: Int, subjectsKept: Int = 20_000) {
-        self.limits = limits
+    init(memoryLimit: Int, subjectsKept: Int = 20_000) {
         self.memoryLimit = memoryLimit
         self.subjectsKept = subjectsKept
         state = Mutex(State(pruneAbove: 2 * subjectsKept))
         let group = MemoryShare(limit: memoryLimit / 4)
-        unverifiedShares = (0..<Self.unverifiedShareCount).map { _ in MemoryShare(limit: memoryLimit / 16, group: group)
-        }
+        let limit: Int = memoryLimit / 16
+        unverifiedShares = (0..<Self.unverifiedShareCount).map { _ in MemoryShare(limit: limit, group: group) }
     }
 
     /// Nil for an operator's token, which is unlimited.
     func account(for token: VerifiedToken) -> SubjectAccount? {
         let claims: TokenClaims = token.claims
         let isUser: Bool = claims.isFromApplication && !claims.scopes.contains(.admin)
-        guard isUser || claims.rate != nil || claims.storedPerDay != nil else { return nil }
+        guard isUser || claims.rate != nil || claims.prefix != nil || !claims.quotas.isEmpty else { return nil }
         return state.withLock { state in
             if let account = state.subjects[token.owner] { return account }
             if state.subjects.count >= state.pruneAbove { prune(&state) }
-            let issuer: IssuerAccount = state.issuers[claims.issuer] ?? newIssuer(of: claims)
+            let issuer: IssuerAccount = state.issuers[claims.issuer] ?? newIssuer()
             state.issuers[claims.issuer] = issuer
             let account = SubjectAccount(claims, issuer: issuer, memoryLimit: memoryLimit / 8)
             state.subjects[token.owner] = account
@@ -47,12 +45,7 @@ final class SubjectLedger: Sendable {
     }
 
     /// Each use has half of the memory budget, so an issuer always leaves a quarter of that to others.
-    private func newIssuer(of claims: TokenClaims) -> IssuerAccount {
-        IssuerAccount(
-            memory: MemoryShare(limit: memoryLimit / 8 * 3),
-            storedLimit: claims.isFromApplication ? limits.storedPerIssuer : 0
-        )
-    }
+    private func newIssuer() -> IssuerAccount { IssuerAccount(memory: MemoryShare(limit: memoryLimit / 8 * 3)) }
 
     /// Forgets the accounts that have stored the least. One that a token refers to stays, or its subject would get two.
     private func prune(_ state: inout State) {

@@ -36,7 +36,7 @@ package struct HTTPMetrics: Sendable {
         metrics.begin(name, .counter, "Requests rejected by a limit of their token's subject.")
         metrics.add(name, ["limit": "rate"], Double(authorizer.rateRejections.load(ordering: .relaxed)))
         metrics.add(name, ["limit": "streams"], Double(authorizer.streamRejections.load(ordering: .relaxed)))
-        metrics.add(name, ["limit": "stored"], Double(authorizer.storageRejections.load(ordering: .relaxed)))
+        metrics.add(name, ["limit": "quota"], Double(authorizer.quotaRejections.load(ordering: .relaxed)))
     }
 
     private func addRequests(_ routes: [Route], to metrics: inout MetricsText) {

@@ -20,32 +20,43 @@ extension Caller {
 
     /// Looks up a consumer. Another user's consumer is reported as missing.
     func consumer(_ name: ExactText, in snapshot: ConsumerSnapshot) throws(Problem) -> Consumer {
-        guard let consumer = snapshot[name], mayConsume(consumer.settings.filter) else {
+        guard let consumer = snapshot[name], mayUse(name: name), mayConsume(consumer.settings.filter) else {
             throw Problem(ConsumerError.noSuchConsumer)
         }
         return consumer
+    }
+
+    /// The prefix of the consumers to list. A confined caller's list is narrowed to its own prefix.
+    func prefixForListing(_ wanted: String) throws(Problem) -> String {
+        let listed: ExactText = prefix.flatMap { $0.hasPrefix(ExactText(wanted)) ? $0 : nil } ?? ExactText(wanted)
+        try require(listed.text.isEmpty ? .receive(nil) : .receivePrefix(listed))
+        return listed.text
     }
 
     /// Checks the scopes for an operation. Using a push consumer needs `admin`, because that could suppress or replay
     /// its webhooks. Removing a consumer needs the same scopes as turning off its settings.
     func require(_ operation: ConsumerOperation, on settings: ConsumerSettings) throws(Problem) {
         if settings.push != nil { try require(.admin) }
-        if case .remove = operation, settings.keep || settings.deadTo != nil { try require(.receive(nil)) }
+        guard case .remove = operation, settings.keep || settings.deadTo != nil else { return }
+        guard hasWithinPrefix(.receive(nil)) else { throw .scopeMissing(.receive(nil)) }
     }
 
     /// Checks the scopes for a settings change. Turning a privileged setting off needs the same scope as turning it on.
     func requireChange(of name: ExactText, from old: ConsumerSettings?, to new: ConsumerSettings) throws(Problem) {
         if let scope = missingScope(toReceive: new.filter) { try require(scope) }
-        guard has(.receive(nil)) || old.map({ mayConsume($0.filter) }) ?? (name == new.recipient) else {
-            throw .scopeMissing(.receive(nil), hint: " With receive:NAME, it can create only the consumer NAME.")
+        try requireInsidePrefix(name)
+        guard old.map({ mayConsume($0.filter) }) ?? (name == new.recipient || has(.receivePrefix(name))) else {
+            let hint: String =
+                " With receive:NAME, it can create only the consumer NAME, and with a prefix only inside it."
+            throw .scopeMissing(.receive(nil), hint: hint)
         }
-        if new.keep != (old?.keep ?? false), !has(.receive(nil)) {
+        if new.keep != (old?.keep ?? false), !hasWithinPrefix(.receive(nil)) {
             throw .scopeMissing(.receive(nil), hint: " It is required to change keep.")
         }
         if new.push != nil || old?.push != nil { try require(.admin) }
         guard new.deadTo != old?.deadTo else { return }
         // Dead letters keep their original senders, so the caller must be allowed to send as any sender.
-        guard has(.send(nil)), new.deadTo.map({ maySend(from: "", to: $0) }) != false else {
+        guard hasWithinPrefix(.send(nil)), new.deadTo.map({ maySend(from: prefix?.text ?? "", to: $0) }) != false else {
             throw .scopeMissing(.send(nil), hint: " It must cover the recipient of dead letters.")
         }
     }

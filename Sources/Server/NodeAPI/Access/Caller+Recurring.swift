@@ -11,17 +11,20 @@ extension Caller {
         }
     }
 
-    /// Whether the caller may read the pending messages of a sender, or of all senders for nil. A recipient's scope
-    /// is not enough, because the messages are not delivered yet.
-    func mayReadPending(from sender: ExactText?) -> Bool { has(.receive(nil)) || sender.map { has(.sent($0)) } == true }
+    /// A recipient's scope is not enough, because the message is not delivered yet.
+    func mayReadPending(_ draft: Draft) -> Bool {
+        let isInsidePrefix: Bool = hasWithinPrefix(.receive(nil)) && mayUse(name: ExactText(draft.recipient))
+        return isInsidePrefix || has(.sent(ExactText(draft.sender)))
+    }
 
     func mayChange(_ recurring: Recurring) -> Bool { denial(of: recurring.definition.envelope) == nil }
 
     /// A `send` scope alone does not reveal what another subject has written.
     func maySee(_ recurring: Recurring) -> Bool {
+        guard mayUse(name: recurring.name) else { return false }
         let owner: Recurring.Creator? = recurring.definition.creator
         let isOwn: Bool = owner != nil && owner?.issuer == creator?.issuer && owner?.subject == creator?.subject
-        return (isOwn && mayChange(recurring)) || mayReadPending(from: ExactText(recurring.definition.envelope.sender))
+        return (isOwn && mayChange(recurring)) || mayReadPending(recurring.definition.envelope)
     }
 
     func requireChange(of name: ExactText, from current: Recurring?) throws(Problem) {

@@ -73,13 +73,16 @@ extension ClientHandler {
     }
 
     func listConsumers(_ call: RoutedRequest) throws(Problem) {
-        let (prefix, after) = (try call.query.one("prefix") ?? "", try call.query.one("after") ?? "")
+        let prefix: String = try call.caller.prefixForListing(call.query.one("prefix") ?? "")
+        let after: String = try call.query.one("after") ?? ""
         let limit = try pageLimit(call)
         try readConsumers(call) { step, snapshot in
             let found = snapshot.consumers(prefix: prefix, after: ExactText(after), limit: limit + 1)
-            step.backlogs(of: found.prefix(limit), in: snapshot) { page in
-                let last = page.last?.consumer.name.text ?? after
-                let response = call.page(after: last, more: found.count > page.count) { json in
+            let visible: [Consumer] = found.prefix(limit).filter { call.caller.mayConsume($0.settings.filter) }
+            step.backlogs(of: visible[...], in: snapshot) { page in
+                let isCut: Bool = page.count < visible.count
+                let last: String = (isCut ? page.last?.consumer : found.prefix(limit).last)?.name.text ?? after
+                let response = call.page(after: last, more: isCut || found.count > limit) { json in
                     json.add("consumers", objects: page) { $0.add($1, for: call.caller) }
                 }
                 step.respond { response }
@@ -133,6 +136,7 @@ extension RoutedRequest {
         if let rule = Draft.partyViolation(name) {
             throw Problem(.invalidParameter, "The \(kind)'s name \(rule).", .init(parameter: "name"))
         }
+        try caller.requireInsidePrefix(ExactText(name))
         return ExactText(name)
     }
 

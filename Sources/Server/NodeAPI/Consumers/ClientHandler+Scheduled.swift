@@ -48,7 +48,8 @@ extension ClientHandler: MessageScheduler {
 
     func listScheduled(_ call: RoutedRequest) throws(Problem) {
         let (filter, after, limit) = (try call.scheduleFilter(), try call.afterNumber(), try pageLimit(call))
-        guard call.caller.mayReadPending(from: filter.sender) else {
+        guard call.caller.hasWithinPrefix(.receive(nil)) || filter.sender.map({ call.caller.has(.sent($0)) }) == true
+        else {
             throw .scopeMissing(filter.sender.map { .sent($0) } ?? .receive(nil))
         }
         try readConsumers(call) { [self] step, snapshot in
@@ -80,7 +81,7 @@ extension ClientHandler: MessageScheduler {
                 step.readSchedules { record in
                     try snapshot.scheduled(number: number, record: record)
                 } then: { entry in
-                    guard let entry, call.caller.mayReadPending(from: ExactText(entry.draft.sender)) else {
+                    guard let entry, call.caller.mayReadPending(entry.draft) else {
                         throw Problem(ConsumerError.noSuchMessage)
                     }
                     step.respond { Response.json(text: .object { $0.add(withMessage: entry) }).holding(reservation) }
@@ -99,7 +100,7 @@ extension ClientHandler: MessageScheduler {
                 .init(parameter: "recipient")
             )
         }
-        try call.caller.require(.send(filter.sender))
+        if !call.caller.hasWithinPrefix(.send(nil)) { try call.caller.require(.send(filter.sender)) }
         try MediaType.requireAcceptsJSON(call.exchange.request)
         try begin(call, isRepeatable: true) { step in
             step.onPrimary { step.read { step.cancelSchedules(matching: filter, after: after, in: $0, for: call) } }
@@ -134,7 +135,9 @@ extension ClientHandler: MessageScheduler {
                         }
                     guard let (sender, recipient) = names, call.caller.maySend(from: sender, to: ExactText(recipient))
                     else { throw missing }
-                    step.perform(.deleteMessage(id), then: step.respond(with:copies:))
+                    step.charge(1, of: .deletions) {
+                        step.perform(.deleteMessage(id), then: step.respond(with:copies:))
+                    }
                 }
             }
         }
@@ -189,11 +192,18 @@ extension ConsumerAttempt {
 }
 
 extension RoutedRequest {
+    /// Matches only recipients inside the caller's prefix.
     fileprivate func scheduleFilter() throws(Problem) -> MessageFilter {
-        MessageFilter(
+        var filter = MessageFilter(
             recipient: try MessageFilter.party("recipient", query),
             sender: try MessageFilter.party("sender", query)
         )
+        if let recipient = filter.recipient {
+            try caller.requireInsidePrefix(recipient)
+        } else {
+            filter.recipientPrefix = caller.prefix
+        }
+        return filter
     }
 }
 

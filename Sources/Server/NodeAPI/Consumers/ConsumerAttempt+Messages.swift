@@ -116,14 +116,29 @@ extension ConsumerAttempt {
         by request: @escaping @Sendable ([(draft: Draft, deliver: Expiry)]) -> ConsumerRequest = { .schedule($0) },
         reply: @escaping @Sendable (ConsumerAttempt, [ScheduledDraft], _ copies: Int, _ isReplay: Bool) throws -> Void
     ) {
-        admit(bytes: drafts.reduce(0) { $0 + $1.contentBytes }) { admission in
-            let change: ConsumerRequest = request(drafts.map { ($0, $0.deliver ?? .after(.zero)) })
-            acknowledge(change, key: key, next: lease) { step, result, copies in
-                admission?.correct(to: 0)
-                if case .scheduled(let scheduled) = result { return try reply(step, scheduled, copies, false) }
-                guard case .repeated(let numbers) = result else { preconditionFailure("a schedule is new or repeated") }
-                readRepeated(numbers, of: drafts) { try reply(step, $0, copies, true) }
+        charge(caller.isLimited ? daysOfDelay(of: drafts) : 0, of: .schedules) {
+            if caller.isTenant { try caller.requireUnreservedSpace(in: replica.recentConsumers) }
+            admit(bytes: drafts.reduce(0) { $0 + $1.contentBytes }) { admission in
+                let change: ConsumerRequest = request(drafts.map { ($0, $0.deliver ?? .after(.zero)) })
+                acknowledge(change, key: key, next: lease) { step, result, copies in
+                    admission?.correct(to: 0)
+                    if case .scheduled(let scheduled) = result { return try reply(step, scheduled, copies, false) }
+                    guard case .repeated(let numbers) = result else {
+                        preconditionFailure("a schedule is new or repeated")
+                    }
+                    readRepeated(numbers, of: drafts) { try reply(step, $0, copies, true) }
+                }
             }
+        }
+    }
+
+    /// Counts each started day. An invalid delay counts as the longest valid one, and is rejected later.
+    private func daysOfDelay(of drafts: [Draft]) -> Int {
+        let start: Timestamp = now
+        return drafts.reduce(0) { total, draft in
+            let due: Timestamp = max(start, draft.deliver?.moment(since: start) ?? start)
+            let delay: Duration = min(due.duration(since: start), ConsumerLimits.delayMax)
+            return total + max(1, Int((delay / .seconds(86_400)).rounded(.up)))
         }
     }
 

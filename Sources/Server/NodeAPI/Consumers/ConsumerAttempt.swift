@@ -69,6 +69,15 @@ package struct ConsumerAttempt: Sendable {
         handler.relay.onPrimary(pending) { run(next) }
     }
 
+    /// Takes from the caller's daily allowance. Only the primary does this, so the allowance is for the whole cluster.
+    func charge(_ amount: Int, of quota: Quota, then next: @escaping @Sendable () throws -> Void) {
+        guard caller.isLimited else { return run(next) }
+        onPrimary {
+            try handler.authorizer?.take(amount, of: quota, from: caller)
+            try next()
+        }
+    }
+
     /// Gets the consumer state after a read barrier.
     package func read(_ next: @escaping @Sendable (ConsumerSnapshot) throws -> Void) {
         replica.read(hold: pending.hold) { outcome in
@@ -154,7 +163,7 @@ package struct ConsumerAttempt: Sendable {
         otherwise recover: @escaping @Sendable (ConsumerError) throws -> Void = { throw Problem($0) },
         submitted: @escaping @Sendable (UInt64) -> Void = { _ in }
     ) {
-        authorize(change) {
+        authorize(change, alsoLeases: lease != nil) {
             let id = replica.perform(change, key: key, copies: copies, hold: pending.hold, next: lease) { outcome in
                 handler.activity.record(change, outcome)
                 switch outcome {
@@ -170,11 +179,14 @@ package struct ConsumerAttempt: Sendable {
     }
 
     /// Checks the scopes that depend on the consumer's settings. The replica checks the recipient itself.
-    private func authorize(_ change: ConsumerRequest, then next: @escaping @Sendable () -> Void) {
+    private func authorize(_ change: ConsumerRequest, alsoLeases: Bool, then next: @escaping @Sendable () -> Void) {
         guard case .consumer(let name, let operation, _) = change, !caller.has(.admin) else { return next() }
         if case .set = operation { return next() }
         settings(of: name) { settings in
-            if let settings, caller.mayConsume(settings.filter) { try caller.require(operation, on: settings) }
+            guard let settings, caller.mayConsume(settings.filter) else { return next() }
+            try caller.require(operation, on: settings)
+            let leases: Bool = if case .lease = operation { true } else { alsoLeases }
+            if leases, caller.isTenant { try caller.requireShareOfOpenMessages(for: name, in: replica.recentConsumers) }
             next()
         }
     }
@@ -186,10 +198,12 @@ package struct ConsumerAttempt: Sendable {
         _ change: @escaping @Sendable (ConsumerSettings?) throws -> ConsumerSettings,
         then next: @escaping @Sendable (ConsumerResult, _ copies: Int) throws -> Void
     ) {
+        let recent: ConsumerSnapshot? = caller.isTenant ? replica.recentConsumers : nil
         let operation = ConsumerOperation.set(start: start) { current in
             do {
                 let settings = try change(current)
                 try caller.requireChange(of: name, from: current, to: settings)
+                if let recent { try caller.requireShare(for: name, from: current, to: settings, in: recent) }
                 return .success(settings)
             } catch {
                 return .failure(.updateRejected(UpdateRejection(error)))

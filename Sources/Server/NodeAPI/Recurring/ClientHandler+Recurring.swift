@@ -24,6 +24,10 @@ extension ClientHandler {
             contentBytesMax: configuration.contentBytesMax
         )
         if let denial = call.caller.denial(of: body.draft) { throw denial }
+        if case .every(let interval) = body.timetable, interval >= .seconds(1) {
+            let (bytes, count) = (body.draft.contentBytes, RecurringLimits.subjectCountMax)
+            try authorizer?.requireAllowance(of: call.caller, forRepeating: bytes, every: interval, count: count)
+        }
         let definition = Recurring.Definition(body.draft, timetable: body.timetable, creator: call.caller.creator)
         let request: Request = call.exchange.request
         let (mustExist, mustBeNew) = (request.header(.ifMatch) == "*", request.header(.ifNoneMatch) == "*")

@@ -8,6 +8,7 @@ struct ScopeTemplate: Sendable {
     private let start: String
     /// Each claim, and the text that follows it.
     private let parts: [(claim: String, suffix: String)]
+    private let isForPrefix: Bool
 
     init(parsing text: String) throws(SecurityError) {
         let pieces = text.split(separator: "{", omittingEmptySubsequences: false)
@@ -21,18 +22,20 @@ struct ScopeTemplate: Sendable {
         }
         guard !start.contains("}") else { throw unbalanced }
         let example: String = parts.reduce(start) { $0 + "x" + $1.suffix }
-        guard Scope(example) != nil, parts.isEmpty || start.contains(":") else {
+        guard let scope = Scope(example), parts.isEmpty || start.contains(":") else {
             throw SecurityError("\(text) is not a scope: use \(Scope.forms)")
         }
         self.start = start
         self.parts = parts
+        isForPrefix = scope.isForPrefix
         guard delimitedParts.allSatisfy({ !$0.suffix.isEmpty }) else {
             throw SecurityError("a claim in \(text) has no delimiter after it: add one, as in {team}/")
         }
     }
 
-    /// The claims whose end must be recognizable, because more of the name follows.
-    private var delimitedParts: ArraySlice<(claim: String, suffix: String)> { parts.dropLast() }
+    /// The claims whose end must be recognizable, because more of the name follows. Otherwise the prefix of `bob`
+    /// would cover the names of `bobby`.
+    private var delimitedParts: ArraySlice<(claim: String, suffix: String)> { parts.dropLast(isForPrefix ? 0 : 1) }
 
     /// The bytes that end the values of claims.
     var delimiters: [(claim: String, byte: UInt8)] {

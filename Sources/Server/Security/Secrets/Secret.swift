@@ -1,4 +1,5 @@
 import FoundationEssentials
+package import Messaging
 
 /// The contents of a cluster's secret file: one generation of keys, or two during a rotation.
 package struct Secret: Equatable, Sendable {
@@ -22,8 +23,12 @@ package struct Secret: Equatable, Sendable {
         }
 
         /// The HS256 key of an issuer: 64 hexadecimal digits, used as text.
-        package func tokenKey(issuer: String) -> String {
-            Crypto.hex(Crypto.hmac(Array("issuer:\(issuer)".utf8), key: root))
+        ///
+        /// A prefix changes the key, so a token can't drop or change its prefix, and versions that would ignore the
+        /// prefix reject the token. No issuer has a colon in its name.
+        package func tokenKey(issuer: String, prefix: ExactText? = nil) -> String {
+            let label: String = "issuer:\(issuer)" + (prefix.map { ":prefix:\($0.text)" } ?? "")
+            return Crypto.hex(Crypto.hmac(Array(label.utf8), key: root))
         }
     }
 

@@ -14,25 +14,34 @@ package struct AccessKey: Sendable {
 
     /// - Parameter token: signed by `secret`, with the built-in issuer.
     package init(token: String, secret: Secret) {
-        self.init(payload: String(token.split(separator: ".")[1]), secret.signer)
+        let payload = String(token.split(separator: ".")[1])
+        self.init(payload: payload, prefix: Self.prefix(in: payload), secret.signer)
     }
 
     /// Returns nil unless a generation of `secret` has issued the id.
     package init?(id: String, secret: Secret) {
         let payload = String(decoding: id.utf8.dropLast(Self.tagLength), as: UTF8.self)
-        let candidates = secret.generations.map { AccessKey(payload: payload, $0) }
-        guard let key = candidates.first(where: { Crypto.constantTimeEqual(Array($0.id.utf8), Array(id.utf8)) }) else {
-            return nil
+        func issuedKey(prefix: ExactText?) -> AccessKey? {
+            let candidates = secret.generations.map { AccessKey(payload: payload, prefix: prefix, $0) }
+            return candidates.first { Crypto.constantTimeEqual(Array($0.id.utf8), Array(id.utf8)) }
         }
+        // Most keys have no prefix, so their payloads need no parsing.
+        guard let key = issuedKey(prefix: nil) ?? Self.prefix(in: payload).flatMap(issuedKey) else { return nil }
         self = key
     }
 
-    private init(payload: String, _ generation: Secret.Generation) {
+    private static func prefix(in payload: String) -> ExactText? {
+        JWT.decoded(ArraySlice(payload.utf8)).flatMap { try? TokenClaims(json: $0) }?.prefix
+    }
+
+    private init(payload: String, prefix: ExactText?, _ generation: Secret.Generation) {
+        // Versions that would ignore a prefix must not recognize the key.
+        let kind: String = prefix == nil ? "" : "confined-"
         func derive(_ label: String) -> String {
-            Crypto.hex(Crypto.hmac(Array("\(label):\(payload)".utf8), key: generation.root))
+            Crypto.hex(Crypto.hmac(Array("\(kind)\(label):\(payload)".utf8), key: generation.root))
         }
         id = payload + derive("access-key-id").prefix(Self.tagLength)
         secretKey = derive("secret-access-key")
-        token = JWT.sign(payload: payload, issuer: Issuer.builtIn, by: generation)
+        token = JWT.sign(payload: payload, issuer: Issuer.builtIn, prefix: prefix, by: generation)
     }
 }

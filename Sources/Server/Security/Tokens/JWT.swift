@@ -15,14 +15,20 @@ package enum JWT {
 
     package static func sign(_ claims: TokenClaims, with secret: Secret) throws(TokenError) -> String {
         try claims.validate()
-        let token = sign(payload: base64URL(claims.json), issuer: claims.issuer, by: secret.signer)
+        let token = sign(
+            payload: base64URL(claims.json),
+            issuer: claims.issuer,
+            prefix: claims.prefix,
+            by: secret.signer
+        )
         try requireLength(of: token, atMost: bytesMax)
         return token
     }
 
-    static func sign(payload: String, issuer: String, by generation: Secret.Generation) -> String {
+    static func sign(payload: String, issuer: String, prefix: ExactText?, by generation: Secret.Generation) -> String {
         let content = base64URL(Array(#"{"alg":"HS256","typ":"JWT"}"#.utf8)) + "." + payload
-        return content + "." + base64URL(signature(of: Array(content.utf8), issuer: issuer, by: generation))
+        return content + "."
+            + base64URL(signature(of: Array(content.utf8), issuer: issuer, prefix: prefix, by: generation))
     }
 
     /// Checks the syntax and the signature. `TokenVerifier` also checks the time.
@@ -55,19 +61,25 @@ package enum JWT {
             throw .invalid("its issuer (iss) is the name of an identity provider; give the application another name")
         }
         for generation in secret?.generations ?? [] {
-            let expected = signature(of: content, issuer: claims.issuer, by: generation)
+            let expected = signature(of: content, issuer: claims.issuer, prefix: claims.prefix, by: generation)
             if Crypto.constantTimeEqual(given, expected) {
                 return VerifiedToken(claims, signer: .generation(generation.fingerprint))
             }
         }
         let remedy =
             claims.isFromApplication
-            ? "sign it with the text that tandem token key \(claims.issuer) prints" : "create one with tandem token new"
+            ? "sign it with the text that tandem token key \(claims.issuer) prints, and set tandem_prefix to its --prefix, if any"
+            : "create one with tandem token new"
         throw .invalid("the signature does not match this cluster's secret; \(remedy)")
     }
 
-    private static func signature(of content: [UInt8], issuer: String, by generation: Secret.Generation) -> [UInt8] {
-        Crypto.hmac(content, key: Array(generation.tokenKey(issuer: issuer).utf8))
+    private static func signature(
+        of content: [UInt8],
+        issuer: String,
+        prefix: ExactText?,
+        by generation: Secret.Generation
+    ) -> [UInt8] {
+        Crypto.hmac(content, key: Array(generation.tokenKey(issuer: issuer, prefix: prefix).utf8))
     }
 
     package static func base64URL(_ bytes: [UInt8]) -> String {

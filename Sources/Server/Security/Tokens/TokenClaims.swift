@@ -23,8 +23,10 @@ package struct TokenClaims: Equatable, Sendable {
     package var recipients: [ExactText]?
     /// Requests per second. Replaces the node's default.
     package var rate: UInt64?
-    /// The bytes that the subject may store in a day, from `tandem_quota`. Replaces the node's default.
-    package var storedPerDay: Int?
+    /// The subject's daily allowances, from `tandem_quota`. They replace the node's defaults.
+    package var quotas: [Quota: Int] = [:]
+    /// The start of every name that the token can use, from `tandem_prefix`. The signing key depends on it.
+    package var prefix: ExactText?
 
     /// How far an issuer's clock may be ahead of the cluster's.
     static let clockSkew: UInt64 = 30
@@ -51,6 +53,12 @@ package struct TokenClaims: Equatable, Sendable {
 
     package var isFromApplication: Bool { issuer != Issuer.builtIn }
 
+    /// A confined token never has `send` or `receive` in full, so a check for those can't let it out of its prefix.
+    package func grants(_ scope: Scope) -> Bool {
+        if let prefix, !scope.isInside(prefix) { return false }
+        return scopes.contains { $0.includes(scope) }
+    }
+
     /// Checks the rules that don't depend on the current time.
     func validate() throws(TokenError) {
         guard Issuer.isValid(issuer) else { throw .invalid("the issuer (iss) \(Issuer.rule)") }
@@ -59,7 +67,8 @@ package struct TokenClaims: Equatable, Sendable {
             if let rule = Draft.partyViolation(name.text) { throw .invalid("a recipient (to) \(rule)") }
         }
         if let rate, !(1...1_000_000_000).contains(rate) { throw .invalid("the rate must be from 1 to 1000000000") }
-        if let storedPerDay, storedPerDay < 1 { throw .invalid("storedPerDay must be at least 1 byte") }
+        for (quota, limit) in quotas where limit < 1 { throw .invalid("\(quota.claimName) must be at least 1") }
+        if let prefix { try validate(prefix) }
         guard isFromApplication else { return }
         guard let expiresAt else { throw .invalid("the claim exp is missing") }
         guard expiresAt <= issuedAt + Issuer.lifetimeMax else {
@@ -67,6 +76,17 @@ package struct TokenClaims: Equatable, Sendable {
         }
         guard !scopes.contains(.admin), !scopes.contains(.status) else {
             throw .invalid("an application can't grant the scopes status and admin; use tandem token new")
+        }
+    }
+
+    private func validate(_ prefix: ExactText) throws(TokenError) {
+        if let rule = Draft.partyViolation(prefix.text) { throw .invalid("the prefix (tandem_prefix) \(rule)") }
+        // The built-in issuer's subjects include the operators.
+        guard isFromApplication || !scopes.contains(.revoke), !scopes.contains(.admin), !scopes.contains(.status) else {
+            throw .invalid("a token with a prefix can't have the scopes status and admin, or revoke operators")
+        }
+        guard scopes.allSatisfy({ $0 == .send(nil) || $0 == .receive(nil) || $0.isInside(prefix) }) else {
+            throw .invalid("the name in each scope must start with the token's prefix (tandem_prefix)")
         }
     }
 
@@ -88,7 +108,14 @@ package struct TokenClaims: Equatable, Sendable {
             }
             json.append("]")
         }
-        if let storedPerDay { json.append(",\"tandem_quota\":{\"storedPerDay\":\(storedPerDay)}") }
+        if !quotas.isEmpty {
+            let members: [String] = quotas.map { "\"\($0.key.claimName)\":\($0.value)" }.sorted()
+            json.append(",\"tandem_quota\":{\(members.joined(separator: ","))}")
+        }
+        if let prefix {
+            json.append(",\"tandem_prefix\":")
+            json.append(json: prefix.text)
+        }
         json.append("}")
         return json
     }
@@ -111,7 +138,8 @@ package struct TokenClaims: Equatable, Sendable {
             guard let number = value.wholeNumber else { throw .invalid("the claim rate must be an integer") }
             rate = number
         }
-        storedPerDay = try Self.quota("storedPerDay", in: object)
+        for quota in Quota.allCases { quotas[quota] = try Self.quota(quota.claimName, in: object) }
+        if object.values["tandem_prefix"] != nil { prefix = ExactText(try object.string("tandem_prefix")) }
         try validate()
     }
 

@@ -79,6 +79,46 @@ final class RouteAccessTests: SecuredClusterTestCase {
         }
     }
 
+    func testConfinedApplicationsCannotReadChangeOrListEachOther() async throws {
+        let cluster = try await start(nodes: 1)
+        let api = cluster.api(of: "a")
+        let operations = try OpenAPI().operations().filter { !Self.publicPaths.contains($0.path) }
+        var tenants: [Tenant] = []
+        for name in ["shop", "blog"] { tenants.append(try await Tenant(name, in: cluster)) }
+        for (own, other) in zip(tenants, tenants.reversed()) {
+            let before: [String] = try await other.state(api)
+            for text in before { XCTAssertTrue(text.contains(other.mark), text) }
+            for operation in operations { try await cross(operation, from: own, to: other, api) }
+            for (request, body) in own.escapes(to: other) {
+                try await api.expect(403, request, body, headers: own.headers)
+            }
+            let after: [String] = try await other.state(api)
+            XCTAssertEqual(after, before)
+        }
+    }
+
+    /// Calls an operation on the other tenant's objects. Only a list may succeed, and it must show none of them.
+    private func cross(_ operation: OpenAPI.Operation, from own: Tenant, to other: Tenant, _ api: API) async throws {
+        let method = try XCTUnwrap(HTTPRequest.Method(operation.method))
+        let id: String = operation.path.hasPrefix("/scheduled") ? other.scheduleID : other.messageID
+        let path: String = operation.path.replacing("{id}", with: id).replacing("{name}", with: other.encodedQueue)
+        let filters: [String: [String]] = [
+            "/messages": ["recipient", "recipientPrefix", "sender", "consumer"], "/scheduled": ["recipient", "sender"],
+            "/consumers": ["prefix"], "/recurring": ["prefix"],
+        ]
+        let queries: [String] = method == .post ? [] : filters[path, default: []].map { "?\($0)=\(other.encodedQueue)" }
+        let body: String = [.post, .put, .patch].contains(method) ? other.body(for: operation) : ""
+        let headers = own.headers.merging(["Content-Type": "application/json"]) { $1 }
+        // Without a filter, a cancellation is invalid.
+        for query in queries + (operation.name == "DELETE /scheduled" ? [] : [""]) {
+            let reply = try await api.send(method, path + query, headers: headers, body: Array(body.utf8))
+            let label: String = "\(operation.name)\(query): \(reply.text)"
+            let isList: Bool = [.get, .head].contains(method) && filters[path] != nil
+            XCTAssertTrue([403, 404].contains(reply.status) || (isList && reply.status == 200), label)
+            XCTAssertFalse(reply.text.contains(other.mark), label)
+        }
+    }
+
     /// Tokens, keyed by the problem that they must cause. All except Bob's claim every permission.
     private func unauthorizedCallers(of cluster: ThrowawayCluster) async throws -> [String: String?] {
         let now = TokenClaims.now

@@ -20,6 +20,29 @@ final class SQSAccessTests: SecuredClusterTestCase {
         for part in parts { XCTAssertTrue(response.contains(part), "no \(part) in \(response)", line: line) }
     }
 
+    func testConfinedKeyUsesOnlyTheQueuesInItsPrefix() async throws {
+        let url: String = try await start(nodes: 1).urls[0]
+        for name in ["shop", "blog"] {
+            try shell(
+                "tandem token new \(name) --sqs --prefix \(name)- --scope send receive --secret tandem.secret >\(name)"
+            )
+            assertHas(try call("CreateQueue", #"{"QueueName":"\#(name)-jobs"}"#, at: url, key: name), " 200")
+        }
+        let send = #"{"QueueUrl":"shop-jobs","MessageBody":"\#(Self.confidential)"}"#
+        let queue = #"{"QueueUrl":"shop-jobs"}"#
+        assertHas(try call("SendMessage", send, at: url, key: "shop"), " 200")
+        assertHas(try call("SendMessage", send, at: url, key: "blog"), "#QueueDoesNotExist")
+        assertHas(try call("CreateQueue", #"{"QueueName":"shop-new"}"#, at: url, key: "blog"), "#AccessDenied")
+        for action in ["ReceiveMessage", "PurgeQueue", "DeleteQueue", "GetQueueAttributes", "ListQueueTags"] {
+            let response: String = try call(action, queue, at: url, key: "blog")
+            XCTAssertTrue(response.contains("#AccessDenied") || response.contains("#QueueDoesNotExist"), response)
+        }
+        let listed: String = try call("ListQueues", "{}", at: url, key: "blog")
+        XCTAssertTrue(listed.contains("blog-jobs") && !listed.contains("shop"), listed)
+        assertHas(try call("ReceiveMessage", queue, at: url, key: "shop"), Self.confidential, " 200")
+        assertHas(try call("DeleteQueue", queue, at: url, key: "shop"), " 200")
+    }
+
     func testEveryNodeRequiresAValidSignatureAndScope() async throws {
         let cluster = try await start(nodes: 2)
         try shell(

@@ -1,4 +1,5 @@
 import APITestSupport
+import Consumers
 import HTTPTypes
 import Messaging
 import Replica
@@ -78,7 +79,7 @@ final class QuotaTests: SecuredTestCase {
     }
 
     func testExhaustedAllowanceRejectsOnlyTheWritesOfItsSubject() throws {
-        configuration.subjectLimits.storedPerSubject = 10_000
+        configuration.subjectLimits.quotasPerSubject[.stored] = 10_000
         XCTAssertEqual(try [6000, 6000, 100].map { limit(of: try send($0, as: "eve")) }, ["201", "stored", "201"])
         XCTAssertEqual(replica.read(\.proposals).count, 2)
         let ack =
@@ -86,29 +87,72 @@ final class QuotaTests: SecuredTestCase {
         XCTAssertEqual(limit(of: try post("/consumers/eve/ack", user("eve"), ack)), "stored")
         XCTAssertEqual(try get("/messages?recipient=eve", user("eve")).outcome, "200")
         XCTAssertEqual(try send(6000, as: "alice").outcome, "201")
-        try assertMetric(#"rate_limited_total{limit="stored"} 2"#)
+        try assertMetric(#"rate_limited_total{limit="quota"} 2"#)
         let users = try usage(by: "rejections")
         XCTAssertEqual(users.map { "\($0.issuer) \($0.subject) \($0.requests) \($0.rejections)" }, ["shop eve 5 2"])
         XCTAssertEqual(try usage(by: "storedBytes").map(\.subject), ["eve", "alice"])
     }
 
     func testClaimRaisesTheAllowanceOfASubjectButNotOfItsIssuer() throws {
-        configuration.subjectLimits.storedPerSubject = 1000
-        configuration.subjectLimits.storedPerIssuer = 15_000
-        let outcomes = try (1...3).map { _ in limit(of: try send(6000, as: "eve") { $0.storedPerDay = 1 << 40 }) }
+        configuration.subjectLimits.quotasPerSubject[.stored] = 1000
+        configuration.subjectLimits.quotasPerIssuer[.stored] = 15_000
+        let outcomes = try (1...3).map { _ in limit(of: try send(6000, as: "eve") { $0.quotas[.stored] = 1 << 40 }) }
         XCTAssertEqual(outcomes, ["201", "201", "issuer-stored"])
         XCTAssertEqual(try send(6000, as: "eve") { $0.issuer = "blog" }.outcome, "201")
     }
 
     func testOperatorsTokenHasAnAllowanceOnlyByItsClaim() throws {
-        configuration.subjectLimits.storedPerSubject = 1
-        configuration.subjectLimits.storedPerIssuer = 1
+        configuration.subjectLimits.quotasPerSubject[.stored] = 1
+        configuration.subjectLimits.quotasPerIssuer[.stored] = 1
         for _ in 1...2 { XCTAssertEqual(try send(6000, as: "ops") { $0.issuer = "tandem" }.outcome, "201") }
         let outcomes = try (1...2).map { _ in
-            limit(of: try send(6000, as: "cron") { ($0.issuer, $0.storedPerDay) = ("tandem", 10_000) })
+            limit(of: try send(6000, as: "cron") { ($0.issuer, $0.quotas[.stored]) = ("tandem", 10_000) })
         }
         XCTAssertEqual(outcomes, ["201", "stored"])
         XCTAssertEqual(try usage(by: "requests").map(\.subject), ["cron"])
+    }
+
+    func testKeysAndDeletionsHaveTheirOwnAllowances() throws {
+        configuration.subjectLimits.quotasPerSubject = [.keys: 1, .deletions: 1]
+        let keyed = try ["a", "b"].map { limit(of: try post("/messages", user("alice") + [.idempotencyKey: $0])) }
+        XCTAssertEqual(keyed, ["201", "keys"])
+        XCTAssertEqual(try send(1, as: "alice").outcome, "201")
+        replica.store("hello")
+        replica.update { $0.consumers.outcomes = [.success(.done, copies: 2)] }
+        let deletions = try (1...2).map { _ in limit(of: try exchange(.delete, "/messages/1", user("alice"))) }
+        XCTAssertEqual(deletions, ["204", "deletions"])
+        XCTAssertEqual(try usage(by: "keys").map { [$0.keys, $0.deletions] }, [[1, 1]])
+    }
+
+    func testScheduleCostsEachStartedDayOfItsDelay() throws {
+        configuration.subjectLimits.quotasPerSubject[.schedules] = 4
+        func schedule(_ delay: String, as name: String) throws -> String {
+            replica.update { $0.consumers.outcomes = [.success(.scheduled([]), copies: 2)] }
+            let body = #"[{"sender":"\#(name)","recipient":"bob","content":"x","deliver":"\#(delay)"}]"#
+            return limit(of: try post("/messages", user(name), body))
+        }
+        let outcomes = try ["49h", "25h", "1s", "1s"].map { try schedule($0, as: "eve") }
+        XCTAssertEqual(outcomes, ["202", "schedules", "202", "schedules"])
+        XCTAssertEqual(try schedule("1s", as: "alice"), "202")
+        XCTAssertEqual(try usage(by: "schedules").map(\.schedules), [4, 1])
+    }
+
+    func testRecurringMessageMustFitTheDailyAllowance() throws {
+        let content = String(repeating: "x", count: 10_000)
+        let body = #"{"every":"1s","message":{"sender":"eve","recipient":"bob","content":"\#(content)"}}"#
+        let refused = try exchange(.put, "/recurring/r", Self.json + user("eve"), bytes: Array(body.utf8))
+        XCTAssertTrue(refused.text.contains("at least 21s"), refused.text)
+    }
+
+    func testSubjectsOfAConfinedApplicationShareARateThatNoClaimRaises() throws {
+        configuration.subjectLimits.ratePerIssuer = 1
+        func read(as name: String, of issuer: String) throws -> String {
+            let headers = try user("a/\(name)") { ($0.issuer, $0.prefix, $0.rate) = (issuer, "a/", 1_000_000) }
+            return limit(of: try get("/messages?recipient=a/\(name)", headers))
+        }
+        let outcomes = try (1...30).map { try read(as: "\($0)", of: "shop") }
+        XCTAssertEqual([outcomes[0], outcomes[29]], ["200", "issuer-rate"])
+        XCTAssertEqual(try read(as: "1", of: "blog"), "200")
     }
 
     func testUnreadPagesHoldOnlyTheShareOfTheirSubject() throws {
@@ -145,13 +189,13 @@ final class QuotaTests: SecuredTestCase {
     }
 
     func testLedgerForgetsOnlyIdleAccountsThatStoredLittle() throws {
-        let ledger = SubjectLedger(limits: SubjectLimits(), memoryLimit: 800, subjectsKept: 2)
+        let ledger = SubjectLedger(memoryLimit: 800, subjectsKept: 2)
         let secret = configuration.server.credentials.secret
         func account(_ name: String) throws -> SubjectAccount {
             try XCTUnwrap(ledger.account(for: JWT.verify(token(name), secret: secret)))
         }
         let cached = try account("cached")
-        for number in 1...20 { try account("\(number)").store(100 - number, limit: 1000, now: .zero) }
+        for number in 1...20 { try account("\(number)").take(100 - number, of: .stored, limits: (1000, 0), now: .zero) }
         let kept = ledger.largest(by: .storedBytes, limit: 100, now: .zero).map(\.subject)
         XCTAssertTrue(kept.starts(with: ["1", "2"]) && kept.count <= 5, "\(kept)")
         XCTAssertIdentical(try account("cached"), cached)

@@ -60,7 +60,7 @@ extension ProblemType {
         .forbidden,
         "Insufficient scope",
         means: "The token is valid, but does not permit this request. `scope` names the required scope. If `field` is "
-            + "`recipient`, the token's `to` claim excludes the recipient.",
+            + "`recipient`, the token's `to` claim or its prefix excludes the recipient.",
         remedy: "Use a token with that scope. To read with `receive:NAME`, add `recipient=NAME`; with `sent:NAME`, add "
             + "`sender=NAME`."
     )
@@ -69,10 +69,10 @@ extension ProblemType {
         "rate-limited",
         .tooManyRequests,
         "Limit exceeded",
-        means: "The token's subject has exceeded its request rate, its number of open streams or its daily allowance "
-            + "of stored bytes. Or its issuer has used its own allowance, or has too many revocations. The "
-            + "`RateLimit` header names the limit.",
+        means: "The token's subject or issuer has exceeded a request rate, a daily allowance, or its number of "
+            + "streams, consumers, open messages or revocations. The `RateLimit` header names the limit.",
         remedy: "Retry after `Retry-After` seconds. To allow more, set the token's `rate` or `tandem_quota` claim, or "
-            + "raise `--rate`, `--streams-per-subject`, `--stored-per-subject` or `--stored-per-issuer`."
+            + "raise `--rate`, `--rate-per-issuer`, `--streams-per-subject`, `--quota-per-subject` or "
+            + "`--quota-per-issuer`."
     )
 }
