@@ -803,7 +803,7 @@ paths:
       security: [{ bearer: [] }, { basic: [] }, {}]
       summary: List consumers.
       description: |
-        Scope: `receive`.
+        Scope: `receive`, or `receive-prefix:TEXT` with a `prefix` that starts with TEXT.
 
         ```
         curl -s http://127.0.0.1:12345/consumers
@@ -2165,7 +2165,7 @@ paths:
         - name: by
           in: query
           description: The figure to rank by. The default is `requests`. Subjects for which it is 0 are omitted.
-          schema: { type: string, enum: [requests, rejections, storedBytes, responseBytes, memoryBytes] }
+          schema: { type: string, enum: [requests, rejections, storedBytes, keys, schedules, deletions, responseBytes, memoryBytes] }
         - name: limit
           in: query
           description: The maximum number of subjects in the response. The default is 100.
@@ -2703,6 +2703,10 @@ components:
       description: |
         A token of `tandem token new` or of an application (HS256), or of an identity provider that `--issuer` names
         (RS256, ES256 or EdDSA). A provider's token has the scopes that `--grant` gives it.
+
+        Wherever an operation accepts `send:NAME`, `receive:NAME` or `sent:NAME`, it also accepts `send-prefix:TEXT`,
+        `receive-prefix:TEXT` or `sent-prefix:TEXT` if NAME starts with TEXT. A token with the claim `tandem_prefix`
+        can use only names that start with it, and lists show only those.
     basic: { type: http, scheme: basic, description: The password is the token. The user name is ignored. }
 
   parameters:
@@ -4128,13 +4132,16 @@ components:
     SubjectUsage:
       type: object
       additionalProperties: false
-      required: [issuer, subject, requests, rejections, storedBytes, responseBytes, memoryBytes]
+      required: [issuer, subject, requests, rejections, storedBytes, keys, schedules, deletions, responseBytes, memoryBytes]
       properties:
         issuer: { type: string }
         subject: { type: string }
         requests: { type: integer, format: int64, minimum: 0, description: Includes rejected requests. }
         rejections: { type: integer, format: int64, minimum: 0, description: Requests that a limit rejected with 429. }
         storedBytes: { type: integer, format: int64, minimum: 0, description: Taken from the daily allowance. }
+        keys: { type: integer, format: int64, minimum: 0, description: Sends with an idempotency key. }
+        schedules: { type: integer, format: int64, minimum: 0, description: Days of delay. The primary counts them. }
+        deletions: { type: integer, format: int64, minimum: 0, description: Deleted messages. The primary counts them. }
         responseBytes: { type: integer, format: int64, minimum: 0, description: Excludes the responses to sends. }
         memoryBytes: { type: integer, format: int64, minimum: 0, description: The memory that the subject holds now. }
     Revocation:
@@ -4308,8 +4315,9 @@ components:
         Retry-After: { description: Seconds to wait., schema: { type: integer } }
         RateLimit:
           description: |
-            The exceeded limit, such as `"rate";r=0;t=2`. The others are `streams`, `stored`, `issuer-stored` and
-            `revocations`.
+            The exceeded limit, such as `"rate";r=0;t=2`. The others are `streams`, `consumers`, `open`,
+            `revocations`, and the daily allowances `stored`, `keys`, `schedules` and `deletions`. `issuer-` before a
+            name means the total of the token's issuer.
           schema: { type: string }
       content: *problem
     BackupInProgress:

@@ -61,7 +61,8 @@ providers: {}
 # Required with providers: the claim aud of their tokens.
 audiences: []
 
-# Other options of `tandem serve` or `tandem-gateway`, such as TANDEM_RETAIN_AGE: 7d.
+# Other options of `tandem serve` or `tandem-gateway`, such as TANDEM_RETAIN_AGE: 7d or
+# TANDEM_QUOTA_PER_SUBJECT: stored=1GiB,keys=50000.
 env: {}
 # /readyz?exclude=leader keeps serving stale reads while there is no primary.
 readinessPath: /readyz

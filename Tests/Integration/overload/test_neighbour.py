@@ -146,8 +146,6 @@ def test_bad_neighbour_fails_no_call_of_another_user(sandbox, report):
     assert (row["usage"]["issuer"], row["usage"]["subject"]) == ("shop", "eve")
     assert sandbox.run(TANDEM, "usage", *options).splitlines()[1].split()[:2] == ["shop", "eve"]
     sandbox.run(TANDEM, "token", "revoke", "eve", "--issuer=shop", *options)
-    for item in list(node.pages("/scheduled", "scheduled")):
-        if item["message"]["sender"] == "eve":
-            node.call("DELETE", f"/scheduled/{item['scheduled']}")
+    sandbox.run(TANDEM, "scheduled", "cancel", "--from=eve", *options)
     assert {item["message"]["sender"] for item in node.pages("/scheduled", "scheduled")} == {"bob"}
     wait_until("the release of her memory", lambda: not node.get("/usage?by=memoryBytes").json()["subjects"])
