@@ -3,9 +3,11 @@
 Timings on a shared machine vary by 15%. These counts show a change of 2%.
 """
 
+import base64
 import collections
 import contextlib
 import functools
+import hmac
 import http.client
 import itertools
 import json
@@ -14,6 +16,7 @@ import shutil
 import socket
 import subprocess
 from collections.abc import Callable
+import time
 
 import data
 from security import Secured
@@ -47,6 +50,23 @@ class TracedTandem(Tandem):
 
 class TracedSecured(TracedTandem, Secured):
     pass
+
+
+class TracedApplication(TracedSecured):
+    """Uses the token of an application's user, which pays for its rate limit and its daily allowance."""
+
+    def start(self) -> None:
+        super().start()
+        command = [str(self.binary), "token", "key", "shop", f"--secret={self.secret}"]
+        key = subprocess.check_output(command, timeout=60).strip()
+        now = int(time.time())
+        claims = {"iss": "shop", "sub": "server", "iat": now, "exp": now + 3600, "scope": ["send"], "rate": 10**6}
+        content = b".".join(base64url(json.dumps(part).encode()) for part in ({"alg": "HS256"}, claims))
+        self.token = (content + b"." + base64url(hmac.digest(key, content, "sha256"))).decode()
+
+
+def base64url(data):
+    return base64.urlsafe_b64encode(data).rstrip(b"=")
 
 
 class TracedFloor(Floor):
@@ -189,7 +209,8 @@ def counts(programs, wanted, top):
         "write, plain": (single, writes),
         "write, 10,000 filtered consumers": (single, lambda node: writes(node, consumers=10_000)),
         "write, TLS and tokens": (lambda: TracedSecured(1), writes),
-        "write, batches of 100": (single, lambda node: writes(node, 1, 100)),
+        "write, TLS and an application's token": (lambda: TracedApplication(1), 64, 1),
+        "1 node, batches of 100": (single, lambda node: writes(node, 1, 100)),
         "write, 3 nodes, 1 client": (TracedTandem, lambda cluster: writes(cluster, 1)),
         "job, one at a time": (single, lambda node: jobs(node, programs, 1)),
         "job, batches of 100": (single, lambda node: jobs(node, programs, 100)),

@@ -4,6 +4,7 @@ import collections
 import concurrent.futures
 import contextlib
 import json
+import multiprocessing
 import os
 import socket
 import ssl
@@ -74,18 +75,18 @@ def kill_letters(eve):
     return eve.consume("nack", leases=leases, dead=True) if leases else response
 
 
-def stall(node, ca, head, stack):
+def stall(node, context, head, stack):
     """Sends the start of a request, and then neither sends nor reads."""
     connection = socket.socket()
     connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
     connection.settimeout(TIMEOUT)
     connection.connect(node.endpoint)
-    context = ssl.create_default_context(cafile=ca)
     stack.enter_context(context.wrap_socket(connection, server_hostname="localhost")).sendall(head.encode())
 
 
-def misbehave(secret, node, is_running):
-    """The actions of eve, each for its own thread."""
+def misbehave(secret, node, end):
+    """Runs the actions of eve until `end`, each on its own thread."""
+    context = ssl.create_default_context(cafile=secret.ca)
     key = dict(line.split("=") for line in secret.token("new", "app", "--sqs", "--scope", "send").splitlines())
     credential = f"{key['AWS_ACCESS_KEY_ID']}/20260101/us-east-1/sqs/aws4_request"
     upload = (
@@ -96,21 +97,21 @@ def misbehave(secret, node, is_running):
 
     def repeat(action):
         eve = User(secret, node, "eve")
-        while is_running():
+        while time.monotonic() < end:
             status = action(eve).status_code
             assert status < 300 or status in (409, 429, 503), status
             time.sleep(0.05)
 
     def hold(head):
-        while is_running():
+        while time.monotonic() < end:
             with contextlib.ExitStack() as stack:
                 for _ in range(80):
-                    stall(node, secret.ca, head, stack)
+                    stall(node, context, head, stack)
                 time.sleep(5)
 
     authorization = User(secret, node, "eve").authorization
     page = f"GET /messages?recipient=eve HTTP/1.1\r\nHost: localhost\r\nAuthorization: {authorization}\r\n\r\n"
-    return [
+    actions = [
         lambda: hold(page),
         lambda: hold(upload),
         lambda: repeat(lambda eve: eve.send(LARGE, deliver="24h")),
@@ -118,6 +119,9 @@ def misbehave(secret, node, is_running):
         lambda: repeat(lambda eve: eve.send("a new key")),
         lambda: repeat(kill_letters),
     ]
+    with concurrent.futures.ThreadPoolExecutor(len(actions)) as pool:
+        for running in [pool.submit(action) for action in actions]:
+            running.result()
 
 
 @pytest.mark.timeout(2 * SECONDS + 300)
@@ -132,14 +136,15 @@ def test_bad_neighbour_fails_no_call_of_another_user(sandbox, report):
     bob = User(secret, node, "bob")
     usual = work(bob, SECONDS / 5)
 
-    end = time.monotonic() + SECONDS
-    actions = misbehave(secret, node, lambda: time.monotonic() < end)
-    with concurrent.futures.ThreadPoolExecutor(len(actions)) as pool:
-        running = [pool.submit(action) for action in actions]
-        disturbed = work(bob, SECONDS)
-        for action in running:
-            action.result()
-    report("p99 in ms: " + ", ".join(f"{name} {usual[name]:.0f} -> {disturbed[name]:.0f}" for name in usual))
+    # In the same process, her threads would delay bob's at the interpreter's lock.
+    arguments = (secret, node, time.monotonic() + SECONDS)
+    eve = multiprocessing.get_context("fork").Process(target=misbehave, args=arguments)
+    eve.start()
+    sandbox.callback(eve.kill)
+    disturbed = work(bob, SECONDS)
+    eve.join(2 * TIMEOUT)
+    assert eve.exitcode == 0
+    report("p99 in ms: " + ", ".join(f"{name} {usual[name]:.1f} -> {disturbed[name]:.1f}" for name in usual))
 
     options = ["--url", node.url, "--secret", secret.path]
     [row] = json.loads(sandbox.run(TANDEM, "usage", "--by=rejections", "--json", *options))
