@@ -79,6 +79,8 @@ tags:
     description: |
       Mailboxes, work queues and webhooks. A consumer's calls need the scope `receive`, or `receive:NAME` if its
       recipient is NAME; other consumers get 404. Bodies are JSON, also with the default type of `curl -d`.
+  - name: hooks
+    description: Incoming webhooks with verified signatures.
   - name: administration
     description: Manage members, leadership and retention. Nodes forward changes to the primary, except `/promote`.
   - name: operation
@@ -167,6 +169,7 @@ paths:
         - $ref: '#/components/parameters/textAttribute'
         - $ref: '#/components/parameters/textGroup'
         - $ref: '#/components/parameters/textPriority'
+        - $ref: '#/components/parameters/textHeader'
         - $ref: '#/components/parameters/access_token'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/Prefer'
@@ -781,6 +784,218 @@ paths:
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/Forbidden' }
         '404': { $ref: '#/components/responses/NoSuchRecurring' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+
+  /hooks:
+    get:
+      operationId: listHooks
+      tags: [hooks]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: List the hooks.
+      description: |
+        Scope: `admin`, or `send` and `receive` within a confined prefix.
+
+        ```
+        curl -s http://127.0.0.1:12345/hooks
+        ```
+      parameters:
+        - $ref: '#/components/parameters/prefix'
+        - $ref: '#/components/parameters/onlyHooks'
+        - $ref: '#/components/parameters/afterName'
+        - $ref: '#/components/parameters/limit'
+      responses:
+        '200':
+          description: A page, sorted by name.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/HookList' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+  /hooks/{name}:
+    put:
+      operationId: setHook
+      tags: [hooks]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Create or replace a hook.
+      description: |
+        A hook verifies the webhooks of a provider, and stores them as messages. The response of `GET` is a valid body.
+        Requires data format 4. Scope: `admin`, or `send` and `receive` within a confined prefix.
+
+        ```
+        curl -i -X PUT http://127.0.0.1:12345/hooks/github \
+          -d '{"recipient":"deploys","provider":"github","secrets":["change me"]}'
+        ```
+      parameters:
+        - $ref: '#/components/parameters/hookName'
+        - $ref: '#/components/parameters/copies'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/HookSettings' }
+            example: { recipient: deploys, provider: github, secrets: [change me] }
+      responses:
+        '200':
+          description: The hook already existed.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Hook' }
+        '201':
+          description: The hook was created.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Hook' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+    post:
+      operationId: receiveHookEvent
+      tags: [hooks]
+      summary: Deliver a signed webhook.
+      description: |
+        The provider's signature replaces the token. The body is stored byte for byte, whatever its media type, and must
+        be UTF-8. A redelivery gets 200 too, and is not stored again. A backup always forwards the request.
+
+        ```
+        curl -i http://127.0.0.1:12345/hooks/github -d hello \
+          -H "X-Hub-Signature-256: sha256=$(printf hello | openssl dgst -sha256 -hmac 'change me' -r | cut -c-64)"
+        ```
+      parameters:
+        - $ref: '#/components/parameters/hookName'
+      requestBody:
+        required: true
+        content:
+          text/plain:
+            schema: { type: string }
+      responses:
+        '200':
+          description: The webhook is stored.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/HookReceipt' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/InvalidSignature' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchHook' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+    get:
+      operationId: showHook
+      tags: [hooks]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Get a hook and its counts.
+      description: |
+        Scope: `admin`, or `send` and `receive` within a confined prefix.
+
+        ```
+        curl -s http://127.0.0.1:12345/hooks/github
+        ```
+      parameters:
+        - $ref: '#/components/parameters/hookName'
+      responses:
+        '200':
+          description: The hook, without its secrets.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Hook' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchHook' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+    delete:
+      operationId: removeHook
+      tags: [hooks]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Remove a hook.
+      description: |
+        The messages that it has stored stay.
+        Scope: `admin`, or `send` and `receive` within a confined prefix.
+
+        ```
+        curl -i -X DELETE http://127.0.0.1:12345/hooks/github
+        ```
+      parameters:
+        - $ref: '#/components/parameters/hookName'
+        - $ref: '#/components/parameters/copies'
+      responses:
+        '204': { $ref: '#/components/responses/Done' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchHook' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '412': { $ref: '#/components/responses/PreconditionFailed' }
@@ -2125,7 +2340,7 @@ paths:
         ```
       responses:
         '200':
-          description: The backup. It is not encrypted, and contains the secrets of push consumers.
+          description: The backup. It is not encrypted, and contains the secrets of hooks and push consumers.
           headers:
             Content-Disposition: { description: A suggested file name., schema: { type: string } }
           content:
@@ -2940,6 +3155,25 @@ components:
       in: query
       description: Only messages from this sender.
       schema: { $ref: '#/components/schemas/Party' }
+    hookName:
+      name: name
+      in: path
+      required: true
+      description: The name of the hook. Write a slash as `%2F`.
+      schema: { $ref: '#/components/schemas/Party' }
+      example: github
+    onlyHooks:
+      name: only
+      in: query
+      description: With `rejecting`, only the hooks whose latest request was rejected.
+      schema: { type: string, enum: [rejecting] }
+    textHeader:
+      name: header
+      in: query
+      description: |
+        A request header that a raw body keeps as an attribute, with its name in lower case. Repeat the parameter for
+        each header. `Authorization`, `Cookie`, `Tandem-*` and hop-by-hop headers are refused.
+      schema: { type: array, maxItems: 16, items: { type: string, pattern: '^[A-Za-z0-9-]{1,64}$' } }
     recurringName:
       name: name
       in: path
@@ -3369,10 +3603,27 @@ components:
       additionalProperties: false
       required: [url]
       properties:
-        url: { type: string, description: Its origin must be allowed with `--push-to`. }
+        url:
+          type: string
+          description: |
+            Its origin must be allowed with `--push-to`. `user:password@` becomes the header `Authorization`, and is not
+            returned.
+        headers:
+          type: object
+          maxProperties: 16
+          additionalProperties: { type: string }
+          description: |
+            Fixed request headers, up to 8 KiB. Never returned. They replace all current ones; omit them to keep those.
+            `headers` or `secrets` is required.
+        body:
+          type: string
+          enum: [message, content]
+          description: The message in JSON (the default), or its bare content.
+        rate: { type: integer, minimum: 1, maximum: 10000, description: The maximum number of requests in any second. }
+        lastSuccess: { $ref: '#/components/schemas/PushAttempt' }
+        lastFailure: { $ref: '#/components/schemas/PushAttempt' }
         secrets:
           type: array
-          minItems: 1
           maxItems: 2
           items: { type: string, pattern: '^whsec_' }
           description: Signing secrets. Never returned. Omit them to keep those of an existing consumer.
@@ -3642,6 +3893,86 @@ components:
           properties:
             issuer: { type: string }
             subject: { type: string }
+    PushAttempt:
+      type: object
+      additionalProperties: false
+      description: A request of the current primary. Only `GET /consumers/NAME` returns it, and writes ignore it.
+      required: [time, durationMilliseconds]
+      properties:
+        time: { type: string, format: date-time }
+        status: { type: integer, description: Absent if there was no response. }
+        durationMilliseconds: { type: integer, minimum: 0 }
+        reason: { type: string, description: Why the request failed. }
+        response: { type: string, description: 'The first 256 bytes of the body, only for `admin`. Credentials are masked.' }
+    HookSettings:
+      type: object
+      description: The default of `sender` is the hook's name.
+      additionalProperties: false
+      required: [recipient, provider]
+      properties:
+        recipient: { $ref: '#/components/schemas/Party' }
+        sender: { $ref: '#/components/schemas/Party' }
+        provider: { type: string, enum: [github, stripe, standard, hmac] }
+        headers:
+          type: array
+          maxItems: 16
+          items: { type: string }
+          description: More request headers to keep as attributes, with their names in lower case.
+        signatureHeader: { type: string, description: 'Required for `hmac`: the header with the HMAC-SHA256 of the body.' }
+        encoding: { type: string, enum: [hex, base64], description: 'For `hmac`. The default is `hex`.' }
+        prefix: { type: string, description: 'For `hmac`: the text before the signature.' }
+        idHeader: { type: string, description: 'For `hmac`: the header that is the same in a redelivery.' }
+        secrets:
+          type: array
+          minItems: 1
+          maxItems: 2
+          items: { type: string, minLength: 1, maxLength: 255 }
+          description: Never returned. Omit them to keep those of an existing hook.
+    Hook:
+      type: object
+      description: The counts are those of the current primary, since it started.
+      additionalProperties: false
+      required: [name, recipient, sender, provider, headers, accepted, duplicates, rejected]
+      properties:
+        name: { $ref: '#/components/schemas/Party' }
+        recipient: { $ref: '#/components/schemas/Party' }
+        sender: { $ref: '#/components/schemas/Party' }
+        provider: { type: string, enum: [github, stripe, standard, hmac] }
+        headers:
+          type: array
+          maxItems: 16
+          items: { type: string }
+          description: More request headers to keep as attributes, with their names in lower case.
+        signatureHeader: { type: string, description: 'Required for `hmac`: the header with the HMAC-SHA256 of the body.' }
+        encoding: { type: string, enum: [hex, base64], description: 'For `hmac`. The default is `hex`.' }
+        prefix: { type: string, description: 'For `hmac`: the text before the signature.' }
+        idHeader: { type: string, description: 'For `hmac`: the header that is the same in a redelivery.' }
+        accepted: { type: integer, format: int64, minimum: 0 }
+        duplicates: { type: integer, format: int64, minimum: 0 }
+        rejected: { type: integer, format: int64, minimum: 0 }
+        lastAccepted: { type: string, format: date-time }
+        lastRejection:
+          type: object
+          additionalProperties: false
+          required: [time, reason]
+          properties:
+            time: { type: string, format: date-time }
+            reason: { type: string }
+    HookList:
+      type: object
+      additionalProperties: false
+      required: [hooks, next, more]
+      properties:
+        hooks: { type: array, items: { $ref: '#/components/schemas/Hook' } }
+        next: { type: string, format: uri-reference, description: The next page. }
+        more: { type: boolean }
+    HookReceipt:
+      type: object
+      additionalProperties: false
+      required: [id, duplicate]
+      properties:
+        id: { type: integer, format: int64, minimum: 1, description: The ID of the message. }
+        duplicate: { type: boolean, description: Whether an earlier delivery stored it. }
     RecurringList:
       type: object
       additionalProperties: false
@@ -4266,6 +4597,8 @@ components:
         - /problems/position-differs
         - /problems/lease-lost
         - /problems/state-full
+        - /problems/no-such-hook
+        - /problems/signature-invalid
         - /problems/no-such-rule
         - /problems/measuring
         - /problems/not-on-this-engine
@@ -4309,7 +4642,7 @@ components:
       x-problems: [foreign-page, tls-required, peers-only, scope-missing]
       content: *problem
     RateLimited:
-      description: A limit of the token's subject or issuer is exceeded.
+      description: A limit of the token's subject or issuer is exceeded, or the rate of unverified webhooks.
       x-problems: [rate-limited]
       headers:
         Retry-After: { description: Seconds to wait., schema: { type: integer } }
@@ -4425,6 +4758,16 @@ components:
     NoSuchConsumer:
       description: No consumer has this name, or the token may not use it.
       x-problems: [no-such-consumer]
+      content: *problem
+    NoSuchHook:
+      description: No hook has this name.
+      x-problems: [no-such-hook]
+      content: *problem
+    InvalidSignature:
+      description: The signature is missing, wrong or too old. Nothing was stored.
+      x-problems: [signature-invalid]
+      headers:
+        WWW-Authenticate: { description: Always `Signature`., schema: { type: string } }
       content: *problem
     NoSuchRecurring:
       description: No recurring message has this name, or the token may not use it.

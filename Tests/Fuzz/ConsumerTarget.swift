@@ -11,6 +11,7 @@ struct ConsumerTarget: FuzzTarget {
         settings.backoff = [.seconds(1)]
         settings.keep = true
         settings.push = ConsumerSettings.Push(url: "http://a", secrets: ["whsec_a"])
+        settings.push?.headers = ["a": "b"]
         settings.deadTo = "failed"
         settings.labels = ["a": "b"]
         let time = Timestamp(millisecondsSinceEpoch: 9)
@@ -18,6 +19,7 @@ struct ConsumerTarget: FuzzTarget {
         return ConsumerRecord([
             .create("jobs", settings), .create("bob", ConsumerSettings(recipient: "bob")), .open("jobs", [open]),
             .advance("jobs", to: 2, gap: true), .releaseHold("jobs", through: 3), .deleteMessage(1),
+            .defineHook(Hook(name: "h", recipient: "b", provider: .hmac(.init(signatureHeader: "s")), secrets: ["k"])),
             .schedule(Schedule(Draft(sender: "a", recipient: "b", content: "c"), due: time)),
             .open("bob", [open]), .pack("bob", [2]), .moved("jobs", [1]), .releaseHolds(from: 3, through: 4),
         ])

@@ -19,7 +19,7 @@ struct Tandem: AsyncParsableCommand {
         version: TandemVersion.text,
         subcommands: [
             Serve.self, Send.self, Receive.self, Work.self, ConsumerCommand.self, ScheduledCommand.self,
-            RecurringCommand.self, Delete.self, Status.self, Member.self,
+            RecurringCommand.self, HookCommand.self, Delete.self, Status.self, Member.self,
             Transfer.self, Promote.self, Backup.self, Restore.self, Salvage.self, Retention.self, SecretCommand.self,
             TokenCommand.self, UsageCommand.self, Bench.self, Version.self,
         ]
@@ -106,6 +106,7 @@ struct Tandem: AsyncParsableCommand {
         case is Retention.Set.Type: Set(Retention.Set.commandLineOnly)
         case is Retention.Rule.Set.Type: Set(Retention.Rule.Set.commandLineOnly)
         case is RecurringCommand.Set.Type: Set(RecurringCommand.Set.commandLineOnly)
+        case is HookCommand.Set.Type: Set(HookCommand.Set.commandLineOnly)
         case is ScheduledCommand.List.Type, is ScheduledCommand.Cancel.Type: Set(ScheduledCommand.commandLineOnly)
         // An inherited prefix would silently change the key that a released script prints.
         case is TokenCommand.New.Type, is TokenCommand.Key.Type: ["prefix"]

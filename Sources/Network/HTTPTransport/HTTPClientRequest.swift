@@ -7,6 +7,8 @@ package struct HTTPClientRequest: Sendable {
     package var url: String
     /// The IP address to connect to, instead of resolving the host's name.
     package var address: String?
+    /// The URL of an HTTP proxy, which may have a user name and password. Only `HTTPClient` supports it.
+    package var proxy: String?
     /// Sent as they are, except `Content-Length`, `Transfer-Encoding` and `Expect`, which the client sets itself.
     package var headers: HTTPFields
     package var body: [UInt8]
@@ -24,7 +26,7 @@ package struct HTTPClientRequest: Sendable {
     /// Whether the response may omit its headers, which saves parsing them.
     package var discardsResponseHeaders = false
     /// Whether only the response's head matters. Once a final status has arrived, the request succeeds even if the body
-    /// is cut, slow or too large. Requires the headers, and no redirects.
+    /// is cut, slow or too large, and the response has the part that arrived. Requires the headers, and no redirects.
     package var discardsResponseBody: Bool = false
     /// The maximum number of redirects to follow. With 0, a redirect is returned as the response.
     package var redirectsMax: Int

@@ -8,8 +8,10 @@ package struct HTTPClientTLS: Hashable, HTTPClientTLSSource {
         case always
     }
 
-    /// The only trusted CAs, or nil for the system trust store.
+    /// The trusted CAs, or nil for the system trust store.
     package var authoritiesFile: String?
+    /// Whether the system trust store applies in addition to `authoritiesFile`.
+    package var trustsSystem: Bool = false
     /// The client certificate, with its chain.
     package var certificateFile: String?
     /// The private key of that certificate.

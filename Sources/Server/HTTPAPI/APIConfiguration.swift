@@ -51,6 +51,9 @@ package struct APIConfiguration: Sendable {
     package var subjectLimits = SubjectLimits()
     /// The origins to which consumers may push.
     package var pushOrigins: Set<PushOrigin> = []
+    /// A PEM file of CAs that push consumers trust in addition to the system's.
+    package var pushAuthoritiesFile: String?
+    package var pushProxy: PushProxy?
 
     package init(
         server: HTTPServerConfiguration,

@@ -47,7 +47,23 @@ extension Routes {
             Route(.post, PeerPath.repair, needs: .peer, peers.handle),
             Route(.post, PeerPath.form, needs: .peer, peers.handle),
         ] + common(health: health, version: version) + consumers(clients) + schedules(clients)
-            + retention(RetentionHandler(clients: clients, administration: administration))
+            + retention(RetentionHandler(clients: clients, administration: administration)) + hooks(clients)
+    }
+
+    private static func hooks(_ clients: ClientHandler) -> [Route] {
+        [
+            Route(
+                .get,
+                "/hooks",
+                needs: .send,
+                query: ["prefix", "only", "after", "limit"],
+                clients.listHooks
+            ),
+            Route(.post, "/hooks/{name}", needs: .signature, clients.receiveHookEvent),
+            Route(.put, "/hooks/{name}", needs: .send, query: ["copies"], clients.setHook),
+            Route(.get, "/hooks/{name}", needs: .send, clients.showHook),
+            Route(.delete, "/hooks/{name}", needs: .send, query: ["copies"], clients.removeHook),
+        ]
     }
 
     private static func retention(_ handler: RetentionHandler) -> [Route] {

@@ -7,7 +7,7 @@ bool ccurl_set_tls(CURL *easy, const ccurl_tls *tls) {
   if (tls->authorities) {
     if (curl_easy_setopt(easy, CURLOPT_CAINFO, tls->authorities) != CURLE_OK) return false;
     /* Otherwise libcurl also trusts the system's directory, and spends about 40 ms per connection loading it. */
-    curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
+    if (!tls->trusts_system) curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
   }
   return curl_easy_setopt(easy, CURLOPT_SSLCERT, tls->certificate) == CURLE_OK &&
          curl_easy_setopt(easy, CURLOPT_SSLKEY, tls->key) == CURLE_OK;

@@ -226,9 +226,23 @@ bool ccurl_transfer_prepare(ccurl_transfer *transfer, const char *url, const cha
   return true;
 }
 
+bool ccurl_transfer_set_proxy(ccurl_transfer *transfer, const char *url) {
+  CURL *easy = transfer->easy;
+  /* The proxy's 200 for CONNECT must not pass for the server's response. */
+  curl_easy_setopt(easy, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
+  /* An empty list overrides the no_proxy variable. */
+  return curl_easy_setopt(easy, CURLOPT_PROXY, url ? url : "") == CURLE_OK &&
+         curl_easy_setopt(easy, CURLOPT_NOPROXY, url ? "" : "*") == CURLE_OK;
+}
+
 void ccurl_transfer_resume(ccurl_transfer *transfer) { curl_easy_pause(transfer->easy, CURLPAUSE_CONT); }
 
-bool ccurl_transfer_has_sent(ccurl_transfer *transfer) { return request_bytes_sent(transfer->easy) > 0; }
+/* Bytes before the first attempt belong to a proxy's CONNECT. */
+static bool has_sent(const struct ccurl_transfer *transfer) {
+  return transfer->attempts > 0 && request_bytes_sent(transfer->easy) > 0;
+}
+
+bool ccurl_transfer_has_sent(ccurl_transfer *transfer) { return has_sent(transfer); }
 
 bool ccurl_transfer_was_resent(ccurl_transfer *transfer) { return transfer->was_resent; }
 
@@ -243,7 +257,7 @@ static enum ccurl_outcome outcome_of(const struct ccurl_transfer *transfer, CURL
       return CCURL_INVALID_URL;
     case CURLE_UNSUPPORTED_PROTOCOL:
       /* libcurl also reports this for a response without a status line. */
-      return request_bytes_sent(transfer->easy) > 0 ? CCURL_NOT_HTTP : CCURL_INVALID_URL;
+      return has_sent(transfer) ? CCURL_NOT_HTTP : CCURL_INVALID_URL;
     case CURLE_WEIRD_SERVER_REPLY:
       return CCURL_NOT_HTTP;
     case CURLE_TOO_MANY_REDIRECTS:
@@ -258,8 +272,7 @@ static enum ccurl_outcome outcome_of(const struct ccurl_transfer *transfer, CURL
     case CURLE_ABORTED_BY_CALLBACK:
       return transfer->repetition_refused ? CCURL_CONNECTION_LOST : CCURL_STOPPED_BY_OWNER;
     default:
-      return request_bytes_sent(transfer->easy) > 0 && code != CURLE_COULDNT_CONNECT ? CCURL_CONNECTION_LOST
-                                                                                     : CCURL_COULD_NOT_CONNECT;
+      return has_sent(transfer) && code != CURLE_COULDNT_CONNECT ? CCURL_CONNECTION_LOST : CCURL_COULD_NOT_CONNECT;
   }
 }
 

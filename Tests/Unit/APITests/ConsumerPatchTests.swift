@@ -73,6 +73,40 @@ final class ConsumerPatchTests: SecuredTestCase {
         XCTAssertEqual(stored, before)
     }
 
+    func testCredentialsInTheURLBecomeAHeaderThatIsKeptButNeverShown() throws {
+        let push =
+            #"{"push":{"url":"https://ann:p%40ss@hooks.test/a","headers":{"X-Key":"k3y"},"body":"content","rate":5}}"#
+        XCTAssertEqual(try change(.patch, push), "204")
+        XCTAssertEqual(stored.push?.url, "https://hooks.test/a")
+        XCTAssertEqual(stored.push?.headers, ["authorization": "Basic YW5uOnBAc3M=", "x-key": "k3y"])
+        let before = stored
+        replica.update { $0.consumers.apply(.create("bob", before)) }
+        let shown: String = try get("/consumers/bob", staff(.admin)).text
+        XCTAssertTrue(shown.contains(#""push":{"url":"https://hooks.test/a","body":"content","rate":5}"#), shown)
+        XCTAssertEqual(try change(.put, shown), "204")
+        XCTAssertEqual(stored, before)
+        XCTAssertEqual(try change(.patch, #"{"push":{"rate":null,"body":null,"headers":{"A":"b"}}}"#), "204")
+        var expected = ConsumerSettings.Push(url: "https://hooks.test/a", secrets: [])
+        expected.headers = ["a": "b"]
+        XCTAssertEqual(stored.push, expected)
+    }
+
+    func testInvalidPushHeadersAreRefusedAndHeadersNeverFollowToAnotherOrigin() throws {
+        configuration.pushOrigins.insert(try XCTUnwrap(PushOrigin(ofURL: "https://other.test")))
+        let invalid: [String] = [
+            #""A":"b\r\nC: d""#, #""A b":"c""#, #""Connection":"close""#, #""Host":"a""#, #""Webhook-Id":"1""#,
+            #""a":"1","A":"2""#,
+        ]
+        for header in invalid {
+            let body = #"{"push":{"url":"https://hooks.test","headers":{\#(header)}}}"#
+            XCTAssertEqual(try change(.patch, body), "invalid-field", header)
+        }
+        XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://hooks.test:pw@third.test"}}"#), "invalid-field")
+        XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://hooks.test","headers":{"A":"b"}}}"#), "204")
+        XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://other.test"}}"#), "invalid-field")
+        XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://other.test","headers":{"A":"c"}}}"#), "204")
+    }
+
     func testPatchRequiresTheSameScopesAsPut() throws {
         XCTAssertEqual(try change(.patch, #"{"paused":true}"#, as: user("eve")), "no-such-consumer")
         for body in [#"{"keep":true}"#, #"{"deadTo":"ops"}"#, #"{"push":{"url":"https://hooks.test/"}}"#] {

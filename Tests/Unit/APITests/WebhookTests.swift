@@ -31,6 +31,29 @@ final class WebhookTests: APITestCase {
         }
     }
 
+    func testRateAllowsAnotherRequestOneSecondAfterEach() {
+        var rate = PushRate()
+        let start = ContinuousClock.now
+        for offset in [0, 400] { rate.start(at: start + .milliseconds(offset)) }
+        let allowances: [Int] = [999, 1000, 1400].map { rate.allowance(of: 2, at: start + .milliseconds($0)) }
+        XCTAssertEqual(allowances, [0, 1, 2])
+    }
+
+    func testResponseExcerptMasksCredentialsEvenAtTheCut() {
+        var push = ConsumerSettings.Push(url: "https://hooks.test", secrets: [])
+        push.headers = ["authorization": "Basic YW5uOnBAc3M=", "x-key": "Bearer t0ken"]
+        let padding = String(repeating: ".", count: 248)
+        let excerpt: String = PushAttempt.excerpt(of: Array("p@ss\(padding)t0ken!".utf8), hiding: push.credentials)
+        XCTAssertEqual(excerpt, "****\(padding)****")
+    }
+
+    func testProxyURLNeedsAPortAndHasEncodedCredentials() {
+        XCTAssertEqual(PushProxy("http://ann:p@ss@proxy.test:3128")?.url, "http://ann:p%40ss@proxy.test:3128")
+        for text in ["proxy.test:3128", "http://proxy.test", "socks5://proxy.test:1", "http://a:%@proxy.test:1"] {
+            XCTAssertNil(PushProxy(text), text)
+        }
+    }
+
     func testPushOriginMatchesOnlyURLsWithTheSameSchemeHostAndPort() throws {
         let origin = try PushOrigin(parsing: "https://hooks.test/")
         for url in ["https://hooks.test", "HTTPS://Hooks.test:443/a?b=@c"] {

@@ -24,9 +24,10 @@ final class OpenAPITests: XCTestCase {
         let document = try OpenAPI()
         for operation in try document.operations() {
             let route = try XCTUnwrap(routes.first { "\($0.method) \($0.path)" == operation.name })
-            let takesToken = route.requirement != .nothing && route.requirement != .peer
+            let takesToken = ![.nothing, .peer, .signature].contains(route.requirement)
             XCTAssertEqual(operation.object["security"] != nil, takesToken, operation.name)
-            XCTAssertEqual(try document.responses(of: operation)["401"] != nil, takesToken, operation.name)
+            let authenticates = takesToken || route.requirement == .signature
+            XCTAssertEqual(try document.responses(of: operation)["401"] != nil, authenticates, operation.name)
         }
     }
 

@@ -35,8 +35,9 @@ extension StatusContractTests {
             "400": request.way(query: "?luck=1"), "406": request.way(headers: [.accept: "text/html"]),
             "307": request.following(.redirect), "421": request.following(.reject), "504": request.following(.forward),
         ]) { $1 }
-        if operation.path.contains("{"), operation.name != "PUT /recurring/{name}" {
-            let error: ConsumerError = operation.path.hasPrefix("/recurring") ? .noSuchRecurring : .noSuchConsumer
+        if operation.path.contains("{"), !["PUT /recurring/{name}", "PUT /hooks/{name}"].contains(operation.name) {
+            var error: ConsumerError = operation.path.hasPrefix("/recurring") ? .noSuchRecurring : .noSuchConsumer
+            if operation.path.hasPrefix("/hooks") { error = .updateRejected(.init(Problem(.noSuchHook, "None."))) }
             ways["404"] = request.way(.failure(error), exists: false)
         }
         let readers = [
@@ -87,6 +88,7 @@ extension StatusContractTests {
             ]
         case "setRecurring":
             return ["200": false, "201": true].mapValues { succeed(.recurring(Self.recurring, isNew: $0)) }
+        case "setHook": return ["200": false, "201": true].mapValues { succeed(.hook(Self.hook, isNew: $0)) }
         case "reject", "release": return ["204": succeed(.done), "409": lost]
         case "extend": return ["200": succeed(.extended(until: Self.time)), "409": lost]
         case "redrive", "cancelMatchingScheduled": return ["200": succeed(.count(1))]
@@ -118,6 +120,7 @@ extension StatusContractTests {
                 state.consumers.addDeadLetter(1, to: "1")
                 state.consumers.apply(.schedule(scheduled))
                 state.consumers.apply(.recurring(.define(recurring)))
+                state.consumers.apply(.defineHook(hook))
             }
         }
 

@@ -111,6 +111,7 @@ final class StatusContractTests: XCTestCase {
         case "GET /readyz": readinessWays(.get)
         case "OPTIONS /readyz": readinessWays(.options)
         case _ where operation.path.hasPrefix("/retention"): retentionWays(operation)
+        case "POST /hooks/{name}": hookEventWays
         case "POST /revocations": directiveWays(.post, "/revocations", #"{"issuer":"shop"}"#)
         case "GET /status", "GET /version", "GET /revocations", "GET /usage":
             documentWays(operation.path).merging([

@@ -9,7 +9,7 @@ struct Listing<Item: Decodable & Sendable>: Decodable, Sendable {
     let next: Call?
 
     private enum CodingKeys: CodingKey {
-        case consumers, deliveries, messages, open, recurring, rules, scheduled, next, more
+        case consumers, deliveries, hooks, messages, open, recurring, rules, scheduled, next, more
     }
 
     init(from decoder: any Decoder) throws {

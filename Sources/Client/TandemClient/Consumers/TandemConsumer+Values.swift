@@ -73,11 +73,35 @@ extension TandemConsumer {
     public struct Push: Hashable, Codable, Sendable {
         /// The webhook's URL. Its origin must be allowed with `--push-to`.
         public var url: String
-        /// One or two `whsec_` signing secrets, or nil to keep the current ones. The cluster never returns them.
+        /// Up to two `whsec_` signing secrets, or nil to keep the current ones. The cluster never returns them.
         public var secrets: [String]?
+        /// Fixed headers such as `Authorization`, or nil to keep the current ones. The cluster never returns them.
+        public var headers: [String: String]?
+        /// `content` to send the bare content; nil or `message` to send the message in JSON.
+        public var body: String?
+        /// The maximum number of requests in any second.
+        public var rate: Int?
+        /// The last request that the receiver accepted from the current primary. Only `status()` returns it.
+        public private(set) var lastSuccess: PushAttempt?
+        /// The same for the last request that failed.
+        public private(set) var lastFailure: PushAttempt?
 
         /// Creates a webhook.
         public init(url: String, secrets: [String]?) { (self.url, self.secrets) = (url, secrets) }
+    }
+
+    /// A finished webhook request.
+    public struct PushAttempt: Hashable, Codable, Sendable {
+        /// When the request started.
+        public let time: Timestamp
+        /// The HTTP status; nil if there was no response.
+        public let status: Int?
+        /// How long the request took.
+        public let durationMilliseconds: Int
+        /// Why it failed.
+        public let reason: String?
+        /// The start of the response's body. It requires the scope `admin`.
+        public let response: String?
     }
 
     /// A position in the log.
@@ -96,8 +120,8 @@ extension TandemConsumer {
         public let settings: Settings
         /// Every message up to this id is handled, leased, waiting or dead.
         public let after: UInt64
-        /// The number of messages that were never leased, up to 100,000. Only `status()` and `consumers(prefix:)` return
-        /// it.
+        /// The number of messages that were never leased, up to 100,000. Only `status()` and `consumers(prefix:)`
+        /// return it.
         public let unread: Int?
         /// The number of messages that are unread or wait for a retry. Nil if `unread` is nil, or the node is older
         /// than 0.3.0.

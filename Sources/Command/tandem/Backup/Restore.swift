@@ -102,6 +102,7 @@ struct Restore: ParsableCommand {
             + "through id \(header.lastIndex): \(count(summary.messages, "message")), "
             + "\(count(summary.consumers, "consumer")), \(summary.scheduled) scheduled"
             + (summary.recurring > 0 ? ", \(summary.recurring) recurring" : "")
+            + (summary.hooks > 0 ? ", \(count(summary.hooks, "hook"))" : "")
     }
 
     private static func count(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }

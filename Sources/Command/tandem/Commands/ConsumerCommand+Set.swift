@@ -59,15 +59,36 @@ extension ConsumerCommand {
         )
         var pushSecret: [String] = []
 
+        @Option(
+            help: ArgumentHelp(
+                "A fixed header for --push; repeatable. An empty value removes all. Prefer TANDEM_PUSH_HEADER.",
+                valueName: "name: value"
+            )
+        )
+        var pushHeader: [String] = []
+
+        @Option("What --push sends: the message in JSON, or its bare content.", valueName: "message|content")
+        var pushBody: String?
+
+        @Option("Maximum requests per second of --push; 0 means no limit.", valueName: "count")
+        var pushRate: Int?
+
         /// Options that are not read from the environment: `TANDEM_FROM` must not become a permanent filter, and
-        /// `TANDEM_PUSH_SECRET` applies only with `--push`.
+        /// the `TANDEM_PUSH_` variables apply only with `--push`.
         static func commandLineOnly(in arguments: [String]) -> Swift.Set<String> {
             let hasPush = arguments.contains { $0 == "--push" || $0.hasPrefix("--push=") }
-            return Swift.Set(["to", "to-prefix", "match", "from", "push"] + (hasPush ? [] : ["push-secret"]))
+            let pushOptions: [String] = ["push-secret", "push-header", "push-body", "push-rate"]
+            return Swift.Set(["to", "to-prefix", "match", "from", "push"] + (hasPush ? [] : pushOptions))
         }
 
         func validate() throws {
             if !pushSecret.isEmpty, push == nil { throw ValidationError("--push-secret requires --push.") }
+            if push == nil, !pushHeader.isEmpty || pushBody != nil || pushRate != nil {
+                throw ValidationError("--push-header, --push-body and --push-rate require --push.")
+            }
+            guard pushHeader.allSatisfy({ $0.isEmpty || $0.contains(":") }) else {
+                throw ValidationError("--push-header must have the form 'Name: value'.")
+            }
         }
 
         func run() async throws {
@@ -101,12 +122,23 @@ extension ConsumerCommand {
             }
         }
 
+        private func webhook(at url: String, changing current: TandemConsumer.Push?) -> TandemConsumer.Push {
+            var webhook = TandemConsumer.Push(url: url, secrets: pushSecret.isEmpty ? nil : pushSecret)
+            webhook.body = pushBody ?? current?.body
+            webhook.rate = pushRate == 0 ? nil : pushRate ?? current?.rate
+            let headers: [(String, String)] = pushHeader.filter { !$0.isEmpty }.map { line in
+                let name: Substring = line.prefix { $0 != ":" }
+                return (String(name), String(line[name.endIndex...].dropFirst().drop { $0 == " " }))
+            }
+            if !pushHeader.isEmpty { webhook.headers = Dictionary(headers) { "\($0), \($1)" } }
+            return webhook
+        }
+
         private func apply(to settings: inout TandemConsumer.Settings) {
             if let push {
                 // Reset the limit, because workers and webhooks have different defaults.
                 if push.isEmpty != (settings.push == nil) { settings.maxLeased = nil }
-                settings.push =
-                    push.isEmpty ? nil : TandemConsumer.Push(url: push, secrets: pushSecret.isEmpty ? nil : pushSecret)
+                settings.push = push.isEmpty ? nil : webhook(at: push, changing: settings.push)
             }
             if let deadTo { settings.deadTo = deadTo.isEmpty ? nil : deadTo }
             let filter: ReadFilter = selection.filter
@@ -134,6 +166,7 @@ extension ConsumerCommand {
                 "max-leased": settings.maxLeased, "max-leased-per-group": settings.maxLeasedPerGroup,
                 "ordered": settings.ordered, "keep": settings.keep,
                 "paused": settings.paused, "dead-to": settings.deadTo, "push": settings.push?.url,
+                "push-body": settings.push?.body, "push-rate": settings.push?.rate,
             ]
         }
     }

@@ -47,6 +47,12 @@ struct ConsumerCommand: AsyncParsableCommand {
 
     typealias Rows = KeyValuePairs<String, (any CustomStringConvertible)?>
 
+    private static func summary(of attempt: TandemConsumer.PushAttempt) -> String {
+        let result: String = attempt.reason ?? "HTTP \(attempt.status ?? 0)"
+        return "\(attempt.time) \(result), after \(attempt.durationMilliseconds) ms"
+            + (attempt.response.map { ": \($0)" } ?? "")
+    }
+
     static func text(of status: TandemConsumer.Status) -> String {
         let settings = status.settings
         let match: String? = settings.match?.sorted { $0.key < $1.key }
@@ -55,6 +61,8 @@ struct ConsumerCommand: AsyncParsableCommand {
             "name": status.name, "to": recipients(of: settings), "from": settings.sender ?? "(any)", "match": match,
             "after": status.after, "unread": status.unread, "backlog": status.backlog, "oldest": age(of: status),
             "leased": status.leased, "waiting": status.waiting, "dead": status.dead, "gap": status.gap,
+            "last-success": settings.push?.lastSuccess.map(summary),
+            "last-failure": settings.push?.lastFailure.map(summary),
         ]
         let rows = Array(state) + Array(Set.options(for: settings))
         return StatusTable.aligned(rows.compactMap { name, value in value.map { [name, PlainText.line("\($0)")] } })

@@ -164,7 +164,7 @@ struct Serve: AsyncParsableCommand {
         )
         limits.requests.apply(to: &api)
         security.applyLimits(to: &api.server)
-        api.pushOrigins = Set(node.pushTo)
+        node.push.apply(to: &api)
         return api
     }
 }

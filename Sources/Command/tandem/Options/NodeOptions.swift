@@ -72,17 +72,7 @@ struct NodeOptions: ParsableArguments {
 
     @OptionGroup var web: WebOptions
 
-    @Option(
-        help: ArgumentHelp(
-            """
-            Allow consumers to push to this origin, such as https://hooks.example.com; repeatable. Use the same list \
-            on all nodes. (default: none)
-            """,
-            valueName: "url"
-        ),
-        transform: PushOrigin.init(parsing:)
-    )
-    var pushTo: [PushOrigin] = []
+    @OptionGroup var push: PushOptions
 
     /// The data directory.
     var directory: String { data ?? "tandem-\(id.text)" }

@@ -54,6 +54,7 @@ extension ConsumerDispatcher {
             if !pending.isEmpty { write(.unschedule(pending)) }
             return .count(pending.count)
         case .recurring(let request): return try decide(request)
+        case .hook(let name, let update): return try decide(hook: name, update)
         case .deleteMessage(let id):
             guard id <= lastIndex else { throw .noSuchMessage }
             guard isStored(id) else { break }

@@ -186,7 +186,9 @@ package final class ConsumerDispatcher {
             if consumer.settings.keep, state.keeping[consumer.name] == nil { batch.changesProtection = true }
             queues.wake(queues[consumer.name])
             noticeDeadLetters(of: consumer)
-        case .advance, .advanceLanes, .releaseHold, .releaseHolds, .moved, .schedule, .deleteMessage, .recurring: break
+        case .advance, .advanceLanes, .releaseHold, .releaseHolds, .moved, .schedule, .deleteMessage, .recurring,
+            .defineHook, .removeHook:
+            break
         }
         state.apply(change, at: 0)
         batch.add(change)

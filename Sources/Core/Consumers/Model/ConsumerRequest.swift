@@ -12,6 +12,9 @@ package indirect enum ConsumerRequest: Sendable {
     /// Cancels those that are still pending, and returns `.count`.
     case cancelSchedules([UInt64])
     case recurring(RecurringRequest)
+    /// The closure maps the current hook, if any, to a valid one of the same name, or to nil to remove it. It must be
+    /// quick and may run more than once. Returns `.hook`, or `.done` for nil.
+    case hook(ExactText, @Sendable (Hook?) throws -> Hook?)
     /// The caller checks that the id belongs to a message.
     case deleteMessage(UInt64)
 
@@ -23,6 +26,7 @@ package indirect enum ConsumerRequest: Sendable {
             try operation.validate()
         case .schedule(let drafts): if drafts.isEmpty { throw .invalid(field: "messages", rule: "is empty") }
         case .recurring(let request): try request.validate()
+        case .hook(let name, _): try ConsumerLimits.requireName(name, "name")
         case .cancelScheduled, .cancelSchedules, .deleteMessage: break
         }
     }
@@ -106,6 +110,7 @@ package enum ConsumerResult: Hashable, Sendable {
     case sent(ids: ClosedRange<UInt64>, stamps: [HybridTimestamp])
     case scheduled([ScheduledDraft])
     indirect case recurring(Recurring, isNew: Bool)
+    indirect case hook(Hook, isNew: Bool)
     /// These log entries were already stored under the idempotency key. The caller checks that they match.
     case repeated(ids: ClosedRange<UInt64>)
 }

@@ -55,6 +55,13 @@ package struct ConsumerSetting: Sendable {
             for secret in push.secrets {
                 try Limits.require(secret.utf8.count, in: 1...255, "push.secrets", of: "bytes each")
             }
+            if push.secrets.isEmpty, push.headers.isEmpty {
+                throw .invalid(field: "push.secrets", rule: "is missing; a receiver needs secrets or headers to trust")
+            }
+            typealias Push = ConsumerSettings.Push
+            try Limits.require(push.headers.count, in: 0...Push.headersMax, "push.headers", of: "items")
+            try Limits.require(push.headerBytes, in: 0...Push.headerBytesMax, "push.headers", of: "bytes")
+            if let rate = push.rate { try Limits.require(rate, in: Push.rates, "push.rate") }
         }
     }
 

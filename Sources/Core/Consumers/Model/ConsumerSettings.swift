@@ -6,10 +6,28 @@ package struct ConsumerSettings: Hashable, Sendable {
     package struct Push: Hashable, Sendable {
         package var url: String
         package var secrets: [String]
+        /// Fixed request headers, by their names in lower case. Like the secrets, they are never shown.
+        package var headers: [String: String] = [:]
+        /// Whether the body is the bare content instead of the message in JSON.
+        package var sendsContent: Bool = false
+        /// The maximum number of requests in any second.
+        package var rate: Int?
 
-        package static let secretsCount = 1...2
+        package static let secretsCount = 0...2
+        package static let rates: ClosedRange<Int> = 1...10_000
+        package static let headersMax: Int = 16
+        static let headerBytesMax: Int = 8 << 10
 
         package init(url: String, secrets: [String]) { (self.url, self.secrets) = (url, secrets) }
+
+        var headerBytes: Int { headers.reduce(0) { $0 + $1.key.utf8.count + $1.value.utf8.count } }
+
+        /// The first option in use. Options require the fourth format.
+        var firstOption: String? {
+            if !headers.isEmpty { return "push.headers" }
+            if sendsContent { return "push.body" }
+            return rate == nil ? nil : "push.rate"
+        }
     }
 
     /// The filter can't change after the consumer is created.
@@ -60,8 +78,8 @@ package struct ConsumerSettings: Hashable, Sendable {
     /// The minimum time to keep dead letters that are moved to this consumer's queue.
     var retentionPeriod: Duration? { labels[Self.retentionPeriodLabel].flatMap { UInt32($0) }.map { .seconds($0) } }
 
-    /// The total size of the variable-length settings: the labels and the push URL.
-    var variableBytes: Int { labelBytes + (push?.url.utf8.count ?? 0) }
+    /// The total size of the variable-length settings: the labels, and the push URL and headers.
+    var variableBytes: Int { labelBytes + (push.map { $0.url.utf8.count + $0.headerBytes } ?? 0) }
 
     var labelBytes: Int { labels.reduce(0) { $0 + $1.key.utf8.count + $1.value.utf8.count } }
 
@@ -73,7 +91,7 @@ package struct ConsumerSettings: Hashable, Sendable {
         if filter.recipientPrefix != nil { return "recipientPrefix" }
         if !filter.recipients.isEmpty { return "recipients" }
         if !filter.match.isEmpty { return "match" }
-        return maxLeasedPerGroup == nil ? nil : "maxLeasedPerGroup"
+        return maxLeasedPerGroup == nil ? push?.firstOption : "maxLeasedPerGroup"
     }
 
     /// Checks the limits. The gateway checks the syntax of the push URL and secrets.
@@ -92,7 +110,7 @@ package struct ConsumerSettings: Hashable, Sendable {
 
 extension ConsumerSettings {
     /// Every setting, in the order of the API's responses. Validation, the stored encoding and JSON all follow this
-    /// table. The tags are stored on disk: never change or reuse one. Tags 0 and 1 are reserved.
+    /// table. The tags are stored on disk: never change or reuse one. Tags 0, 1 and 20 are reserved.
     package static let table: [ConsumerSetting] = [
         .init("recipient", tag: 2, .name(\.recipient)),
         .init("recipients", tag: 14, .names(\.filter.recipients)),

@@ -24,6 +24,8 @@ package enum ConsumerChange: Hashable, Sendable {
     // The following cases require format 4.
 
     case recurring(RecurringChange)
+    case defineHook(Hook)
+    case removeHook(ExactText)
     /// Applies `releaseHold` to every `keep` consumer whose hold is exactly at `from`.
     case releaseHolds(from: UInt64, through: UInt64)
     /// These messages were moved to `deadTo`.
@@ -92,6 +94,8 @@ package struct ConsumerRecord: Hashable, Sendable {
         case pack = 15
         case advanceLanes = 16
         case recurring = 20
+        case defineHook = 30
+        case removeHook = 31
     }
 
     package var changes: [ConsumerChange]
@@ -120,6 +124,8 @@ package struct ConsumerRecord: Hashable, Sendable {
         case .unschedule: try .unschedule(reader.ids())
         case .deleteMessage: try .deleteMessage(reader.id())
         case .recurring: try .recurring(reader.recurringChange())
+        case .defineHook: try .defineHook(reader.hook())
+        case .removeHook: try .removeHook(reader.name())
         case .releaseHolds: try .releaseHolds(from: reader.id(), through: reader.id())
         case .moved: try .moved(reader.name(), reader.ids())
         case .loggedSchedule: try .schedule(reader.schedule(), isLogged: true)
@@ -167,6 +173,10 @@ package struct ConsumerRecord: Hashable, Sendable {
         case .recurring(let change):
             begin(.recurring)
             bytes.append(change: change)
+        case .defineHook(let hook):
+            begin(.defineHook)
+            bytes.append(hook: hook)
+        case .removeHook(let name): begin(.removeHook, name)
         case .releaseHolds(let from, let through):
             begin(.releaseHolds, nil, from)
             bytes.append(littleEndian: through)

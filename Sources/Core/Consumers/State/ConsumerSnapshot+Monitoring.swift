@@ -41,8 +41,8 @@ extension ConsumerState {
     /// The part of the state that uses the most space. Takes constant time.
     package var largestPart: (part: Part, bytes: Int) {
         let parts: [(part: Part, bytes: Int)] = [
-            (.consumers, table.encodedSizeMax), (.schedules, schedules.encodedSize + recurring.encodedSize),
-            (.deletions, 8 * deleted.count),
+            (.consumers, table.encodedSizeMax + hooks.encodedSize),
+            (.schedules, schedules.encodedSize + recurring.encodedSize), (.deletions, 8 * deleted.count),
         ]
         let rest = encodedSize - parts.reduce(0) { $0 + $1.bytes }
         return parts.reduce((part: Part.openMessages, bytes: rest)) { $1.bytes > $0.bytes ? $1 : $0 }

@@ -17,21 +17,24 @@ package struct ConsumerState: Sendable {
     private(set) var moved = SortedMap<ExactText, [UInt64]>()
     private(set) var schedules = ScheduleTable()
     package private(set) var recurring = RecurringTable()
+    package private(set) var hooks = HookTable()
     /// The deleted messages that retention has not removed yet.
     package private(set) var deleted = IDSet()
     private var variableBytes = 0
 
     package init() {}
 
-    package var isEmpty: Bool { table.count == 0 && scheduledCount == 0 && deleted.isEmpty && recurring.isEmpty }
+    package var isEmpty: Bool {
+        table.count == 0 && scheduledCount == 0 && deleted.isEmpty && recurring.isEmpty && hooks.isEmpty
+    }
     package var consumerCount: Int { table.count }
     package var scheduledCount: Int { schedules.count }
     package var hasKeepingConsumer: Bool { !keeping.isEmpty }
 
     /// An upper bound of the length of `encoded`, in constant time.
     package var encodedSize: Int {
-        37 + table.encodedSizeMax + variableBytes + schedules.encodedSize + 8 * deleted.count
-            + recurring.encodedSize
+        41 + table.encodedSizeMax + variableBytes + schedules.encodedSize + 8 * deleted.count
+            + recurring.encodedSize + hooks.encodedSize
     }
 
     subscript(name: ExactText) -> Consumer? { table[name].map(withCounts) }
@@ -127,6 +130,8 @@ package struct ConsumerState: Sendable {
         case .unschedule(let numbers): for number in numbers { schedules.remove(number) }
         case .deleteMessage(let id): deleted.insert(id)
         case .recurring(let change): recurring.apply(change)
+        case .defineHook(let hook): hooks.define(hook)
+        case .removeHook(let name): hooks.remove(name)
         }
     }
 
@@ -210,13 +215,13 @@ package struct ConsumerState: Sendable {
 
     /// The oldest encoding version that can hold this state, so that a cluster in format 3 never writes version 2.
     private var version: UInt8 {
-        guard recurring.isEmpty, lanes.isEmpty else { return 2 }
+        guard recurring.isEmpty, hooks.isEmpty, lanes.isEmpty else { return 2 }
         return moved.isEmpty && schedules.logged.isEmpty && open.allSatisfy { $0.value.packed.isEmpty } ? 1 : 2
     }
 
     /// A version byte and five lists: consumers, monitored consumers, open messages, schedules and deleted ids.
-    /// Version 2 adds moved messages, packed messages, logged schedules, lanes and recurring messages. Equal states
-    /// have equal bytes.
+    /// Version 2 adds moved messages, packed messages, logged schedules, lanes, recurring messages and hooks. Equal
+    /// states have equal bytes.
     package var encoded: [UInt8] {
         var bytes: [UInt8] = []
         encode(into: &bytes)
@@ -256,6 +261,7 @@ package struct ConsumerState: Sendable {
             $0.append(cursors: $1.value.byPosition.lazy.map { $0.key })
         }
         bytes.append(list: recurring.all()) { $0.append(recurring: $1) }
+        bytes.append(list: hooks.all()) { $0.append(hook: $1) }
     }
 
     package init(decoding bytes: ArraySlice<UInt8>) throws(ByteCodingError) {
@@ -288,6 +294,7 @@ package struct ConsumerState: Sendable {
                 apply(try .advanceLanes(reader.name(), frontier: reader.id(), reader.cursors(), gap: false), at: 0)
             }
             for _ in try reader.items() { recurring.apply(.define(try reader.recurring())) }
+            for _ in try reader.items() { hooks.define(try reader.hook()) }
         }
         guard reader.isAtEnd else { throw ByteCodingError("the consumer state has trailing bytes") }
     }

@@ -9,6 +9,8 @@ extension ConsumerSetting {
     fileprivate static let endTag: UInt8 = 0
     /// This tag is stored instead of the recipient if the recipient equals the consumer's name, as for a mailbox.
     fileprivate static let recipientIsNameTag: UInt8 = 1
+    /// Follows the value of `push`, if that has options. Written since the fourth format.
+    fileprivate static let pushOptionsTag: UInt8 = 20
     fileprivate static let inTagOrder = ConsumerSettings.table.sorted { $0.tag < $1.tag }
     fileprivate static let kindByTag: [Kind?] = (0...UInt8.max).map { tag in inTagOrder.first { $0.tag == tag }?.kind }
 }
@@ -113,12 +115,23 @@ extension [UInt8] {
             append(setting.tag)
             append(push.url, lengthBytes: 2)
             append(list: push.secrets) { $0.append($1, lengthBytes: 2) }
+            if push.firstOption != nil { append(optionsOf: push) }
         case .labels:
             for (key, value) in settings.labels.sorted(by: { ExactText($0.key) < ExactText($1.key) }) {
                 append(setting.tag)
                 append(key, lengthBytes: 2)
                 append(value, lengthBytes: 2)
             }
+        }
+    }
+
+    private mutating func append(optionsOf push: ConsumerSettings.Push) {
+        append(ConsumerSetting.pushOptionsTag)
+        append(flag: push.sendsContent)
+        append(littleEndian: UInt32(push.rate ?? 0))
+        append(list: push.headers.sorted { ExactText($0.key) < ExactText($1.key) }) {
+            $0.append($1.key, lengthBytes: 2)
+            $0.append($1.value, lengthBytes: 2)
         }
     }
 }
@@ -153,7 +166,7 @@ extension ByteReader {
         return ids
     }
 
-    private mutating func names() throws(ByteCodingError) -> [ExactText] {
+    mutating func names() throws(ByteCodingError) -> [ExactText] {
         var names: [ExactText] = []
         for _ in try items() { names.append(try name()) }
         return names
@@ -193,8 +206,19 @@ extension ByteReader {
             case ConsumerSetting.endTag:
                 return Consumer(name: own, created: created, settings: settings, after: after, gap: gap)
             case ConsumerSetting.recipientIsNameTag: settings.recipient = own
+            case ConsumerSetting.pushOptionsTag: try readOptions(into: &settings.push)
             case let tag: try readSetting(tag, into: &settings)
             }
+        }
+    }
+
+    private mutating func readOptions(into push: inout ConsumerSettings.Push?) throws(ByteCodingError) {
+        let (sendsContent, rate) = try (flag(), Int(number(bytes: 4)))
+        push?.sendsContent = sendsContent
+        push?.rate = rate > 0 ? rate : nil
+        for _ in try items() {
+            let (header, value) = try (name().text, name().text)
+            push?.headers[header] = value
         }
     }
 

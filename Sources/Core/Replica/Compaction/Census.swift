@@ -157,12 +157,12 @@ struct Census: Sendable {
         tally.protected[message.recipient, default: .init()].append(run, recipients: recipients)
     }
 
-    /// Whether a payload that is no longer needed is a message, or removes a consumer, schedule or recurring message.
+    /// Whether a payload that is no longer needed is a message, or removes something that a client has stored.
     private static func hasContent(_ payload: [UInt8]) throws -> Bool {
         guard try Command.parties(of: payload) == nil else { return true }
         return try ConsumerRecord(body: RecordPayload.body(of: payload)).changes.contains { change in
             switch change {
-            case .remove, .unschedule, .recurring(.remove): true
+            case .remove, .unschedule, .recurring(.remove), .removeHook: true
             default: false
             }
         }

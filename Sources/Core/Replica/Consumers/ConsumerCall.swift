@@ -64,7 +64,7 @@ package struct ConsumerCall: Sendable {
             sizes = copies.map { $0.contentBytes + 2 * Draft.partyBytesMax }
         case .consumer(let name, .lease(_, _, let wait), _): lease = (name, now + wait)
         case .recurring(let request): sizes = request.messageBytes.map { [$0] } ?? []
-        case .consumer, .cancelScheduled, .cancelSchedules, .deleteMessage: break
+        case .consumer, .hook, .cancelScheduled, .cancelSchedules, .deleteMessage: break
         }
         self.id = id
         self.request = request

@@ -204,6 +204,7 @@ final class ConsumerSession: ReplicaComponent {
         if case .recurring = call.request, !dispatcher.writesFourthFormat {
             return .notKnownToAll("A recurring message")
         }
+        if case .hook = call.request, !dispatcher.writesFourthFormat { return .notKnownToAll("A hook") }
         if call.addsWork, !requests.disk.hasSpace(forMessages: call.messageBytes) { return .diskFull }
         return obstacle(bytes: call.messageBytes, copies: call.copies)
     }

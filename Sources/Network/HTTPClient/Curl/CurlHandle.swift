@@ -12,6 +12,7 @@ final class CurlHandle {
 
     let tls: HTTPClientTLS?
     private var pointer: OpaquePointer?
+    private var proxy: String?
     /// The transfer that the callbacks belong to. Set while the handle is in its engine.
     private(set) var transfer: HTTPTransfer?
 
@@ -35,6 +36,10 @@ final class CurlHandle {
     /// Prepares the handle for a transfer's request and adds it to an engine. Returns false if libcurl has no memory.
     func start(_ transfer: HTTPTransfer, in engine: OpaquePointer) -> Bool {
         let request = transfer.request
+        if request.proxy != proxy {
+            guard ccurl_transfer_set_proxy(pointer, request.proxy) else { return false }
+            proxy = request.proxy
+        }
         let sendsBody = !request.body.isEmpty || [.post, .put, .patch].contains(request.method)
         let fields = RequestHead.lines(for: request, host: transfer.destination?.host, sendsBody: sendsBody)
         let sendsBodyAtOnce = request.body.count <= Self.bodyBytesAtOnceMax
@@ -113,7 +118,12 @@ final class CurlHandle {
         return withOptionalCString(tls.authoritiesFile) { authorities in
             withOptionalCString(tls.certificateFile) { certificate in
                 withOptionalCString(tls.keyFile) { key in
-                    var files = ccurl_tls(authorities: authorities, certificate: certificate, key: key)
+                    var files = ccurl_tls(
+                        authorities: authorities,
+                        certificate: certificate,
+                        key: key,
+                        trusts_system: tls.trustsSystem
+                    )
                     return body(&files)
                 }
             }

@@ -106,7 +106,7 @@ struct ClientLoop {
         if let buffer = transfer.buffer {
             buffer.end()
         } else {
-            complete(transfer.job, transfer.responseWithoutBody.map { .success($0) } ?? result)
+            complete(transfer.job, transfer.partialResponse.map { .success($0) } ?? result)
         }
         guard transfer.request.streaming == nil, let next = queues.release(transfer.origin) else { return }
         guard let waiting = transfers[next] else { preconditionFailure("request \(next) waits but is unknown") }

@@ -60,8 +60,9 @@ final class HTTPTransfer {
     }
 
     /// The result of a request that discards the body, however its transfer ends. Nil until a final status arrives.
-    var responseWithoutBody: HTTPClientResponse? {
-        statusArrival == nil ? nil : HTTPClientResponse(status: head.status, headers: head.fields, wasResent: wasResent)
+    var partialResponse: HTTPClientResponse? {
+        guard statusArrival != nil else { return nil }
+        return HTTPClientResponse(status: head.status, headers: head.fields, body: body, wasResent: wasResent)
     }
 
     /// When this transfer times out. Progress extends it, up to the request's own deadline.

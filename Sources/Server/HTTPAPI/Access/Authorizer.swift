@@ -20,6 +20,8 @@ package final class Authorizer: Sendable {
     let streamRejections = Atomic(0)
     let quotaRejections = Atomic(0)
     let ledger: SubjectLedger
+    /// The memory of all requests that only a signature of their body authenticates.
+    let unverifiedMemory: MemoryShare
     let limits: SubjectLimits
     let limiter = Mutex(RateLimiter())
     private let authority: any TokenAuthority
@@ -39,6 +41,7 @@ package final class Authorizer: Sendable {
         allowsInsecure = credentials.mode == .mixed
         let ledger = SubjectLedger(memoryLimit: configuration.server.memory.limit)
         self.ledger = ledger
+        unverifiedMemory = MemoryShare(limit: configuration.server.memory.limit / 16)
         verifier = TokenVerifier(
             providers: credentials.providers,
             secret: { credentials.secret },
@@ -50,7 +53,8 @@ package final class Authorizer: Sendable {
     func admit(_ request: Request, for requirement: Requirement) throws(Problem) -> Caller {
         let caller = try authorize(request, for: requirement)
         guard requirement != .nothing else { return caller }
-        if allowsInsecure, request.transport == .plain || caller.token == nil && !request.isFromPeer {
+        let lacksToken: Bool = caller.token == nil && requirement != .signature && !request.isFromPeer
+        if allowsInsecure, request.transport == .plain || lacksToken {
             insecureRequests.add(1, ordering: .relaxed)
         }
         try charge(1, paid: 0, request, caller)
@@ -68,6 +72,9 @@ package final class Authorizer: Sendable {
         case .nothing:
             if allowsInsecure || request.isFromPeer { return .unrestricted }
             return (try? authenticate(request)) ?? .anonymous
+        case .signature:
+            try requireTLS(request)
+            return .anonymous
         case .peer:
             if allowsInsecure || request.isFromPeer { return .unrestricted }
             throw Problem(
@@ -88,10 +95,14 @@ package final class Authorizer: Sendable {
         }
     }
 
-    func authenticate(_ request: Request) throws(Problem) -> Caller {
+    private func requireTLS(_ request: Request) throws(Problem) {
         guard request.transport != .plain || allowsInsecure else {
             throw Problem(.tlsRequired, "This node requires TLS. Use https://, or name your proxy with --proxy.")
         }
+    }
+
+    func authenticate(_ request: Request) throws(Problem) -> Caller {
+        try requireTLS(request)
         guard let text = try request.token() else {
             if allowsInsecure { return .unrestricted }
             throw Problem(

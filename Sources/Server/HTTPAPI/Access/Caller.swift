@@ -6,6 +6,8 @@ package import Security
 package enum Requirement: Equatable, Sendable {
     /// Public, even over plain HTTP.
     case nothing
+    /// No token. The handler verifies a signature of the body.
+    case signature
     /// A `send` scope. The handler checks each message.
     case send
     /// A token. The handler checks the `receive` or `sent` scope for the filter or the message.

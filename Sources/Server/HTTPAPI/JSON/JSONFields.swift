@@ -122,13 +122,15 @@ package struct JSONFields {
     }
 
     /// - Parameter names: nil allows any name.
-    package func object(_ name: String, names: [String]? = nil, limit: Int = 100) throws(Problem) -> JSONFields? {
+    package func object(_ name: String, names: [String]? = nil, ignoring ignored: [String] = [], limit: Int = 100)
+        throws(Problem) -> JSONFields?
+    {
         guard let value = self[name] else { return nil }
         guard case .object(let members) = value.nested(membersMax: limit + 1) else {
             throw .invalidField(name, "must be an object, not \(value.kind)")
         }
         guard members.count <= limit else { throw .invalidField(name, "must have at most \(limit) entries") }
-        return try JSONFields(members, names: names)
+        return try JSONFields(members, names: names, ignoring: ignored)
     }
 
     package func dictionary(_ name: String) throws(Problem) -> [String: String]? { try object(name)?.strings() }

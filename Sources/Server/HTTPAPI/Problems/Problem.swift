@@ -102,7 +102,9 @@ extension Problem {
         headers[.contentType] = Self.mediaType
         headers[.cacheControl] = "no-store"
         if let seconds = type.retryAfterSeconds { headers[.retryAfter] = String(seconds) }
-        if type.status == .unauthorized { headers[.wwwAuthenticate] = "Bearer" }
+        if type.status == .unauthorized {
+            headers[.wwwAuthenticate] = type == .signatureInvalid ? "Signature" : "Bearer"
+        }
         var members = members
         members.parameter = members.parameter.map(JWT.redacting)
         let body = Body(

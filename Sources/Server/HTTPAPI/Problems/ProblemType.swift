@@ -55,6 +55,8 @@ package struct ProblemType: CaseIterable, Sendable {
         .rateLimited,
         // Consumers.
         .noSuchConsumer, .noSuchRecurring, .consumerDiffers, .positionDiffers, .leaseLost, .stateFull,
+        // Hooks.
+        .noSuchHook, .signatureInvalid,
         // Retention.
         .noSuchRule, .measuring,
         // Gateways.

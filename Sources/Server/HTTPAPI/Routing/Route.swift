@@ -35,7 +35,8 @@ package final class Route: Sendable {
 
     /// The writes of everyday work. Every other write is audited, so that a new route is never forgotten.
     private static let routineWrites: Set<String> = Set(
-        ["/", "/messages"] + ["lease", "ack", "nack", "release", "extend"].map { "/consumers/{name}/\($0)" }
+        ["/", "/messages", "/hooks/{name}"]
+            + ["lease", "ack", "nack", "release", "extend"].map { "/consumers/{name}/\($0)" }
     )
 
     /// Define an OPTIONS route only if it must do more than list the path's methods, which `Router` does by default.

@@ -173,7 +173,10 @@ package struct Router: Sendable {
         do throws(Problem) {
             let caller = try caller(of: head, route, found, received: head)
             let readsBody = route != nil && method != .get && method != .options
-            let admitted = AdmittedCaller(caller)
+            var share: MemoryShare? = caller.memoryShare
+            // A share for each request makes them compete within their group, so that stalled uploads are disconnected.
+            if route?.requirement == .signature { share = MemoryShare(limit: 0, group: authorizer?.unverifiedMemory) }
+            let admitted = AdmittedCaller(caller, memoryShare: share)
             return readsBody ? .accept(admitted) : .acceptWithoutBody(admitted)
         } catch {
             var response = error.response(to: head)
@@ -247,10 +250,12 @@ package struct Router: Sendable {
 /// Passes the result of `Router.admit` on to the complete request. It is a class because that makes the cast cheap.
 private final class AdmittedCaller: MemoryOwner {
     let caller: Caller
+    let memoryShare: MemoryShare?
 
-    var memoryShare: MemoryShare? { caller.memoryShare }
-
-    init(_ caller: Caller) { self.caller = caller }
+    init(_ caller: Caller, memoryShare: MemoryShare?) {
+        self.caller = caller
+        self.memoryShare = memoryShare
+    }
 }
 
 extension Request {

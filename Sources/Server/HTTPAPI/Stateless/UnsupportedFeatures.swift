@@ -10,6 +10,7 @@ enum UnsupportedFeatures {
     private static let endpoints: [Substring: (feature: String, advice: String?)] = [
         "consumers": ("/consumers", "Use NATS consumers."),
         "scheduled": ("/scheduled", nil), "recurring": ("/recurring", nil),
+        "hooks": ("/hooks", nil),
         "members": ("/members", natsTools), "leader": ("/leader", natsTools), "promote": ("/promote", natsTools),
         "retention": ("/retention", natsTools), "backup": ("/backup", natsTools),
         "usage": ("/usage", "The audit log names the subjects that exceed a limit."),

@@ -12,6 +12,7 @@ package struct BackupSummary: Sendable {
     package var consumers: Int
     package var scheduled: Int
     package var recurring: Int
+    package var hooks: Int
     /// The limits that a restore removes; nil if there were none.
     package var retention: RetentionPolicy?
     /// How many retention rules a restore pauses.
@@ -79,6 +80,7 @@ package struct BackupRestorer {
             consumers: state.consumers.consumerCount,
             scheduled: state.consumers.scheduledCount,
             recurring: state.consumers.recurring.count,
+            hooks: state.consumers.hooks.count,
             retention: state.broker.retention.flatMap { $0.isUnlimited ? nil : $0 },
             rules: rules.count,
             pushes: pause?.changes.count ?? 0

@@ -19,6 +19,7 @@ final class ClientHandler: Sendable {
     let leaseReturn: LeaseReturn
     let log: ReplicaLog
     let messages: MessageHandler
+    let unverifiedRate: UnverifiedRate = UnverifiedRate()
 
     init(
         relay: Relay,

@@ -12,14 +12,12 @@ extension ClientHandler {
     func setConsumer(_ call: RoutedRequest) throws(Problem) {
         let name = try call.consumerName()
         let (fields, patch) = try settings(in: call, example: #"{"recipient":"jobs"}"#)
-        let requested = patch.applied(to: ConsumerSettings())
         let start = try fields.position("after") ?? .after(0)
         let request = call.exchange.request
         let (mustExist, mustBeNew) = (request.header(.ifMatch) == "*", request.header(.ifNoneMatch) == "*")
         try begin(call, isRepeatable: true) { step in
             step.update(name, start: start) { current in
-                var settings = requested
-                if settings.push?.secrets.isEmpty == true { settings.push?.secrets = current?.push?.secrets ?? [] }
+                let settings = try patch.applied(to: ConsumerSettings(), replacing: current)
                 guard current == nil ? mustExist : mustBeNew else { return settings }
                 // Check the scopes first, so that the error does not reveal another user's consumer.
                 try call.caller.requireChange(of: name, from: current, to: settings)
@@ -42,7 +40,7 @@ extension ClientHandler {
                 guard let current, call.caller.mayConsume(current.filter) else {
                     throw Problem(ConsumerError.noSuchConsumer)
                 }
-                return patch.applied(to: current)
+                return try patch.applied(to: current, replacing: current)
             } then: { result, copies in
                 step.respond(with: result, copies: copies)
             }
@@ -65,10 +63,19 @@ extension ClientHandler {
 
     func showConsumer(_ call: RoutedRequest) throws(Problem) {
         let name = try call.consumerName()
-        try readConsumers(call) { step, snapshot in
-            step.backlogs(of: [try call.caller.consumer(name, in: snapshot)], in: snapshot) { backlogs in
-                step.respond { .json(text: .object { $0.add(backlogs[0], for: call.caller) }) }
+        try readConsumers(call) { [activity] attempt, snapshot in
+            let consumer: Consumer = try call.caller.consumer(name, in: snapshot)
+            let show: @Sendable () -> Void = {
+                attempt.backlogs(of: [consumer], in: snapshot) { backlogs in
+                    let pushes: PushHistory.Latest? = activity.pushes[consumer]
+                    attempt.respond { .json(text: .object { $0.add(backlogs[0], pushes: pushes, for: call.caller) }) }
+                }
             }
+            guard consumer.settings.push != nil else { return show() }
+            // Only the primary knows the latest pushes. Forward in every mode, because any node serves this route.
+            var forwarded: ConsumerAttempt = attempt
+            forwarded.pending.alwaysForwards = true
+            forwarded.onPrimary(show)
         }
     }
 

@@ -13,6 +13,8 @@ final class ConsumerActivity: Sendable {
         var pushesFailed = 0
     }
 
+    let hooks: HookActivity = HookActivity()
+    let pushes: PushHistory = PushHistory()
     let counts = Mutex(Counts())
     /// The consumers that workers have leased from. The replicated state does not distinguish them from mailboxes.
     private let leasedFrom = Mutex<Set<ExactText>>([])

@@ -86,6 +86,9 @@ package struct ConsumerAttempt: Sendable {
         }
     }
 
+    /// Like `read`, for a request that also needs what only the primary has in memory.
+    func readOnPrimary(_ next: @escaping @Sendable (ConsumerSnapshot) throws -> Void) { onPrimary { read(next) } }
+
     func readStale(_ next: @escaping @Sendable (ConsumerSnapshot) throws -> Void) {
         replica.consumerSnapshot { snapshot in
             guard let snapshot else { return handler.relay.settle(pending, after: .forming) }

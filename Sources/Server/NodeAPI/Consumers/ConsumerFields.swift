@@ -12,11 +12,12 @@ struct SettingsPatch: Sendable {
     static let readOnlyNames = ["name", "unread", "backlog", "backlogAgeSeconds", "leased", "waiting", "dead", "gap"]
 
     private let edits: [Edit]
+    private let push: PushPatch?
 
     init(_ body: JSONFields, pushOrigins: Set<PushOrigin>) throws(Problem) {
         var edits: [Edit] = []
         for setting in ConsumerSettings.table where body[setting.name] != nil {
-            edits.append(try Self.edit(of: setting, in: body.omittingNulls, pushOrigins: pushOrigins))
+            edits.append(try Self.edit(of: setting, in: body.omittingNulls))
         }
         // Apply `maxLeased` last, because its default depends on `push`.
         if let limit = body["maxLeased"] {
@@ -24,20 +25,20 @@ struct SettingsPatch: Sendable {
             edits.append { $0.maxLeased = number ?? $0.defaultMaxLeased }
         }
         self.edits = edits
+        push = try body.omittingNulls.object("push", names: PushPatch.names, ignoring: PushPatch.readOnlyNames)
+            .map { fields throws(Problem) in try PushPatch(fields, origins: pushOrigins) }
     }
 
-    func applied(to settings: ConsumerSettings) -> ConsumerSettings {
-        var settings = settings
+    /// - Parameter current: the consumer's settings until now.
+    func applied(to base: ConsumerSettings, replacing current: ConsumerSettings?) throws(Problem) -> ConsumerSettings {
+        var settings = base
+        if let push { settings.setPush(try push.applied(to: base.push, keepingCredentialsOf: current?.push)) }
         for edit in edits { edit(&settings) }
         return settings
     }
 
     /// - Parameter fields: the body without its nulls. A setting that is missing there returns to its default.
-    private static func edit(
-        of setting: ConsumerSetting,
-        in fields: JSONFields,
-        pushOrigins: Set<PushOrigin>
-    ) throws(Problem) -> Edit {
+    private static func edit(of setting: ConsumerSetting, in fields: JSONFields) throws(Problem) -> Edit {
         func set<Value: Sendable>(_ property: ConsumerSetting.Property<Value>, to value: Value?) -> Edit {
             let valueOrDefault: Value = value ?? ConsumerSettings()[keyPath: property]
             return { $0[keyPath: property] = valueOrDefault }
@@ -58,7 +59,9 @@ struct SettingsPatch: Sendable {
         case .durations(let property, let range, let count):
             return set(property, to: try fields.durations(name, in: range, count: count))
         case .labels: return try labelsEdit(fields.object(name, limit: ConsumerLimits.labelsMax))
-        case .push: return try pushEdit(fields.object(name, names: ["url", "secrets"]), origins: pushOrigins)
+        case .push:
+            let isRemoved: Bool = fields[name] == nil
+            return { if isRemoved { $0.setPush(nil) } }
         }
     }
 
@@ -78,29 +81,6 @@ struct SettingsPatch: Sendable {
             match[ExactText(name)] = single == nil ? try fields?.names(name, of: "strings, in match") : single
         }
         return { [match] in $0.filter.match = match }
-    }
-
-    /// A missing URL or secret stays empty, which `ConsumerSettings.validate` rejects.
-    private static func pushEdit(_ fields: JSONFields?, origins: Set<PushOrigin>) throws(Problem) -> Edit {
-        guard let fields else { return { $0.setPush(nil) } }
-        let url = try fields.string("url")
-        if let url {
-            guard let origin = PushOrigin(ofURL: url) else {
-                throw .invalidField("push.url", "must be a percent-encoded http or https URL without a user name")
-            }
-            guard origins.contains(origin) else {
-                throw .invalidField("push.url", "is not allowed; start every node with --push-to \(origin)")
-            }
-        }
-        let secrets = try fields.list("secrets", count: ConsumerSettings.Push.secretsCount, of: Webhook.secretRule) {
-            $0.text.flatMap { Webhook.key(ofSecret: $0) == nil ? nil : $0 }
-        }
-        return { settings in
-            var push = settings.push ?? ConsumerSettings.Push(url: "", secrets: [])
-            push.url = url ?? push.url
-            push.secrets = secrets ?? push.secrets
-            settings.setPush(push)
-        }
     }
 }
 

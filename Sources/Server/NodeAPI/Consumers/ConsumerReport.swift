@@ -94,6 +94,7 @@ struct ConsumerReport: Sendable {
         metrics.begin("push_attempts_total", .counter, "Webhook requests made by this node.")
         metrics.add("push_attempts_total", ["result": "success"], Double(counts.pushesSucceeded))
         metrics.add("push_attempts_total", ["result": "failure"], Double(counts.pushesFailed))
+        activity.hooks.add(to: &metrics, of: replica.recentConsumers.state.hooks)
     }
 }
 
@@ -103,7 +104,7 @@ extension ConsumerSnapshot {
         let largest = state.largestPart
         let advice =
             switch largest.part {
-            case .consumers: "consumers. Remove unused ones."
+            case .consumers: "consumers and hooks. Remove unused ones."
             case .openMessages: "open messages. Discard or redrive dead letters; tandem consumer list counts them."
             case .schedules: "scheduled and recurring messages. Cancel some, or wait until they are due."
             case .deletions: "the IDs of deleted messages. Set a retention policy that removes those messages."

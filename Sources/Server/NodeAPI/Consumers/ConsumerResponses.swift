@@ -17,7 +17,8 @@ extension ConsumerAttempt {
                 case .extended(let until): .json(text: .object { $0.add("until", until.description) })
                 case .count(let count): .json(text: .object { $0.add("count", count) })
                 case .done: Response(status: .noContent)
-                case .leased, .sent, .scheduled, .recurring, .repeated: preconditionFailure("the result has messages")
+                case .leased, .sent, .scheduled, .recurring, .hook, .repeated:
+                    preconditionFailure("the result has its own response")
                 }
             return response.stored(copies: copies)
         }
@@ -25,15 +26,16 @@ extension ConsumerAttempt {
 }
 
 extension [UInt8] {
-    mutating func add(_ consumer: Consumer, for caller: Caller) {
+    mutating func add(_ consumer: Consumer, pushes: PushHistory.Latest? = nil, for caller: Caller) {
         add("name", consumer.name.text)
-        for setting in ConsumerSettings.table { add(setting, of: consumer.settings, for: caller) }
+        for setting in ConsumerSettings.table { add(setting, of: consumer.settings) }
+        if let push = consumer.settings.push { add(push, pushes, isAdmin: caller.has(.admin)) }
         add("after", consumer.after)
         add("gap", consumer.gap)
         for (state, count) in consumer.counts.byState { add(state.name, count) }
     }
 
-    private mutating func add(_ setting: ConsumerSetting, of settings: ConsumerSettings, for caller: Caller) {
+    private mutating func add(_ setting: ConsumerSetting, of settings: ConsumerSettings) {
         let name = setting.name
         switch setting.kind {
         case .name(let property): add(name, settings[keyPath: property]?.text)
@@ -53,15 +55,27 @@ extension [UInt8] {
         case .duration(let property, _): add(name, settings[keyPath: property].shortForm)
         case .durations(let property, _, _): add(name, settings[keyPath: property].map(\.shortForm))
         case .labels: add(name, settings.labels)
-        case .push:
-            guard let url = settings.push?.url else { return }
-            // Show only the origin to non-admins, because the path of a webhook URL often contains a credential.
-            add(name, ["url": caller.has(.admin) ? url : PushOrigin(ofURL: url)?.description ?? ""])
+        // It depends on the caller, and comes last.
+        case .push: break
         }
     }
 
-    mutating func add(_ backlog: Backlog, for caller: Caller) {
-        add(backlog.consumer, for: caller)
+    private mutating func add(_ push: ConsumerSettings.Push, _ latest: PushHistory.Latest?, isAdmin: Bool) {
+        append(jsonKey: "push")
+        appendObject { json in
+            // Show only the origin to non-admins, because the path of a webhook URL often contains a credential.
+            json.add("url", isAdmin ? push.url : PushOrigin(ofURL: push.url)?.description ?? "")
+            if push.sendsContent { json.add("body", "content") }
+            if let rate = push.rate { json.add("rate", rate) }
+            for case (let name, let attempt?) in [("lastSuccess", latest?.success), ("lastFailure", latest?.failure)] {
+                json.append(jsonKey: name)
+                json.appendObject { attempt.describe(to: &$0, withResponse: isAdmin) }
+            }
+        }
+    }
+
+    mutating func add(_ backlog: Backlog, pushes: PushHistory.Latest? = nil, for caller: Caller) {
+        add(backlog.consumer, pushes: pushes, for: caller)
         add("unread", backlog.unread)
         add("backlog", backlog.count)
         add("backlogAgeSeconds", backlog.ageSeconds)

@@ -116,6 +116,13 @@ struct Forwarder: Sendable {
         for name in Self.passedRequestHeaders {
             if let value = request.header(name) { headers[name] = value }
         }
+        // Only the primary is sure to know which headers a hook uses.
+        let isHookEvent: Bool = request.method == .post && request.path.hasPrefix("/hooks/")
+        let named: [String] =
+            isHookEvent
+            ? request.headers.map(\.name.rawName)
+            : request.query.filter { $0.name == KeptHeaders.parameter }.map(\.value)
+        for name in named.compactMap(KeptHeaders.name) { headers[name] = request.header(name) }
         return headers
     }
 

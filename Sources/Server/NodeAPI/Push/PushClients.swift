@@ -1,6 +1,7 @@
 import Consumers
 import HTTPAPI
 import HTTPClient
+import HTTPTransport
 import Synchronization
 
 /// The HTTP clients for webhooks. They are separate from the node's others, so a receiver never sees its certificate.
@@ -12,6 +13,14 @@ final class PushClients: Sendable {
     private static let requestsMax: Int = PushBudget.requestsMax + ConsumerLimits.monitoredMax
 
     private let clients: Mutex<[PushOrigin: HTTPClient]> = Mutex([:])
+    private let tls: HTTPClientTLS?
+
+    /// - Parameter authoritiesFile: CAs to trust in addition to the system's.
+    init(authoritiesFile: String?) {
+        var tls = HTTPClientTLS(authoritiesFile: authoritiesFile)
+        tls.trustsSystem = true
+        self.tls = authoritiesFile == nil ? nil : tls
+    }
 
     func client(for origin: PushOrigin) -> HTTPClient {
         clients.withLock { clients in
@@ -19,7 +28,8 @@ final class PushClients: Sendable {
             let client = HTTPClient(
                 name: "push",
                 connectionsPerHostMax: Self.requestsMax,
-                keptConnectionsMax: PushBudget.requestsMax
+                keptConnectionsMax: PushBudget.requestsMax,
+                tls: tls
             )
             clients[origin] = client
             return client

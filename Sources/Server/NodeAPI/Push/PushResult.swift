@@ -28,8 +28,10 @@ struct PushResult: Hashable, Sendable {
 }
 
 extension PushResult {
-    init(_ result: Result<HTTPClientResponse, HTTPClientError>, now: Timestamp) {
+    init(_ result: Result<HTTPClientResponse, HTTPClientError>, now: Timestamp, usesProxy: Bool = false) {
         switch result {
+        case .success(let response) where usesProxy && response.status == .proxyAuthenticationRequired:
+            self.init(kind: .unreachable, reason: "HTTP 407: check the credentials in --push-proxy")
         case .success(let response):
             let retryAfter = response.headers[.retryAfter].flatMap { Webhook.delay(retryAfter: $0, now: now) }
             let kind = Self.kind(ofStatus: response.status.code, hasRetryAfter: retryAfter != nil)
@@ -39,7 +41,8 @@ extension PushResult {
             // closed.
             let hasConnected = error.code != .refused && error.code != .couldNotConnect && error.tlsFailure == nil
             let kind: Kind = hasConnected && error.mayHaveBeenReceived ? .failed : .unreachable
-            self.init(kind: kind, reason: error.tlsFailure.map(Self.explanation) ?? error.cause)
+            let cause: String = usesProxy ? "through the proxy: \(error.cause)" : error.cause
+            self.init(kind: kind, reason: error.tlsFailure.map(Self.explanation) ?? cause)
         }
     }
 
@@ -60,11 +63,11 @@ extension PushResult {
         switch failure {
         case .untrusted:
             "the receiver's certificate is not from a trusted authority: add its CA to the system's trust store "
-                + "(/etc/ssl/certs) on every node"
+                + "(/etc/ssl/certs) or to --push-ca on every node"
         case .expired: "the receiver's certificate has expired or is not valid yet: renew it, or correct the clocks"
         case .wrongName: "the receiver's certificate is not valid for this host: use a host name that it lists"
         case .rejected: "the receiver refused the TLS handshake: it must not require a client certificate"
-        case .unreadableFile: "cannot load the system's trust store: install ca-certificates on every node"
+        case .unreadableFile: "cannot load the trusted CAs: check --push-ca, or install ca-certificates on every node"
         case .notTLS: "the receiver does not use TLS on this port: correct the port, or use http://"
         }
     }

@@ -36,7 +36,7 @@ extension Pusher {
     private func post(_ delivery: LeasedMessage, for consumer: Consumer) -> Bool {
         let name = consumer.name
         guard maySend, let origin = origin(of: consumer), let target = consumer.settings.push,
-            subscription(of: consumer).flow.capacity(at: .now) > 0
+            subscription(of: consumer).capacity(for: consumer) > 0
         else { return false }
         let now = replica.time
         let timeout = consumer.settings.lease * 0.9
@@ -44,16 +44,26 @@ extension Pusher {
         guard Duration.milliseconds(leaseLeft) >= timeout else { return false }
 
         var body: [UInt8] = []
-        body.append(json: delivery.message, embeddingJSON: true)
+        if target.sendsContent {
+            body += delivery.message.content.utf8
+        } else {
+            body.append(json: delivery.message, embeddingJSON: true)
+        }
         let size = body.count + PushBudget.overheadBytes
         subscriptions[name]?.requestBytes = size
         guard budget.allowance(for: name, size: size) > 0 else { return false }
         budget.start(for: name, size: size)
         subscriptions[name]?.flow.start(delivery.lease)
+        let start = ContinuousClock.now
+        if target.rate != nil { subscriptions[name]?.rate.start(at: start) }
 
         let id = "\(delivery.message.hlc)_\(consumer.created)"
         var headers = Webhook.headers(id: id, at: now, body: body, keys: target.secrets.compactMap(Webhook.key))
         headers[.userAgent] = "tandem/\(configuration.version)"
+        if target.sendsContent { headers[.contentType] = Webhook.mediaType(ofContent: delivery.message) }
+        for (text, value) in target.headers {
+            if let name = HTTPField.Name(text) { headers[name] = value }
+        }
         var request = HTTPClientRequest(
             method: .post,
             url: target.url,
@@ -64,15 +74,19 @@ extension Pusher {
             isRepeatable: true
         )
         request.discardsResponseBody = true
+        request.proxy = configuration.pushProxy?.url
         clients.client(for: origin).send(request) { [self, lease = delivery.lease] response in
-            let result = PushResult(response, now: replica.time)
-            Task { await finish(lease, of: consumer, size: size, with: result) }
+            let result = PushResult(response, now: replica.time, usesProxy: configuration.pushProxy != nil)
+            let attempt = PushAttempt(result, try? response.get(), of: target, at: now, after: .now - start)
+            Task { await finish(lease, of: consumer, size: size, attempt) }
         }
         return true
     }
 
     /// - Parameter consumer: as it was when the request started.
-    private func finish(_ lease: Lease, of consumer: Consumer, size: Int, with result: PushResult) {
+    private func finish(_ lease: Lease, of consumer: Consumer, size: Int, _ attempt: PushAttempt) {
+        activity.pushes.record(attempt, of: consumer)
+        let result: PushResult = attempt.result
         let name = consumer.name
         budget.finish(for: name, size: size)
         activity.counts.withLock { counts in

@@ -16,9 +16,19 @@ actor Pusher {
     struct Subscription {
         let url: String
         var flow: PushFlow = PushFlow()
+        var rate: PushRate = PushRate()
         /// The size of the last request, which predicts how many messages fit into the budget.
         var requestBytes: Int = PushBudget.overheadBytes
         var holdLoggedAt: ContinuousClock.Instant?
+
+        /// How many more requests may start.
+        func capacity(for consumer: Consumer) -> Int {
+            let now = ContinuousClock.now
+            return min(
+                flow.capacity(at: now),
+                consumer.settings.push?.rate.map { rate.allowance(of: $0, at: now) } ?? .max
+            )
+        }
     }
 
     /// A pause in leasing, which ends by itself if `resume` is never called.
@@ -42,7 +52,7 @@ actor Pusher {
     let replica: any ReplicaService
     let activity: ConsumerActivity
     let logger: Logger
-    let clients: PushClients = PushClients()
+    let clients: PushClients
     private let lifecycle: Lifecycle
     /// A copy for `/metrics`, which can't wait for the actor.
     private nonisolated let holds: Mutex<[ExactText: PushResult.Kind]> = Mutex([:])
@@ -66,6 +76,7 @@ actor Pusher {
         self.activity = activity
         self.lifecycle = lifecycle
         self.logger = logger
+        clients = PushClients(authoritiesFile: configuration.pushAuthoritiesFile)
         budget = PushBudget(bytesMax: configuration.server.memory.limit / 4)
     }
 
@@ -122,7 +133,9 @@ actor Pusher {
     private func check() {
         let now = ContinuousClock.now
         suspensions.removeAll { $0.end <= now }
-        let consumers = isPrimary ? replica.recentConsumers.monitored.filter { origin(of: $0) != nil } : []
+        let pushing: [Consumer] = isPrimary ? replica.recentConsumers.monitored.filter { $0.settings.push != nil } : []
+        activity.pushes.forget(allExcept: Set(pushing.map(\.name)).contains)
+        let consumers = pushing.filter { origin(of: $0) != nil }
         let names = Set(consumers.map(\.name))
         subscriptions = subscriptions.filter { names.contains($0.key) }
         for name in budget.waiting where !names.contains(name) { budget.dequeue(name) }
@@ -177,7 +190,7 @@ actor Pusher {
         let name = consumer.name
         let subscription = subscription(of: consumer)
         guard polls[name] == nil, maySend else { return false }
-        let capacity = subscription.flow.capacity(at: .now)
+        let capacity = subscription.capacity(for: consumer)
         guard capacity > 0 else {
             budget.dequeue(name)
             return false

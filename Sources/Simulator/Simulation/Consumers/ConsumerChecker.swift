@@ -142,7 +142,7 @@ struct ConsumerChecker {
         case .pack(let name, let ids):
             requireFourthFormat(change)
             for id in ids { pack(id, of: name) }
-        case .recurring: break
+        case .recurring, .defineHook, .removeHook: break
         case .moved: requireFourthFormat(change)
         case .schedule(let schedule, let isLogged):
             if isLogged { requireFourthFormat(change) }

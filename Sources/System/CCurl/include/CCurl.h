@@ -76,6 +76,8 @@ typedef struct {
   const char *authorities;
   const char *certificate;
   const char *key;
+  /* Whether the system's CAs are trusted in addition to `authorities`. */
+  bool trusts_system;
 } ccurl_tls;
 
 /* An older libcurl would ignore options that restrict protocols and keep name lookups from blocking. */
@@ -118,6 +120,8 @@ bool ccurl_transfer_prepare(ccurl_transfer *transfer, const char *url, const cha
                             const uint8_t *fields, size_t fields_length, bool sends_body, const uint8_t *body,
                             size_t body_length, long connect_timeout_ms, long redirects_max, bool repeatable,
                             bool alone);
+/* Sends the following requests through the proxy at this URL; NULL: directly. Returns false if out of memory. */
+bool ccurl_transfer_set_proxy(ccurl_transfer *transfer, const char *url);
 /* Resumes a transfer that was paused by CCURL_LATER. Must not be called from a callback. */
 void ccurl_transfer_resume(ccurl_transfer *transfer);
 /* Whether libcurl sent the request again after a reused connection ended. */

@@ -153,6 +153,8 @@ final class RouteAccessTests: SecuredClusterTestCase {
             if path == "/messages" { forms.append(("\(path)?access_token=\(token)", [:])) }
         }
         var expected = Self.peerPaths.contains(path) ? "peers-only" : problem
+        // A signature replaces the token.
+        if operation.name == "POST /hooks/{name}", problem != "tls-required" { expected = "no-such-hook" }
         if problem == "scope-missing" {
             if ["/messages/{id}", "/scheduled/{id}"].contains(operation.path) { expected = "no-such-message" }
             // ConsumerAccessTests sends valid bodies to these routes.

@@ -37,7 +37,8 @@ final class AuthorizationTests: SecuredTestCase {
             (.tls, [.forwardedBy: "b", .forwardedForPeer: "1"], "token-missing"),
             (.proxy, try staff(.admin), "admitted"),
         ]
-        for route in router.routes {
+        // HookTests covers the route that needs a signature instead.
+        for route in router.routes where route.requirement != .signature {
             let path = route.path.description
             let fixed = Self.publicPaths.contains(path) ? "admitted" : PeerPath.all.contains(path) ? "peers-only" : nil
             for (transport, headers, expected) in cases {
@@ -49,7 +50,9 @@ final class AuthorizationTests: SecuredTestCase {
     func testEachCallerIsAdmittedOnlyToItsRoutes() throws {
         func routes(_ transport: Transport, _ headers: HTTPFields) -> Set<String> {
             let admitted = router.routes.filter { admission($0, transport, headers) == "admitted" }
-            return Set(admitted.filter { $0.requirement != .nothing }.map { "\($0.method) \($0.path)" })
+            return Set(
+                admitted.filter { ![.nothing, .signature].contains($0.requirement) }.map { "\($0.method) \($0.path)" }
+            )
         }
         // The handlers check the scopes for these routes.
         let consumers = router.routes.map { "\($0.method) \($0.path)" }.filter { $0.contains("/consumers/{name}") }
@@ -57,7 +60,8 @@ final class AuthorizationTests: SecuredTestCase {
         let reads = Set(consumers + pending + ["GET /messages", "GET /messages/{id}"])
         let writes = [
             "POST /messages", "DELETE /messages/{id}", "DELETE /scheduled/{id}", "DELETE /scheduled",
-            "PUT /recurring/{name}", "DELETE /recurring/{name}",
+            "PUT /recurring/{name}", "DELETE /recurring/{name}", "GET /hooks", "PUT /hooks/{name}",
+            "GET /hooks/{name}", "DELETE /hooks/{name}",
         ]
         XCTAssertEqual(routes(.tls, try user("bob")), reads.union(writes))
         XCTAssertEqual(routes(.peer, try user("bob") + [.forwardedBy: "b"]), reads.union(writes))

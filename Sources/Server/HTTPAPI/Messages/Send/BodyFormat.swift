@@ -14,7 +14,8 @@ package enum BodyFormat {
     indirect case contentLines(envelope: Draft)
 
     /// The query parameters that describe a raw body.
-    static let parameters = ["sender", "recipient"] + Draft.Parameter.allCases.map(\.rawValue)
+    static let parameters =
+        ["sender", "recipient"] + Draft.Parameter.allCases.map(\.rawValue) + [KeptHeaders.parameter]
     package static let advice =
         "To send the whole body as the content, put both names in the URL: /messages?sender=alice&recipient=bob"
     private static let types = [MediaType.json, MediaType.lines, MediaType.text, MediaType.form, MediaType.multipart]
@@ -34,6 +35,12 @@ package enum BodyFormat {
                 let name = parameter.rawValue
                 let values: [String] = try parameter.isRepeatable ? query.all(name) : query.one(name).map { [$0] } ?? []
                 do { try envelope.set(parameter, to: values) } catch { throw Problem(error) }
+            }
+            for header in query.all(KeptHeaders.parameter) {
+                guard KeptHeaders.name(header) != nil else {
+                    throw Query.invalid(KeptHeaders.parameter, header, KeptHeaders.rule)
+                }
+                envelope.attributes.merge(KeptHeaders.attributes([header], of: request)) { given, _ in given }
             }
             self =
                 name == MediaType.lines

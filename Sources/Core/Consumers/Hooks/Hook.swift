@@ -1,0 +1,71 @@
+package import Messaging
+
+/// An endpoint that stores a provider's signed webhooks as messages. It requires format 4.
+package struct Hook: Hashable, Sendable {
+    /// How requests are signed.
+    package enum Provider: Hashable, Sendable {
+        case github
+        case stripe
+        case standard
+        case hmac(HMAC)
+    }
+
+    /// A header that has the HMAC-SHA256 of the body.
+    package struct HMAC: Hashable, Sendable {
+        package var signatureHeader: String
+        /// The text before the signature, such as `sha256=`.
+        package var prefix: String
+        /// Whether the signature is in base64 instead of hexadecimal.
+        package var isBase64: Bool
+        /// The header that is the same in a redelivery.
+        package var idHeader: String?
+
+        package init(signatureHeader: String, prefix: String = "", isBase64: Bool = false, idHeader: String? = nil) {
+            self.signatureHeader = signatureHeader
+            self.prefix = prefix
+            self.isBase64 = isBase64
+            self.idHeader = idHeader
+        }
+    }
+
+    package static let countMax: Int = 10_000
+
+    package let name: ExactText
+    package var sender: ExactText
+    package var recipient: ExactText
+    package var provider: Provider
+    package var secrets: [String]
+    /// More request headers to keep as attributes.
+    package var headers: [String] = []
+
+    /// The sender is the hook's name.
+    package init(name: ExactText, recipient: ExactText, provider: Provider, secrets: [String]) {
+        self.name = name
+        sender = name
+        self.recipient = recipient
+        self.provider = provider
+        self.secrets = secrets
+    }
+}
+
+/// The hooks by name.
+package struct HookTable: Sendable {
+    private var entries = SortedMap<ExactText, Hook>()
+    private(set) var encodedSize: Int = 0
+
+    package var count: Int { entries.count }
+    package var isEmpty: Bool { entries.isEmpty }
+
+    package subscript(name: ExactText) -> Hook? { entries[name] }
+
+    /// The hooks in the byte order of their names.
+    package func all(after name: ExactText? = nil) -> some Sequence<Hook> {
+        entries.elements(after: name).lazy.map { $0.value }
+    }
+
+    mutating func define(_ hook: Hook) {
+        encodedSize += hook.encodedSize - (entries.set(hook.name, hook)?.encodedSize ?? 0)
+    }
+
+    mutating func remove(_ name: ExactText) { encodedSize -= entries.remove(name)?.encodedSize ?? 0 }
+}

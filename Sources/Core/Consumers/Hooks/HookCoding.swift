@@ -1,0 +1,64 @@
+import Coding
+import Messaging
+
+// The encoding, in the terms of `FieldCoding`:
+//
+//     hook   name │ sender │ recipient │ provider (1) │ hmac, only for that provider │ secrets │ headers
+//     hmac   signature header │ prefix │ base64 (1) │ id header, or empty
+
+/// The numbers are stored on disk: never change or reuse one.
+private enum ProviderTag: UInt8 {
+    case github = 1
+    case stripe = 2
+    case standard = 3
+    case hmac = 4
+}
+
+extension Hook {
+    var encodedSize: Int {
+        var bytes: [UInt8] = []
+        bytes.append(hook: self)
+        return bytes.count
+    }
+}
+
+extension [UInt8] {
+    mutating func append(hook: Hook) {
+        for name in [hook.name, hook.sender, hook.recipient] { append(name: name) }
+        switch hook.provider {
+        case .github: append(ProviderTag.github.rawValue)
+        case .stripe: append(ProviderTag.stripe.rawValue)
+        case .standard: append(ProviderTag.standard.rawValue)
+        case .hmac(let hmac):
+            append(ProviderTag.hmac.rawValue)
+            append(hmac.signatureHeader, lengthBytes: 2)
+            append(hmac.prefix, lengthBytes: 2)
+            append(flag: hmac.isBase64)
+            append(hmac.idHeader ?? "", lengthBytes: 2)
+        }
+        for texts in [hook.secrets, hook.headers] { append(list: texts) { $0.append($1, lengthBytes: 2) } }
+    }
+}
+
+extension ByteReader {
+    mutating func hook() throws(ByteCodingError) -> Hook {
+        let (own, sender, recipient) = try (name(), name(), name())
+        var hook = try Hook(name: own, recipient: recipient, provider: provider(), secrets: names().map(\.text))
+        hook.sender = sender
+        hook.headers = try names().map(\.text)
+        return hook
+    }
+
+    private mutating func provider() throws(ByteCodingError) -> Hook.Provider {
+        switch try tag(ProviderTag.self) {
+        case .github: return .github
+        case .stripe: return .stripe
+        case .standard: return .standard
+        case .hmac:
+            var hmac = try Hook.HMAC(signatureHeader: name().text, prefix: name().text, isBase64: flag())
+            let idHeader: String = try name().text
+            if !idHeader.isEmpty { hmac.idHeader = idHeader }
+            return .hmac(hmac)
+        }
+    }
+}

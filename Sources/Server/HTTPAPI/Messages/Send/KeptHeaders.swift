@@ -1,0 +1,34 @@
+package import HTTPServer
+package import HTTPTypes
+
+/// The request headers that a message can keep as attributes.
+package enum KeptHeaders {
+    /// The query parameter of `POST /messages` that names one.
+    package static let parameter: String = "header"
+    package static let rule: String = "a header name, except Authorization, Cookie, Tandem-* and hop-by-hop headers"
+
+    private static let credentials: Set<HTTPField.Name> = [.authorization, .cookie]
+
+    /// Nil if the text is not a header name, or that header is never kept.
+    package static func name(_ text: String) -> HTTPField.Name? {
+        guard let name = HTTPField.Name(text), !credentials.contains(name), !name.isHopByHop else { return nil }
+        return name.canonicalName.hasPrefix("tandem-") ? nil : name
+    }
+
+    /// The values of those headers that the request has, by their names in lower case.
+    package static func attributes(_ names: [String], of request: Request) -> [String: String] {
+        var attributes: [String: String] = [:]
+        for name in names.compactMap(Self.name) { attributes[name.canonicalName] = request.header(name) }
+        return attributes
+    }
+}
+
+extension HTTPField.Name {
+    private static let hopByHop: Set<String> = [
+        "connection", "content-length", "expect", "host", "keep-alive", "proxy-authorization", "proxy-connection", "te",
+        "trailer", "transfer-encoding", "upgrade",
+    ]
+
+    /// Whether the header describes one connection or its framing, so that only an HTTP client may set it.
+    package var isHopByHop: Bool { Self.hopByHop.contains(canonicalName) }
+}

@@ -1,0 +1,88 @@
+import Consumers
+import HTTPAPI
+import HTTPServer
+import HTTPTypes
+import Messaging
+import Replica
+
+/// `POST /hooks/NAME`.
+///
+/// The primary decides, with the current hook. Every node first verifies the request with its own, possibly stale copy,
+/// and limits only the rate of those that fail. A flood of forgeries therefore never gets a real webhook rejected.
+extension ClientHandler {
+    func receiveHookEvent(_ received: RoutedRequest) throws(Problem) {
+        let name: ExactText = try received.name(of: "hook")
+        let known: Hook? = replica.recentConsumers.state.hooks[name]
+        let verified: Result<HookEvent, Problem>? = known.map { event(in: received.exchange.request, for: $0) }
+        let localEvent: HookEvent? = try? verified?.get()
+        var call: RoutedRequest = received
+        do throws(Problem) {
+            if localEvent == nil { call.exchange = try unverifiedRate.admit(call.exchange) }
+        } catch {
+            if case .failure(let cause)? = verified { recordHook(.rejected(cause.detail), of: name) }
+            throw error
+        }
+        // Providers don't follow redirects.
+        try begin(call, isRepeatable: localEvent?.key != nil, alwaysForwards: true) { [self] step in
+            step.readOnPrimary { snapshot in
+                guard let hook = snapshot.state.hooks[name] else { throw Problem.noSuchHook }
+                switch (hook == known ? verified : nil) ?? event(in: step.request, for: hook) {
+                case .success(let event): store(event, step)
+                case .failure(let problem):
+                    recordHook(.rejected(problem.detail), of: name)
+                    throw problem
+                }
+            }
+        }
+    }
+
+    private func event(in request: Request, for hook: Hook) -> Result<HookEvent, Problem> {
+        Result { () throws(Problem) in
+            try HookEvent(
+                verifying: request,
+                for: hook,
+                now: replica.time,
+                contentBytesMax: configuration.contentBytesMax
+            )
+        }
+    }
+
+    private func store(_ event: HookEvent, _ step: ConsumerAttempt) {
+        log.admit(bytes: event.payload.count, of: step.pending) { [self] admission in
+            let payloads: [[UInt8]] = Command.adding(event.key, to: [event.payload])
+            replica.propose(payloads, key: event.key, isRepetition: false, copies: step.copies, hold: step.pending.hold)
+            {
+                [self] outcome in
+                admission?.correct(to: 0)
+                finish(outcome, of: event.hook.name, step)
+            }
+        }
+    }
+
+    private func finish(_ outcome: WriteOutcome, of name: ExactText, _ step: ConsumerAttempt) {
+        func respond(id: UInt64, isDuplicate: Bool, copies: Int) {
+            recordHook(isDuplicate ? .duplicate : .accepted, of: name)
+            step.respond {
+                let json = [UInt8].object {
+                    $0.add("id", id)
+                    $0.add("duplicate", isDuplicate)
+                }
+                return Response.json(text: json).stored(copies: copies)
+            }
+        }
+        switch outcome {
+        case .committed(let ids, _, let copies): respond(id: ids.lowerBound, isDuplicate: false, copies: copies)
+        case .repeated(let ids, let copies): respond(id: ids.lowerBound, isDuplicate: true, copies: copies)
+        case .notAccepted(let reason):
+            switch reason {
+            case .diskFull, .recipientFull: recordHook(.rejected(Problem(reason).detail), of: name)
+            default: break
+            }
+            relay.settle(step.pending, after: reason)
+        }
+    }
+
+    private func recordHook(_ result: HookActivity.Result, of name: ExactText) {
+        activity.hooks.record(result, of: name, at: replica.time)
+    }
+}

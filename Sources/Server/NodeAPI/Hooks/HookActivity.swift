@@ -1,0 +1,85 @@
+import Consumers
+import HTTPAPI
+import Messaging
+import Synchronization
+
+/// Counts the requests to each hook that this node has decided. The counts are not replicated, because a forged request
+/// must not cause a write.
+final class HookActivity: Sendable {
+    enum Result {
+        case accepted
+        case duplicate
+        case rejected(String)
+    }
+
+    struct Counts {
+        var accepted: Int = 0
+        var duplicates: Int = 0
+        var rejected: Int = 0
+        var lastAccepted: Timestamp?
+        var lastRejection: (time: Timestamp, reason: String)?
+        /// Whether the latest request was rejected.
+        var isRejecting: Bool = false
+
+        fileprivate mutating func add(_ result: Result, at time: Timestamp) {
+            isRejecting = false
+            switch result {
+            case .accepted:
+                accepted += 1
+                lastAccepted = time
+            case .duplicate: duplicates += 1
+            case .rejected(let reason):
+                rejected += 1
+                lastRejection = (time, reason)
+                isRejecting = true
+            }
+        }
+    }
+
+    private struct State {
+        var byHook: [ExactText: Counts] = [:]
+        /// The hooks that have their own metrics.
+        var monitored: Set<ExactText> = []
+        var unmonitored: Counts = Counts()
+    }
+
+    private static let monitoredMax: Int = 500
+
+    private let state: Mutex<State> = Mutex(State())
+
+    subscript(name: ExactText) -> Counts { state.withLock { $0.byHook[name] } ?? Counts() }
+
+    func record(_ result: Result, of name: ExactText, at time: Timestamp) {
+        state.withLock { state in
+            if state.byHook[name] == nil {
+                // Only the primary learns of removals, so start over once most entries must be of removed hooks.
+                if state.byHook.count >= 2 * Hook.countMax { state = State() }
+                if state.monitored.count < Self.monitoredMax { state.monitored.insert(name) }
+            }
+            state.byHook[name, default: Counts()].add(result, at: time)
+            if !state.monitored.contains(name) { state.unmonitored.add(result, at: time) }
+        }
+    }
+
+    func forget(_ name: ExactText) {
+        state.withLock { state in
+            state.byHook[name] = nil
+            state.monitored.remove(name)
+        }
+    }
+
+    func add(to metrics: inout MetricsText, of hooks: HookTable) {
+        metrics.add("hooks", .gauge, "Hooks in the cluster.", Double(hooks.count))
+        metrics.begin("hook_requests_total", .counter, "Incoming webhooks that this node has decided.")
+        let (names, others) = state.withLock { ($0.monitored, $0.unmonitored) }
+        let series: [(String, Counts)] = names.filter { hooks[$0] != nil }.sorted().map { ($0.text, self[$0]) }
+        for (name, counts) in [("", others)] + series {
+            let results = [
+                ("accepted", counts.accepted), ("duplicate", counts.duplicates), ("rejected", counts.rejected),
+            ]
+            for (result, count) in results {
+                metrics.add("hook_requests_total", ["hook": name, "result": result], Double(count))
+            }
+        }
+    }
+}

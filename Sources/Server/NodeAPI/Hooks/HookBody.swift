@@ -1,0 +1,98 @@
+import Coding
+import Consumers
+import HTTPAPI
+import Messaging
+
+/// The body of `PUT /hooks/NAME`.
+struct HookBody: Sendable {
+    /// Its secrets are empty if the body has none.
+    let requested: Hook
+
+    private static let hmacNames: [String] = ["signatureHeader", "encoding", "prefix", "idHeader"]
+    static let names: [String] = ["recipient", "provider", "secrets", "sender", "headers"] + hmacNames
+    /// These are ignored, so that the response of `GET` is a valid body.
+    static let readOnlyNames: [String] = [
+        "name", "accepted", "duplicates", "rejected", "lastAccepted", "lastRejection",
+    ]
+    static let example: String = #"{"recipient":"deploys","provider":"github","secrets":["…"]}"#
+
+    private static let nameBytesMax: Int = 64
+
+    init(_ body: JSONFields, name: ExactText) throws(Problem) {
+        let fields: JSONFields = body.omittingNulls
+        guard let recipient = try fields.party("recipient") else {
+            throw .invalidField("recipient", "is missing; it names the queue that gets the webhooks")
+        }
+        let secrets: [String]? = try fields.list("secrets", count: 1...2, of: "strings of 1 to 255 bytes") {
+            $0.text.flatMap { (1...255).contains($0.utf8.count) ? $0 : nil }
+        }
+        var hook = Hook(
+            name: name,
+            recipient: recipient,
+            provider: try Self.provider(in: fields),
+            secrets: secrets ?? []
+        )
+        hook.sender = try fields.party("sender") ?? name
+        hook.headers =
+            try fields.list("headers", count: 0...16, of: "strings, each \(KeptHeaders.rule)", Self.header) ?? []
+        requested = hook
+    }
+
+    /// The new hook. It has the current secrets unless the body has some.
+    func hook(replacing current: Hook?) throws(Problem) -> Hook {
+        var hook: Hook = requested
+        if hook.secrets.isEmpty { hook.secrets = current?.secrets ?? [] }
+        guard !hook.secrets.isEmpty else {
+            throw .invalidField("secrets", "is missing; a new hook needs the secret with which the provider signs")
+        }
+        guard hook.secrets.allSatisfy({ hook.provider.key(ofSecret: $0) != nil }) else {
+            throw .invalidField("secrets", "must have \(Webhook.secretRule)")
+        }
+        return hook
+    }
+
+    private static func provider(in fields: JSONFields) throws(Problem) -> Hook.Provider {
+        let name: String? = try fields.string("provider")
+        if name == "hmac" { return .hmac(try hmac(in: fields)) }
+        guard let provider = [Hook.Provider.github, .stripe, .standard].first(where: { $0.name == name }) else {
+            throw .invalidField("provider", "must be github, stripe, standard or hmac")
+        }
+        if let field = hmacNames.first(where: { fields[$0] != nil }) {
+            throw .invalidField(field, "requires the provider hmac")
+        }
+        return provider
+    }
+
+    private static func hmac(in fields: JSONFields) throws(Problem) -> Hook.HMAC {
+        guard let signatureHeader = try fields.value("signatureHeader", KeptHeaders.rule, header) else {
+            throw .invalidField("signatureHeader", "is missing; it names the header that has the signature")
+        }
+        let prefix: String? = try fields.value("prefix", "a string of at most \(nameBytesMax) bytes") {
+            $0.text.flatMap { $0.utf8.count <= nameBytesMax ? $0 : nil }
+        }
+        let isBase64: Bool? = try fields.value("encoding", "hex or base64") {
+            $0.text.flatMap { ["hex": false, "base64": true][$0] }
+        }
+        return Hook.HMAC(
+            signatureHeader: signatureHeader,
+            prefix: prefix ?? "",
+            isBase64: isBase64 ?? false,
+            idHeader: try fields.value("idHeader", KeptHeaders.rule, header)
+        )
+    }
+
+    private static func header(_ value: JSONDocument.Value) -> String? {
+        value.text.flatMap { $0.utf8.count <= nameBytesMax && KeptHeaders.name($0) != nil ? $0 : nil }
+    }
+}
+
+extension Hook.Provider {
+    var name: String {
+        switch self {
+        case .github: "github"
+        case .stripe: "stripe"
+        case .standard: "standard"
+        case .hmac: "hmac"
+        }
+    }
+}

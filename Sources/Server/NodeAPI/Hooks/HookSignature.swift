@@ -1,0 +1,104 @@
+import Consumers
+import FoundationEssentials
+import HTTPAPI
+import HTTPServer
+import HTTPTypes
+import Messaging
+import Security
+
+/// The HMAC-SHA256 signatures in a provider's request. Its errors quote nothing from the request.
+struct HookSignature {
+    /// The text that is signed before the body.
+    private let preamble: String
+    /// A provider sends several while it rotates its secret.
+    private let candidates: [Substring]
+    private let isBase64: Bool
+    /// In seconds since 1970, if the provider signs one.
+    private let time: String?
+
+    private static let toleranceSeconds: UInt64 = 300
+
+    /// Throws unless one of the hook's secrets has signed the request, and its time is close to `now`.
+    static func verify(_ request: Request, for hook: Hook, now: Timestamp) throws(Problem) {
+        let signature = try HookSignature(request, hook.provider)
+        let signed: [UInt8] = Array(signature.preamble.utf8) + request.body
+        guard hook.secrets.compactMap(hook.provider.key).contains(where: { signature.matches(signed, key: $0) }) else {
+            throw Problem(.signatureInvalid, "The signature does not match the body and a secret of the hook.")
+        }
+        guard let time = signature.time else { return }
+        guard let seconds = UInt64(decimalDigits: time) else {
+            throw Problem(.signatureInvalid, "The signature's time is not a number of seconds.")
+        }
+        let distance: UInt64 = max(seconds, now.seconds) - min(seconds, now.seconds)
+        guard distance <= toleranceSeconds else {
+            let direction: String = seconds < now.seconds ? "past" : "future"
+            let detail: String =
+                "The signature's time is \(distance) s in the \(direction); the limit is \(toleranceSeconds) s. "
+                + "Sign the request again, or correct the clocks."
+            throw Problem(.signatureInvalid, detail)
+        }
+    }
+
+    private init(_ request: Request, _ provider: Hook.Provider) throws(Problem) {
+        switch provider {
+        case .github: try self.init(request, Hook.HMAC(signatureHeader: "X-Hub-Signature-256", prefix: "sha256="))
+        case .hmac(let hmac): try self.init(request, hmac)
+        case .stripe:
+            let items: [Substring] = try request.required("Stripe-Signature").split { $0 == "," || $0 == " " }
+            let time = String(items.values(after: "t=").first ?? "")
+            self.init(preamble: "\(time).", candidates: items.values(after: "v1="), isBase64: false, time: time)
+        case .standard:
+            let items: [Substring] = try request.required("webhook-signature").split(separator: " ")
+            let (id, time) = (try request.required("webhook-id"), try request.required("webhook-timestamp"))
+            self.init(preamble: "\(id).\(time).", candidates: items.values(after: "v1,"), isBase64: true, time: time)
+        }
+    }
+
+    private init(_ request: Request, _ hmac: Hook.HMAC) throws(Problem) {
+        let candidates: [Substring] = [try request.required(hmac.signatureHeader)[...]].values(after: hmac.prefix)
+        guard !candidates.isEmpty else {
+            throw Problem(.signatureInvalid, "The header \(hmac.signatureHeader) must start with \(hmac.prefix).")
+        }
+        self.init(preamble: "", candidates: candidates, isBase64: hmac.isBase64, time: nil)
+    }
+
+    private init(preamble: String, candidates: [Substring], isBase64: Bool, time: String?) {
+        self.preamble = preamble
+        self.candidates = candidates
+        self.isBase64 = isBase64
+        self.time = time
+    }
+
+    private func matches(_ signed: [UInt8], key: [UInt8]) -> Bool {
+        let digest: [UInt8] = Crypto.hmac(signed, key: key)
+        let expected = Array((isBase64 ? Data(digest).base64EncodedString() : Crypto.hex(digest)).utf8)
+        return candidates.contains {
+            Crypto.constantTimeEqual(Array((isBase64 ? String($0) : $0.lowercased()).utf8), expected)
+        }
+    }
+}
+
+extension Hook.Provider {
+    /// Nil if the secret is not in the provider's format. Stripe's secrets look like those of Standard Webhooks, but
+    /// are not decoded.
+    func key(ofSecret secret: String) -> [UInt8]? {
+        self == .standard ? Webhook.key(ofSecret: secret) : Array(secret.utf8)
+    }
+}
+
+extension Request {
+    func header(named name: String) -> String? { HTTPField.Name(name).flatMap { header($0) } }
+
+    fileprivate func required(_ name: String) throws(Problem) -> String {
+        guard let value = header(named: name) else {
+            throw Problem(.signatureInvalid, "The header \(name) is missing. Set a secret at the provider.")
+        }
+        return value
+    }
+}
+
+extension [Substring] {
+    fileprivate func values(after prefix: String) -> [Substring] {
+        filter { $0.hasPrefix(prefix) }.map { $0.dropFirst(prefix.count) }
+    }
+}

@@ -1,0 +1,223 @@
+import APITestSupport
+import Consumers
+import HTTPServer
+import HTTPTransport
+import HTTPTypes
+import Messaging
+import Raft
+import Replica
+import Security
+import XCTest
+
+@testable import HTTPAPI
+
+/// Incoming webhooks on a node with a secret. No request to a hook has a token.
+final class HookTests: SecuredTestCase {
+    /// The example in GitHub's "Validating webhook deliveries".
+    private static let secret: String = "It's a Secret to Everybody"
+    private static let body: String = "Hello, World!"
+    private static let signed: HTTPFields = [
+        .name("X-Hub-Signature-256"): "sha256=757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e17"
+    ]
+    private static let delivery: HTTPFields =
+        signed + [.name("X-GitHub-Delivery"): "d1", .name("X-GitHub-Event"): "push"]
+
+    private var stored: [Message] { replica.read(\.messages) }
+
+    /// Decides `PUT /hooks/NAME` as the primary would, and returns its outcome.
+    @discardableResult
+    private func set(_ fields: String, name: ExactText = "h") throws -> String {
+        let body = Array(#"{"recipient":"jobs",\#(fields)}"#.utf8)
+        let exchange = try exchange(.put, "/hooks/\(name.text)", Self.json + staff(.admin), bytes: body)
+        guard exchange.response == nil else { return exchange.outcome }
+        guard case .hook(_, let update)? = replica.read(\.consumers.requests.last) else { return "no change" }
+        let complete = try XCTUnwrap(replica.read(\.consumers.unanswered.last))
+        switch Result(catching: { try update(replica.recentConsumers.state.hooks[name]) }) {
+        case .failure(let error): complete(.failure(.updateRejected(UpdateRejection(error))))
+        case .success(nil): return "removed"
+        case .success(let hook?):
+            replica.update { $0.consumers.apply(.defineHook(hook)) }
+            complete(.success(.hook(hook, isNew: false), copies: 2))
+        }
+        XCTAssertFalse(exchange.text.contains(Self.secret))
+        return exchange.outcome
+    }
+
+    private func setGitHub(_ name: ExactText = "h") throws {
+        XCTAssertEqual(try set(#""provider":"github","secrets":["old","\#(Self.secret)"]"#, name: name), "200")
+    }
+
+    private func deliver(_ headers: HTTPFields, _ body: String = body, to name: String = "h") throws -> FakeExchange {
+        try exchange(.post, "/hooks/\(name)", headers, bytes: Array(body.utf8))
+    }
+
+    private func digest(_ text: String, key: String = secret) -> [UInt8] {
+        Crypto.hmac(Array(text.utf8), key: Array(key.utf8))
+    }
+
+    func testGitHubsExampleIsStoredOnceForEachHookAndDelivery() throws {
+        try setGitHub()
+        try setGitHub("other")
+        XCTAssertTrue(try deliver(Self.delivery).text.hasPrefix(#"{"id":1,"duplicate":false}"#))
+        XCTAssertTrue(try deliver(Self.delivery).text.hasPrefix(#"{"id":1,"duplicate":true}"#))
+        XCTAssertEqual(try deliver(Self.delivery, to: "other").outcome, "200")
+        XCTAssertEqual(try deliver(Self.signed).outcome, "200")
+        XCTAssertEqual(stored.map(\.sender), ["h", "other", "h"])
+        XCTAssertEqual(stored.first?.content, Self.body)
+        XCTAssertEqual(stored.first?.attributes, ["event": "push", "delivery": "d1"])
+        try assertMetric(#"hook_requests_total{hook="h",result="duplicate"} 1"#)
+    }
+
+    func testWrongSignatureStoresNothingAndIsShownOnTheHook() async throws {
+        try setGitHub()
+        try setGitHub("quiet")
+        XCTAssertEqual(try deliver(Self.delivery, "Hello, World?").outcome, "signature-invalid")
+        XCTAssertEqual(try deliver([.name("X-Hub-Signature-256"): "sha256="]).outcome, "signature-invalid")
+        XCTAssertEqual(try deliver(staff(.admin)).outcome, "signature-invalid")
+        XCTAssertEqual(try deliver(Self.delivery, to: "missing").outcome, "no-such-hook")
+        XCTAssertEqual(stored, [])
+        let list: String = try await ask(.get, "/hooks?only=rejecting", staff(.admin)).text
+        XCTAssertTrue(list.contains(#""rejected":3"#) && list.contains("X-Hub-Signature-256 is missing"), list)
+        XCTAssertFalse(list.contains("quiet") || list.contains(Self.secret), list)
+        XCTAssertEqual(try deliver(Self.delivery).outcome, "200")
+        XCTAssertTrue(try get("/hooks?only=rejecting", staff(.admin)).text.contains(#""hooks":[]"#))
+    }
+
+    func testStripeSignatureLastsFiveMinutesAndTheTopLevelIDDetectsDuplicates() throws {
+        try set(#""provider":"stripe","secrets":["\#(Self.secret)"]"#)
+        let event = #"{"data":{"id":"ch_1","type":"card"}, "id":"evt_1","type":"charge.succeeded"}"#
+        func send(at time: UInt64, scheme: String = "v1") throws -> String {
+            let signature: String = Crypto.hex(digest("\(time).\(event)"))
+            return try deliver([.name("Stripe-Signature"): "t=\(time),v1=00,\(scheme)=\(signature)"], event).outcome
+        }
+        for time in [Self.now - 301, Self.now + 301, .max] { XCTAssertEqual(try send(at: time), "signature-invalid") }
+        XCTAssertEqual(try send(at: Self.now, scheme: "v0"), "signature-invalid")
+        for time in [Self.now - 300, Self.now + 300] { XCTAssertEqual(try send(at: time), "200") }
+        XCTAssertEqual(stored.map(\.content), [event])
+        XCTAssertEqual(stored.first?.attributes, ["type": "charge.succeeded"])
+    }
+
+    func testStandardWebhooksExampleIsAcceptedOnlyWithItsID() throws {
+        setClock(1_614_265_330)
+        let hook = Hook(
+            name: "h",
+            recipient: "jobs",
+            provider: .standard,
+            secrets: ["whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"]
+        )
+        replica.update { $0.consumers.apply(.defineHook(hook)) }
+        let headers: HTTPFields = [
+            .webhookTimestamp: "1614265330",
+            .webhookSignature: "v1,AAAA v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=",
+        ]
+        let body = #"{"test": 2432232314}"#
+        XCTAssertEqual(try deliver(headers + [.webhookID: "msg_other"], body).outcome, "signature-invalid")
+        XCTAssertEqual(try deliver(headers + [.webhookID: "msg_p5jXN8AQM9LWM0D4loKWxJek"], body).outcome, "200")
+        XCTAssertEqual(stored.map(\.attributes), [["id": "msg_p5jXN8AQM9LWM0D4loKWxJek"]])
+    }
+
+    func testHMACHookKeepsTheBodyAndOnlyTheNamedHeaders() throws {
+        try set(
+            #""provider":"hmac","secrets":["\#(Self.secret)"],"signatureHeader":"X-Sig","encoding":"base64","#
+                + #""prefix":"v=","idHeader":"X-Id","headers":["X-Topic"]"#
+        )
+        let body = "\u{FEFF}{\"a\": 1.0}\r\n{}\n"
+        let headers: HTTPFields = [
+            .name("X-Sig"): "v=" + Data(digest(body)).base64EncodedString(), .name("X-Id"): "1",
+            .name("x-topic"): "paid",
+            .contentType: "application/x-ndjson", .cookie: "a=b",
+        ]
+        for _ in 1...2 { XCTAssertEqual(try deliver(headers, body).outcome, "200") }
+        XCTAssertEqual(stored.map { Array($0.content.utf8) }, [Array(body.utf8)])
+        XCTAssertEqual(stored.first?.attributes, ["x-topic": "paid", "content-type": "application/x-ndjson"])
+    }
+
+    func testSignedBodyThatCannotBeStoredIsRejectedWithItsCause() throws {
+        configuration.contentBytesMax = 4
+        try setGitHub()
+        XCTAssertEqual(try deliver(Self.delivery).outcome, "message-too-large")
+        let signature: String = "sha256=" + Crypto.hex(Crypto.hmac([0xFF], key: Array(Self.secret.utf8)))
+        let binary = try exchange(.post, "/hooks/h", [.name("X-Hub-Signature-256"): signature], bytes: [0xFF])
+        XCTAssertEqual(binary.outcome, "invalid-body")
+        XCTAssertTrue(try get("/hooks/h", staff(.admin)).text.contains("not UTF-8"))
+    }
+
+    func testInvalidSettingsAreRefusedAndOmittedSecretsAreKept() throws {
+        let invalid: [String] = [
+            #""provider":"github""#, #""provider":"gitlab","secrets":["a"]"#, #""provider":"github","secrets":[""]"#,
+            #""provider":"standard","secrets":["a"]"#, #""provider":"hmac","secrets":["a"]"#,
+            #""provider":"github","secrets":["a"],"prefix":"x""#,
+            #""provider":"github","secrets":["a"],"headers":["authorization"]"#,
+            #""provider":"github","secrets":["a"],"headers":["Cookie"]"#,
+        ]
+        for fields in invalid { XCTAssertEqual(try set(fields), "invalid-field", fields) }
+        try setGitHub()
+        XCTAssertEqual(try set(#""provider":"github","sender":"ci""#), "200")
+        XCTAssertEqual(try deliver(Self.delivery).outcome, "200")
+        XCTAssertEqual(stored.map(\.sender), ["ci"])
+    }
+
+    func testConfinedApplicationManagesOnlyHooksInsideItsPrefix() throws {
+        try setGitHub("bank.in")
+        try setGitHub("shop.in")
+        let application: HTTPFields = try user("app") {
+            ($0.prefix, $0.scopes) = ("shop.", [.send(nil), .receive(nil)])
+        }
+        func put(_ name: String, to recipient: String, as caller: HTTPFields) throws -> String {
+            let body = #"{"recipient":"\#(recipient)","provider":"github","secrets":["a"]}"#
+            return try exchange(.put, "/hooks/\(name)", Self.json + caller, bytes: Array(body.utf8)).outcome
+        }
+        XCTAssertEqual(try put("shop.new", to: "shop.jobs", as: application), "waiting")
+        XCTAssertEqual(try put("shop.new", to: "bank.jobs", as: application), "scope-missing")
+        XCTAssertEqual(try put("bank.in", to: "shop.jobs", as: application), "scope-missing")
+        XCTAssertEqual(try put("bob", to: "bob", as: user("bob")), "scope-missing")
+        XCTAssertEqual(try exchange(.delete, "/hooks/bank.in", application).outcome, "scope-missing")
+        let list: String = try get("/hooks", application).text
+        XCTAssertTrue(list.contains("shop.in") && !list.contains("bank.in"), list)
+    }
+
+    func testFloodOfForgeriesIsLimitedWhileRealWebhooksPass() throws {
+        try setGitHub()
+        let large = [UInt8](repeating: 0, count: 6 << 20)
+        XCTAssertEqual(try exchange(.post, "/hooks/h", bytes: large).outcome, "message-too-large")
+        XCTAssertEqual(try deliver([:]).outcome, "rate-limited")
+        XCTAssertEqual(try deliver(Self.delivery).outcome, "200")
+    }
+
+    func testUnverifiedBodiesShareASixteenthOfTheMemory() throws {
+        func reserve() throws -> MemoryReservation? {
+            let head = Request(method: .post, target: "/hooks/h", path: "/hooks/h", transport: .tls)
+            guard case .accept(let owner as any MemoryOwner) = router.admit(head) else { return nil }
+            let memory: MemoryBudget = configuration.server.memory
+            return memory.reserve(memory.limit / 20, for: .requests, share: owner.memoryShare)
+        }
+        let first: MemoryReservation = try XCTUnwrap(reserve())
+        try withExtendedLifetime(first) { XCTAssertNil(try reserve()) }
+    }
+
+    func testBackupWithoutTheHookForwardsItsHeadersAndRefundsTheRate() throws {
+        configuration.notPrimaryMode = .redirect
+        replica.follow(Primary(id: "b", url: "http://127.0.0.1:12346"))
+        for _ in 1...3 {
+            primaryResponds(.ok)
+            let large = [UInt8](repeating: 0, count: 6 << 20)
+            XCTAssertEqual(
+                try exchange(.post, "/hooks/h", Self.delivery + [.cookie: "a=b"], bytes: large).outcome,
+                "200"
+            )
+        }
+        let forwarded: HTTPFields = try XCTUnwrap(sender.sent.last).headers
+        for field in Self.delivery { XCTAssertEqual(forwarded[field.name], field.value) }
+        XCTAssertNil(forwarded[.cookie])
+    }
+
+    func testRawBodyKeepsNamedHeadersButNeverCredentials() throws {
+        let target = "/messages?sender=bob&recipient=jobs&header="
+        let headers: HTTPFields = try user("bob") + Self.delivery
+        XCTAssertEqual(try post(target + "X-GitHub-Event&header=X-Absent", headers).outcome, "201")
+        XCTAssertEqual(stored.map(\.attributes), [["x-github-event": "push"]])
+        for name in ["Authorization", "cookie", "a%20b"] {
+            XCTAssertEqual(try post(target + name, headers).outcome, "invalid-parameter")
+        }
+    }
+}
