@@ -304,6 +304,7 @@ paths:
         - $ref: '#/components/parameters/positions'
         - $ref: '#/components/parameters/lastEventId'
         - $ref: '#/components/parameters/content'
+        - $ref: '#/components/parameters/preview'
         - $ref: '#/components/parameters/access_token'
         - $ref: '#/components/parameters/Last-Event-ID'
       responses:
@@ -476,6 +477,7 @@ paths:
         - $ref: '#/components/parameters/scheduledSender'
         - $ref: '#/components/parameters/afterNumber'
         - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/preview'
       responses:
         '200':
           description: A page, sorted by number.
@@ -638,6 +640,7 @@ paths:
         - $ref: '#/components/parameters/prefix'
         - $ref: '#/components/parameters/afterName'
         - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/preview'
       responses:
         '200':
           description: A page, sorted by name.
@@ -1612,6 +1615,7 @@ paths:
         - $ref: '#/components/parameters/state'
         - $ref: '#/components/parameters/afterNumber'
         - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/preview'
       responses:
         '200':
           description: A page, sorted by ID.
@@ -1632,6 +1636,98 @@ paths:
         '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '500': { $ref: '#/components/responses/StorageFailure' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+  /consumers/{name}/activity:
+    get:
+      operationId: getActivity
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Get a consumer with its recent rates and failed attempts.
+      description: |
+        The primary keeps this history in memory, for up to 500 active consumers. A new primary starts its own.
+
+        ```
+        curl -s http://127.0.0.1:12345/consumers/jobs/activity
+        ```
+      parameters:
+        - $ref: '#/components/parameters/consumerName'
+      responses:
+        '200':
+          description: The consumer and its history.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Activity' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchConsumer' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '500': { $ref: '#/components/responses/StorageFailure' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+  /backlogs:
+    get:
+      operationId: rankConsumers
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Search, sort and sum all consumers, and find those that need attention.
+      description: |
+        Scope: `receive`.
+
+        ```
+        curl -s 'http://127.0.0.1:12345/backlogs?only=attention'
+        ```
+        Settings and open messages are current. `unread` and the age come from a background pass over all consumers,
+        which these requests advance. With up to 250 consumers, a request normally completes a pass.
+      parameters:
+        - name: search
+          in: query
+          description: Select consumers whose name or recipients contain this text, ignoring ASCII case.
+          schema: { type: string, pattern: '^[^\u0000]*$' }
+        - name: only
+          in: query
+          description: Select consumers that need attention, are paused, or have `push`.
+          schema: { type: string, enum: [attention, paused, push] }
+        - name: sort
+          in: query
+          description: The largest or most urgent come first, and ties are in name order. The default is `attention`.
+          schema: { type: string, enum: [attention, name, backlog, age, leased, waiting, dead] }
+        - name: offset
+          in: query
+          description: How many consumers to skip.
+          schema: { type: integer, minimum: 0, maximum: 10000 }
+        - $ref: '#/components/parameters/limit'
+      responses:
+        '200':
+          description: A page, and the totals of all pages.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/BacklogList' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/ConsumerUnavailable' }
         '504': { $ref: '#/components/responses/TimedOut' }
@@ -2953,6 +3049,13 @@ components:
       in: query
       description: With `json`, the `content` of a JSON message is the value itself instead of a string with its text.
       schema: { type: string, enum: [string, json] }
+    preview:
+      name: preview
+      in: query
+      description: |
+        Return at most this many bytes of each `content`, always as a string. A shortened message has `contentBytes`.
+        Streams don't accept it.
+      schema: { type: integer, minimum: 1, maximum: 65536 }
     textDeliver:
       name: deliver
       in: query
@@ -3370,6 +3473,7 @@ components:
           description: |
             Any UTF-8 text or JSON value, up to `--max-message` (default 1 MiB) and 56 levels of nesting. A JSON value
             is stored without white space, and is otherwise unchanged.
+        contentBytes: { $ref: '#/components/schemas/ContentBytes' }
         contentType:
           type: [string, 'null']
           description: With `application/json`, a string in `content` is parsed as JSON. No other type is accepted.
@@ -3418,6 +3522,7 @@ components:
         content:
           type: string
           description: The text, or the compact text of a JSON value.
+        contentBytes: { $ref: '#/components/schemas/ContentBytes' }
         contentType:
           type: string
           description: '`application/json` if the content is a JSON value. Omitted for text.'
@@ -3446,6 +3551,10 @@ components:
           type: string
           format: date-time
           description: When the message stops being delivered. Omitted if it does not expire.
+    ContentBytes:
+      type: integer
+      readOnly: true
+      description: The size of the whole content. Only in a response, and only if `preview` has shortened the content.
     DeadLetter:
       type: object
       description: The origin of a message that a consumer moved to its `deadTo` recipient. Requires data format 4.
@@ -3467,6 +3576,7 @@ components:
         sender: { $ref: '#/components/schemas/Party' }
         recipient: { $ref: '#/components/schemas/Party' }
         content: { type: [string, object, array, number, boolean], items: {} }
+        contentBytes: { $ref: '#/components/schemas/ContentBytes' }
         contentType: { type: string }
         attributes: { type: object, additionalProperties: { type: string } }
         group: { type: string }
@@ -3679,6 +3789,89 @@ components:
         consumers: { type: array, items: { $ref: '#/components/schemas/Consumer' } }
         next: { type: string, format: uri-reference, description: The next page. }
         more: { type: boolean }
+    Attention:
+      type: array
+      description: |
+        Why an operator should look at the consumer, most urgent first.
+
+        - `blocked`: it gets no new messages, because too many are open.
+        - `failing`: failed messages wait for a retry, and the last minute had no more successes than failures.
+        - `dead`: it has dead letters.
+        - `gap`: it has `keep`, and retention may have removed unhandled messages.
+        - `growing`: its backlog is 30 seconds old, and has grown by more than a tenth in about the last minute.
+        - `stalled`: its backlog is 5 minutes old.
+        - `paused`: it is paused and has a backlog. This replaces `failing`, `growing` and `stalled`.
+      items: { type: string, enum: [blocked, failing, dead, gap, growing, stalled, paused] }
+    Rates:
+      type: object
+      description: The number of messages in each step of the last five minutes, oldest first.
+      additionalProperties: false
+      required: [end, stepSeconds, leased, acknowledged, failed]
+      properties:
+        end: { type: string, format: date-time, description: The end of the last step. }
+        stepSeconds: { type: integer, minimum: 1 }
+        leased: { type: array, items: { type: integer, minimum: 0 } }
+        acknowledged: { type: array, items: { type: integer, minimum: 0 }, description: Excludes acks with `through`. }
+        failed:
+          type: array
+          items: { type: integer, minimum: 0 }
+          description: Nacks, failed pushes, and expired leases. An expired lease counts when its message is leased again.
+    Activity:
+      type: object
+      additionalProperties: false
+      required: [consumer, attention, failures, rates]
+      properties:
+        consumer: { $ref: '#/components/schemas/Consumer' }
+        attention: { $ref: '#/components/schemas/Attention' }
+        reason: { type: string, description: Why a waiting or dead message has failed. Only with `failing` or `dead`. }
+        failures:
+          type: array
+          description: Up to 100 recent failed attempts, newest first. Those that a retry has overcome are forgotten sooner.
+          items: { $ref: '#/components/schemas/FailedAttempt' }
+        rates: { $ref: '#/components/schemas/Rates' }
+    FailedAttempt:
+      type: object
+      additionalProperties: false
+      required: [id, time]
+      properties:
+        id: { type: integer, format: int64, minimum: 1, description: The message's ID. }
+        attempt: { type: integer, minimum: 1, description: Omitted if this primary does not remember the lease. }
+        time: { type: string, format: date-time }
+        reason: { type: string }
+    BacklogList:
+      type: object
+      additionalProperties: false
+      required: [totals, complete, backlogs, rates]
+      properties:
+        totals: { $ref: '#/components/schemas/BacklogTotals' }
+        complete:
+          type: boolean
+          description: |
+            False if the result may lack consumers or backlogs: until the first pass ends, if more than 50,000 consumers
+            have a backlog, or if the request had no time to visit every consumer.
+        backlogs: { type: array, items: { $ref: '#/components/schemas/Backlog' } }
+        rates: { $ref: '#/components/schemas/Rates', description: 'The rates of all consumers, whatever the selection.' }
+    BacklogTotals:
+      type: object
+      description: The sums of the selected consumers.
+      additionalProperties: false
+      required: [consumers, attention, backlog, leased, waiting, dead, scheduled]
+      properties:
+        consumers: { type: integer, format: int64, minimum: 0 }
+        attention: { type: integer, format: int64, minimum: 0, description: Consumers that need attention. }
+        backlog: { type: integer, format: int64, minimum: 0 }
+        leased: { type: integer, format: int64, minimum: 0 }
+        waiting: { type: integer, format: int64, minimum: 0 }
+        dead: { type: integer, format: int64, minimum: 0 }
+        scheduled: { type: integer, format: int64, minimum: 0, description: 'All scheduled messages, for any recipient.' }
+    Backlog:
+      type: object
+      additionalProperties: false
+      required: [consumer, attention]
+      properties:
+        consumer: { $ref: '#/components/schemas/Consumer' }
+        attention: { $ref: '#/components/schemas/Attention' }
+        reason: { type: string, description: Why a waiting or dead message has failed. Only with `failing` or `dead`. }
     LeaseRequest:
       type: object
       additionalProperties: false
@@ -3800,6 +3993,7 @@ components:
         reason:
           type: [string, 'null']
           description: Why the last attempt failed. Only the latest 1,000 dead letters are sure to keep it.
+        deadSince: { type: string, format: date-time, description: When a dead letter failed. Kept as long as `reason`. }
         message: { $ref: '#/components/schemas/EmbeddedMessage' }
     OpenList:
       type: object

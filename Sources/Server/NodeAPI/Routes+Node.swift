@@ -47,6 +47,7 @@ extension Routes {
             Route(.post, PeerPath.repair, needs: .peer, peers.handle),
             Route(.post, PeerPath.form, needs: .peer, peers.handle),
         ] + common(health: health, version: version) + consumers(clients) + schedules(clients)
+            + overview(OverviewHandler(clients: clients, survey: metrics.backlogs))
             + retention(RetentionHandler(clients: clients, administration: administration)) + hooks(clients)
     }
 
@@ -63,6 +64,19 @@ extension Routes {
             Route(.put, "/hooks/{name}", needs: .send, query: ["copies"], clients.setHook),
             Route(.get, "/hooks/{name}", needs: .send, clients.showHook),
             Route(.delete, "/hooks/{name}", needs: .send, query: ["copies"], clients.removeHook),
+        ]
+    }
+
+    private static func overview(_ handler: OverviewHandler) -> [Route] {
+        [
+            Route(
+                .get,
+                "/backlogs",
+                needs: .scope(.receive(nil)),
+                query: ["search", "only", "sort", "offset", "limit"],
+                handler.rankConsumers
+            ),
+            Route(.get, "/consumers/{name}/activity", needs: .receive, handler.showActivity),
         ]
     }
 
@@ -87,12 +101,18 @@ extension Routes {
     private static func schedules(_ clients: ClientHandler) -> [Route] {
         let filter: [String] = ["recipient", "sender", "after"]
         return [
-            Route(.get, "/scheduled", needs: .receive, query: filter + ["limit"], clients.listScheduled),
+            Route(.get, "/scheduled", needs: .receive, query: filter + ["limit", "preview"], clients.listScheduled),
             Route(.delete, "/scheduled", needs: .send, query: filter + ["copies"], clients.cancelMatchingScheduled),
             Route(.get, "/scheduled/{id}", needs: .receive, clients.showScheduled),
             Route(.delete, "/scheduled/{id}", needs: .send, query: ["copies"], clients.cancelScheduled),
 
-            Route(.get, "/recurring", needs: .receive, query: ["prefix", "after", "limit"], clients.listRecurring),
+            Route(
+                .get,
+                "/recurring",
+                needs: .receive,
+                query: ["prefix", "after", "limit", "preview"],
+                clients.listRecurring
+            ),
             Route(.put, "/recurring/{name}", needs: .send, query: ["copies"], clients.setRecurring),
             Route(.get, "/recurring/{name}", needs: .receive, query: ["from"], clients.showRecurring),
             Route(.delete, "/recurring/{name}", needs: .send, query: ["copies"], clients.removeRecurring),
@@ -112,7 +132,7 @@ extension Routes {
                 .get,
                 "/consumers/{name}/open",
                 needs: .receive,
-                query: ["state", "after", "limit"],
+                query: ["state", "after", "limit", "preview"],
                 clients.listOpen
             ),
             Route(.get, "/consumers/{name}/groups", needs: .receive, query: ["limit"], clients.listGroups),

@@ -27,7 +27,7 @@ package enum Routes {
                         "consumer", "after", "since", "before", "order", "limit", "consistency", "min_id", "skip_gaps",
                         "wait",
                         "follow",
-                        "positions", "lastEventId", "content", Request.tokenParameter,
+                        "positions", "lastEventId", "content", "preview", Request.tokenParameter,
                     ],
                 later: ["cursor"],
                 mayLast: ["min_id", "wait", "follow"],

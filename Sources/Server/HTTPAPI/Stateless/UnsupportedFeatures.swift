@@ -9,6 +9,7 @@ enum UnsupportedFeatures {
     /// The unsupported endpoints, keyed by the first segment of the path.
     private static let endpoints: [Substring: (feature: String, advice: String?)] = [
         "consumers": ("/consumers", "Use NATS consumers."),
+        "backlogs": ("/backlogs", natsTools),
         "scheduled": ("/scheduled", nil), "recurring": ("/recurring", nil),
         "hooks": ("/hooks", nil),
         "members": ("/members", natsTools), "leader": ("/leader", natsTools), "promote": ("/promote", natsTools),

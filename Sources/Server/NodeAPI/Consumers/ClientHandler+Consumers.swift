@@ -101,6 +101,7 @@ extension ClientHandler {
         let name = try call.consumerName()
         let after = try call.afterNumber()
         let limit = try pageLimit(call)
+        let previewBytes = try call.query.previewBytes
         let word = try call.query.one("state")
         let states = OpenMessage.State.allCases
         let state = states.first { $0.name == word }
@@ -113,7 +114,7 @@ extension ClientHandler {
                     let page = zip(open, messages).compactMap { entry, message in message.map { (entry, $0) } }
                     let last = open.prefix(messages.count).last?.id ?? after
                     let response = call.page(after: "\(last)", more: open.count > messages.count) { json in
-                        json.add("open", objects: page) { $0.add($1.0, message: $1.1) }
+                        json.add("open", objects: page) { $0.add($1.0, message: $1.1, previewBytes: previewBytes) }
                     }
                     step.respond { response.holding(reservation) }
                 }

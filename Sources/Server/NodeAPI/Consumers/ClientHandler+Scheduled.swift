@@ -48,6 +48,7 @@ extension ClientHandler: MessageScheduler {
 
     func listScheduled(_ call: RoutedRequest) throws(Problem) {
         let (filter, after, limit) = (try call.scheduleFilter(), try call.afterNumber(), try pageLimit(call))
+        let previewBytes: Int? = try call.query.previewBytes
         guard call.caller.hasWithinPrefix(.receive(nil)) || filter.sender.map({ call.caller.has(.sent($0)) }) == true
         else {
             throw .scopeMissing(filter.sender.map { .sent($0) } ?? .receive(nil))
@@ -65,7 +66,9 @@ extension ClientHandler: MessageScheduler {
                     )
                 } then: { page in
                     let response = call.page(after: "\(page.last)", more: page.more) { json in
-                        json.add("scheduled", objects: page.drafts) { $0.add(withMessage: $1) }
+                        json.add("scheduled", objects: page.drafts) {
+                            $0.add(withMessage: $1, previewBytes: previewBytes)
+                        }
                     }
                     step.respond { response.holding(reservation) }
                 }
@@ -208,10 +211,10 @@ extension RoutedRequest {
 }
 
 extension [UInt8] {
-    fileprivate mutating func add(withMessage entry: ScheduledDraft) {
+    fileprivate mutating func add(withMessage entry: ScheduledDraft, previewBytes: Int? = nil) {
         add(entry)
         append(jsonKey: "message")
-        append(json: entry.submitted, embeddingJSON: true)
+        append(json: entry.submitted, previewBytes: previewBytes, embeddingJSON: true)
     }
 }
 

@@ -16,6 +16,7 @@ final class ConsumerActivity: Sendable {
     let hooks: HookActivity = HookActivity()
     let pushes: PushHistory = PushHistory()
     let counts = Mutex(Counts())
+    let histories = ConsumerHistories()
     /// The consumers that workers have leased from. The replicated state does not distinguish them from mailboxes.
     private let leasedFrom = Mutex<Set<ExactText>>([])
     private let changedAt = Mutex(ContinuousClock.now)
@@ -35,17 +36,19 @@ final class ConsumerActivity: Sendable {
         }
     }
 
-    func record(_ request: ConsumerRequest, _ outcome: ConsumerOutcome) {
+    func record(_ request: ConsumerRequest, _ outcome: ConsumerOutcome, at now: Timestamp) {
         guard case .consumer(let name, let operation, _) = request, case .success(let result, _) = outcome else {
             return
         }
-        switch (operation, result) {
+        // An ack that schedules messages counts like any other.
+        let counted: ConsumerOperation = if case .scheduling(_, with: let ack) = operation { ack } else { operation }
+        histories.record(counted, result, of: name, at: now)
+        switch (counted, result) {
         case (.set, .consumer(_, isNew: false)), (.remove, _): changedAt.withLock { $0 = .now }
         case (_, .leased(let deliveries)):
             counts.withLock { $0.leased += deliveries.count }
             leasedFrom.withLock { if $0.count < Self.workQueuesMax { $0.insert(name) } }
-        case (.ack(let leases, _), _), (.scheduling(_, with: .ack(let leases, _)), _):
-            counts.withLock { $0.acknowledged += leases.count }
+        case (.ack(let leases, _), _): counts.withLock { $0.acknowledged += leases.count }
         case (.nack(let leases, _, _, _), _): counts.withLock { $0.rejected += leases.count }
         default: break
         }

@@ -31,7 +31,7 @@ extension ConsumerAttempt {
             run { try reply(amended, acknowledged.result, acknowledged.copies) }
         }
         let lease = NextLease(next) { outcome in
-            handler.activity.record(.consumer(name, next), outcome)
+            handler.activity.record(.consumer(name, next), outcome, at: now)
             let deliveries: [LeasedMessage] = if case .success(.leased(let leased), _) = outcome { leased } else { [] }
             results.provide(second: amendment(adding: deliveries, of: name))
         }

@@ -91,6 +91,7 @@ struct ConsumerReport: Sendable {
         for (operation, count) in [("lease", counts.leased), ("ack", counts.acknowledged), ("nack", counts.rejected)] {
             metrics.add("consumer_operations_total", ["operation": operation], Double(count))
         }
+        activity.histories.add(to: &metrics, in: replica.recentConsumers)
         metrics.begin("push_attempts_total", .counter, "Webhook requests made by this node.")
         metrics.add("push_attempts_total", ["result": "success"], Double(counts.pushesSucceeded))
         metrics.add("push_attempts_total", ["result": "failure"], Double(counts.pushesFailed))

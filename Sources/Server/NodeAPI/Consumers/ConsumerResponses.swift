@@ -89,13 +89,16 @@ extension [UInt8] {
         append(json: delivery.message, embeddingJSON: true)
     }
 
-    mutating func add(_ open: OpenMessage, message: Message) {
+    mutating func add(_ open: OpenMessage, message: Message, previewBytes: Int?) {
         add("state", open.state.name)
         add("attempt", open.attempt)
         add("until", orNull: open.state == .dead ? nil : open.until.description)
         add("reason", orNull: open.visibleReason)
+        // Older dead letters are stored without their time.
+        let hasTimeOfDeath = open.state == .dead && open.until >= message.timestamp
+        add("deadSince", hasTimeOfDeath ? open.until.description : nil)
         append(jsonKey: "message")
-        append(json: message, embeddingJSON: true)
+        append(json: message, previewBytes: previewBytes, embeddingJSON: true)
     }
 
     mutating func add(_ scheduled: ScheduledDraft) {

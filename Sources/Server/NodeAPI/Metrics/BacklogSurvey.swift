@@ -6,9 +6,9 @@ import Messaging
 import Synchronization
 import Threads
 
-/// Measures the consumers' backlogs for `/metrics`, at a cost that does not grow with the number of consumers.
+/// Measures the consumers' backlogs for `/metrics` and `/backlogs`, at a cost that does not grow with their number.
 ///
-/// A scrape starts a round in the background. A round measures the consumers that have their own time series, and then
+/// A request starts a round in the background. A round measures the consumers that have their own time series, and then
 /// continues a pass over all consumers, which computes the totals and updates that selection.
 final class BacklogSurvey: Sendable {
     private struct State {
@@ -36,6 +36,7 @@ final class BacklogSurvey: Sendable {
     private let activity: ConsumerActivity
     private let logger: Logger
     private let state = Mutex(State())
+    private let measurements = Mutex(BacklogTable())
 
     init(replica: any ReplicaService, activity: ConsumerActivity, logger: Logger) {
         self.replica = replica
@@ -45,6 +46,11 @@ final class BacklogSurvey: Sendable {
 
     /// The results of the latest round.
     var latest: MetricsText { state.withLock { $0.rendered } }
+
+    var table: BacklogTable { measurements.withLock { $0 } }
+
+    /// Updates `table` with backlogs that a request has measured.
+    func record(_ backlogs: [Backlog]) { measurements.withLock { $0.record(backlogs, at: replica.time) } }
 
     /// Starts a round, and calls `completion` once the series are current. If a round is running or the survey has used
     /// its share of the time, calls it at once.
@@ -60,6 +66,7 @@ final class BacklogSurvey: Sendable {
                 // current.
                 let backlogs = value(of: result) ?? state.withLock { $0.metrics.lastKnown(of: consumers) }
                 state.withLock { $0.metrics.replace(with: backlogs, workQueues: workQueues) }
+                measurements.withLock { $0.record(backlogs, at: replica.time, ignoringLimit: true) }
                 continuePass(in: snapshot, until: deadline, afterPage: completion)
             }
         }
@@ -104,6 +111,8 @@ final class BacklogSurvey: Sendable {
 
     /// - Parameter cursor: nil if the pass is complete.
     private func add(_ page: [Backlog], nextAfter cursor: ExactText?) {
+        record(page)
+        if cursor == nil { measurements.withLock { $0.endPass() } }
         // Rank without holding the lock, which is safe because only the running round changes the metrics.
         var metrics = state.withLock { $0.metrics }
         metrics.consider(page)

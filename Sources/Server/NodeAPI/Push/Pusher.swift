@@ -243,8 +243,8 @@ actor Pusher {
             _ operation: ConsumerOperation,
             _ completion: @escaping @Sendable (ConsumerOutcome) -> Void
         ) -> @Sendable (ConsumerOutcome) -> Void {
-            { [activity] outcome in
-                activity.record(.consumer(name, operation), outcome)
+            { [activity, replica] outcome in
+                activity.record(.consumer(name, operation), outcome, at: replica.time)
                 completion(outcome)
             }
         }

@@ -87,6 +87,7 @@ extension ClientHandler {
     func listRecurring(_ call: RoutedRequest) throws(Problem) {
         let (prefix, after) = (try call.query.one("prefix") ?? "", try call.query.one("after") ?? "")
         let limit: Int = try pageLimit(call)
+        let previewBytes: Int? = try call.query.previewBytes
         try readConsumers(call) { [self] step, snapshot in
             step.reserve(MessageQuery.usualBytesMax, in: configuration.server.memory, for: .responses) { reservation in
                 step.readSchedules { _ in
@@ -100,7 +101,9 @@ extension ClientHandler {
                         return bytes < Self.recurringPageBytes
                     }.map { $0 }
                     return call.page(after: page.last?.name.text ?? after, more: candidates.count > page.count) {
-                        $0.add("recurring", objects: page) { step.describe($1, in: $1.zone, to: &$0) }
+                        $0.add("recurring", objects: page) { json, recurring in
+                            step.describe(recurring, in: recurring.zone, previewBytes: previewBytes, to: &json)
+                        }
                     }
                 } then: { response in
                     step.respond { response.holding(reservation) }
@@ -130,7 +133,8 @@ extension ConsumerAttempt {
     fileprivate func describe(
         _ stored: Recurring,
         in zone: ZoneRules?,
-        after preview: Timestamp? = nil,
+        after start: Timestamp? = nil,
+        previewBytes: Int? = nil,
         to json: inout [UInt8]
     ) {
         var recurring: Recurring = stored
@@ -148,9 +152,9 @@ extension ConsumerAttempt {
         }
         json.add("paused", recurring.progress.state == .paused)
         json.append(jsonKey: "message")
-        json.append(json: definition.draft, embeddingJSON: true)
+        json.append(json: definition.draft, previewBytes: previewBytes, embeddingJSON: true)
         json.add("state", recurring.progress.state.name)
-        json.add("next", recurring.upcoming(Self.shownTimes, now: now, after: preview, in: zone).map(\.description))
+        json.add("next", recurring.upcoming(Self.shownTimes, now: now, after: start, in: zone).map(\.description))
         json.add("last", orNull: recurring.progress.last?.description)
         if let creator = definition.creator {
             json.add("creator", ["issuer": creator.issuer, "subject": creator.subject.text])

@@ -27,6 +27,15 @@ final class ConsumerScopeTests: SecuredTestCase {
         XCTAssertEqual(try exchange(.delete, "/consumers/hook", staff(.admin)).outcome, "204")
     }
 
+    func testRecipientSeesOnlyTheActivityOfItsOwnConsumers() throws {
+        create("hook") { $0.push = .init(url: "https://hooks.test/private", secrets: ["whsec_x"]) }
+        let own = try get("/consumers/hook/activity", user("bob")).text
+        XCTAssertTrue(own.contains(#""push":{"url":"https://hooks.test"}"#), own)
+        XCTAssertEqual(try get("/consumers/hook/activity", user("eve")).outcome, "no-such-consumer")
+        XCTAssertEqual(try get("/backlogs", user("bob")).outcome, "scope-missing")
+        XCTAssertFalse(try get("/backlogs", staff(.receive(nil))).text.contains("private"))
+    }
+
     func testARecipientCannotRemoveAConsumerThatItCouldNotCreate() throws {
         create("kept") { $0.keep = true }
         create("routed") { $0.deadTo = "ops" }

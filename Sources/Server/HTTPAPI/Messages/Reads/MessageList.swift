@@ -12,6 +12,7 @@ struct MessageList: Sendable {
     private let previous: String?
     private let comesAsLines: Bool
     private let embedsJSON: Bool
+    private let previewBytes: Int?
 
     /// With a longer filter, `Link` omits the previous page, because proxies limit a response's headers to about 4 KiB.
     private static let linkedTwiceBytesMax: Int = 1800
@@ -22,6 +23,7 @@ struct MessageList: Sendable {
         previous = next.utf8.count <= Self.linkedTwiceBytesMax ? selection.previous(before: page) : nil
         comesAsLines = selection.comesAsLines
         embedsJSON = selection.embedsJSON
+        previewBytes = selection.previewBytes
     }
 
     /// - Parameter body: a `body` that is shared with other responses.
@@ -45,13 +47,19 @@ struct MessageList: Sendable {
     }
 
     var body: [UInt8] {
-        if comesAsLines { return StreamFormat.lines.text(of: page.messages, epoch: 0, embeddingJSON: embedsJSON) }
         var body: [UInt8] = []
-        body.reserveCapacity(page.messages.approximateBytes + 1024)
+        if previewBytes == nil { body.reserveCapacity(page.messages.approximateBytes + 1024) }
+        if comesAsLines {
+            for message in page.messages {
+                body.append(json: message, previewBytes: previewBytes, embeddingJSON: embedsJSON)
+                body.append("\n")
+            }
+            return body
+        }
         body.append("{\"messages\":[")
         for (position, message) in page.messages.enumerated() {
             if position > 0 { body.append(",") }
-            body.append(json: message, embeddingJSON: embedsJSON)
+            body.append(json: message, previewBytes: previewBytes, embeddingJSON: embedsJSON)
         }
         body.append("],\"next\":")
         body.append(json: next)

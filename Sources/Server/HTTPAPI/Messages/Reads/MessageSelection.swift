@@ -37,6 +37,7 @@ package struct MessageSelection: Hashable, Sendable {
     /// Whether gaps go unreported, because the client began at the oldest message or at a time.
     var skipsGaps: Bool
     package var embedsJSON: Bool
+    var previewBytes: Int?
     /// `since`, if it is in the future: no id corresponds to it yet.
     private var futureStart: Timestamp?
 
@@ -66,6 +67,7 @@ package struct MessageSelection: Hashable, Sendable {
         reportsPositions = try query.word("positions") == Flag.true
         skipsGaps = try query.word("skip_gaps") == Flag.true
         embedsJSON = try query.embedsJSON
+        previewBytes = try query.previewBytes
         try requireCompatibleParameters()
     }
 
@@ -121,6 +123,7 @@ package struct MessageSelection: Hashable, Sendable {
         let others: [(String, Bool)] = [
             ("before", before != nil), ("order", order == .descending), ("limit", limit != nil),
             ("consistency", consistency != nil), ("min_id", minimumID != nil), ("wait", wait != nil),
+            ("preview", previewBytes != nil),
         ]
         guard let (name, _) = others.first(where: \.1) else { return }
         throw Self.conflict(name, "\(name) can't be used with a stream. Remove the parameter.")
@@ -203,6 +206,7 @@ package struct MessageSelection: Hashable, Sendable {
         if let wait { parameters.append(("wait", "\(Int((wait / .seconds(1)).rounded(.up)))s")) }
         if skipsGaps { parameters.append(("skip_gaps", "true")) }
         if embedsJSON { parameters.append(("content", "json")) }
+        if let previewBytes { parameters.append(("preview", String(previewBytes))) }
         var target: String = "/messages?"
         target.reserveCapacity(128)
         target += filter.queryText

@@ -1,0 +1,70 @@
+import Consumers
+import Messaging
+
+/// Why an operator should look at a consumer. The most urgent reason is first.
+enum Attention: String, CaseIterable, Sendable {
+    /// It gets no new messages, because too many are open.
+    case blocked
+    /// Failed messages wait for a retry, and at least half of the recent attempts failed.
+    case failing
+    case dead
+    /// Retention may have removed messages that `keep` should protect.
+    case gap
+    case growing
+    /// Its oldest available message has waited for `stalledSeconds`.
+    case stalled
+    /// It is paused, and has a backlog.
+    case paused
+
+    /// The threshold of the alert TandemQueueStalled.
+    static let stalledSeconds: UInt64 = 300
+
+    /// Higher is more urgent, and the lowest is 1.
+    var urgency: Int { Self.allCases.drop { $0 != self }.count }
+}
+
+/// Decides which consumers need attention.
+struct AttentionCheck {
+    let snapshot: ConsumerSnapshot
+    let table: BacklogTable
+    let histories: ConsumerHistories
+    let now: Timestamp
+
+    /// How many open messages of a consumer are searched for a failed attempt.
+    private static let sampleSize = 10
+
+    func reasons(for backlog: Backlog) -> [Attention] {
+        let consumer = backlog.consumer
+        guard backlog.count > 0 || consumer.counts.total > 0 || consumer.gap else { return [] }
+        let isPaused = consumer.settings.paused
+        return Attention.allCases.filter { reason in
+            switch reason {
+            case .blocked: snapshot.isHeldBack(consumer.name)
+            case .failing: !isPaused && isFailing(consumer)
+            case .dead: consumer.counts.dead > 0
+            case .gap: consumer.gap && consumer.settings.keep
+            case .growing: !isPaused && table.isGrowing(backlog)
+            case .stalled: !isPaused && backlog.ageSeconds >= Attention.stalledSeconds
+            case .paused: isPaused && backlog.count > 0
+            }
+        }
+    }
+
+    /// Why the messages behind a `failing` or `dead` have failed. Their own reasons survive a failover.
+    func failureReason(of consumer: Consumer, attention: [Attention]) -> String? {
+        guard attention.contains(.failing) || attention.contains(.dead) else { return nil }
+        let state: OpenMessage.State = attention.contains(.failing) ? .waiting : .dead
+        let open: [OpenMessage] = snapshot.open(consumer.name, state: state, limit: Self.sampleSize)
+        return open.compactMap(\.visibleReason).last
+            ?? histories[consumer.name]?.failures(of: consumer, in: snapshot, at: now).first?.reason
+    }
+
+    private func isFailing(_ consumer: Consumer) -> Bool {
+        guard consumer.counts.waiting > 0 else { return false }
+        let recent = histories[consumer.name]?.rates.total(ofLast: 60, at: now) ?? Rates.Counts()
+        guard recent.failed >= recent.acknowledged else { return false }
+        // Messages also wait after a release or a redrive, which are not failures.
+        let waiting = snapshot.open(consumer.name, state: .waiting, limit: Self.sampleSize)
+        return waiting.contains { $0.attempt > 0 || $0.reason != nil }
+    }
+}

@@ -1,0 +1,99 @@
+import Coding
+import Consumers
+import HTTPAPI
+import HTTPServer
+import Messaging
+import Threads
+
+/// What operators see of the consumers' work. The primary responds, because only it knows their recent history.
+struct OverviewHandler: Sendable {
+    let clients: ClientHandler
+    let survey: BacklogSurvey
+
+    /// `GET /backlogs`.
+    func rankConsumers(_ call: RoutedRequest) throws(Problem) {
+        let selection = try ConsumerRanking.Selection(call.query, limit: clients.pageLimit(call))
+        try onPrimary(call) { step in
+            survey.refresh {
+                step.read { snapshot in
+                    let check = check(in: snapshot)
+                    let deadline = MonotonicInstant.now + (step.pending.answerBy - .now) / 2
+                    let ranking = ConsumerRanking(selection, check: check, until: deadline)
+                    let json = [UInt8].object { $0.add(ranking, check: check, for: call.caller) }
+                    step.respond { .json(text: json) }
+                }
+            }
+        }
+    }
+
+    /// `GET /consumers/{name}/activity`.
+    func showActivity(_ call: RoutedRequest) throws(Problem) {
+        let name = try call.consumerName()
+        try onPrimary(call) { step in
+            step.read { snapshot in
+                step.backlogs(of: [try call.caller.consumer(name, in: snapshot)], in: snapshot) { backlogs in
+                    survey.record(backlogs)
+                    let check = check(in: snapshot)
+                    let json = [UInt8].object { $0.add(activityOf: backlogs[0], check: check, for: call.caller) }
+                    step.respond { .json(text: json) }
+                }
+            }
+        }
+    }
+
+    private func onPrimary(_ call: RoutedRequest, _ body: @escaping @Sendable (ConsumerAttempt) -> Void) throws(Problem)
+    {
+        try MediaType.requireAcceptsJSON(call.exchange.request)
+        try clients.begin(call) { step in step.onPrimary { body(step) } }
+    }
+
+    private func check(in snapshot: ConsumerSnapshot) -> AttentionCheck {
+        AttentionCheck(
+            snapshot: snapshot,
+            table: survey.table,
+            histories: clients.activity.histories,
+            now: clients.replica.time
+        )
+    }
+}
+
+extension [UInt8] {
+    fileprivate mutating func add(_ ranking: ConsumerRanking, check: AttentionCheck, for caller: Caller) {
+        let totals = ranking.totals
+        append(jsonKey: "totals")
+        appendObject { json in
+            json.add("consumers", totals.consumers)
+            json.add("attention", totals.attention)
+            json.add("backlog", totals.backlog)
+            json.add("leased", totals.leased)
+            json.add("waiting", totals.waiting)
+            json.add("dead", totals.dead)
+            json.add("scheduled", check.snapshot.state.scheduledCount)
+        }
+        add("complete", ranking.hasSeenAll && check.table.isComplete)
+        add("backlogs", objects: ranking.page) { json, row in
+            json.add(row.backlog, attention: row.attention, check: check, for: caller)
+        }
+        check.histories.rates.write(to: &self, at: check.now)
+    }
+
+    fileprivate mutating func add(activityOf backlog: Backlog, check: AttentionCheck, for caller: Caller) {
+        let consumer = backlog.consumer
+        let history = check.histories[consumer.name] ?? ConsumerHistory()
+        add(backlog, attention: check.reasons(for: backlog), check: check, for: caller)
+        add("failures", objects: history.failures(of: consumer, in: check.snapshot, at: check.now)) { json, failure in
+            json.add("id", failure.id)
+            if let attempt = failure.attempt { json.add("attempt", attempt) }
+            json.add("time", failure.time.description)
+            json.add("reason", failure.reason)
+        }
+        history.rates.write(to: &self, at: check.now)
+    }
+
+    private mutating func add(_ backlog: Backlog, attention: [Attention], check: AttentionCheck, for caller: Caller) {
+        append(jsonKey: "consumer")
+        appendObject { $0.add(backlog, for: caller) }
+        add("attention", attention.map(\.rawValue))
+        add("reason", check.failureReason(of: backlog.consumer, attention: attention))
+    }
+}

@@ -1,0 +1,60 @@
+import Coding
+import HTTPAPI
+import Messaging
+
+/// How many messages were leased, were acknowledged and failed, in each step of the last minutes.
+struct Rates: Sendable {
+    struct Counts: Sendable {
+        var leased = 0
+        var acknowledged = 0
+        var failed = 0
+
+        mutating func add(_ other: Counts) {
+            leased += other.leased
+            acknowledged += other.acknowledged
+            failed += other.failed
+        }
+    }
+
+    static let stepSeconds: UInt64 = 5
+    static let stepsMax: UInt64 = 60
+
+    /// The steps that had any activity, in ascending order.
+    private var steps: [(number: UInt64, counts: Counts)] = []
+
+    static func step(at time: Timestamp) -> UInt64 { time.millisecondsSinceEpoch / (1000 * stepSeconds) }
+
+    mutating func add(_ counts: Counts, at now: Timestamp) {
+        let number = Self.step(at: now)
+        guard steps.last?.number != number else { return steps[steps.count - 1].counts.add(counts) }
+        // Later steps exist only if the clock was set back.
+        steps.removeAll { $0.number + Self.stepsMax < number || $0.number >= number }
+        steps.append((number, counts))
+    }
+
+    /// The sum of the current step and those of the given time before it.
+    func total(ofLast seconds: UInt64, at now: Timestamp) -> Counts {
+        let current = Self.step(at: now)
+        let recent = steps.filter { $0.number + seconds / Self.stepSeconds >= current }
+        return recent.reduce(into: Counts()) { $0.add($1.counts) }
+    }
+
+    /// Writes the complete steps, oldest first.
+    func write(to json: inout [UInt8], at now: Timestamp) {
+        let current = Self.step(at: now)
+        let byAge = Dictionary(uniqueKeysWithValues: steps.map { (Int(current) - Int($0.number), $0.counts) })
+        let series: [Counts] = (1...Int(Self.stepsMax)).reversed().map { byAge[$0] ?? Counts() }
+        func add(_ name: String, _ count: (Counts) -> Int, to json: inout [UInt8]) {
+            json.append(jsonKey: name)
+            json.appendArray(series.map(count)) { $0.append(decimal: UInt64($1)) }
+        }
+        json.append(jsonKey: "rates")
+        json.appendObject { json in
+            json.add("end", Timestamp(millisecondsSinceEpoch: current * Self.stepSeconds * 1000).description)
+            json.add("stepSeconds", Self.stepSeconds)
+            add("leased", \.leased, to: &json)
+            add("acknowledged", \.acknowledged, to: &json)
+            add("failed", \.failed, to: &json)
+        }
+    }
+}
