@@ -100,6 +100,25 @@ groups:
           description: The log grows meanwhile. Remove the obstacle that `tandem status` names.
           runbook_url: docs/operate/alerts.md#tandemcleaningpaused
 
+      # Compaction starts at the latest at 1.5 times the live bytes, plus a segment.
+      - alert: TandemCompactionBehind
+        expr: max by (job) (tandem_storage_bytes - 3 * tandem_storage_live_bytes) > 1024 * 1024 * 1024
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The log of {{ $labels.job }} is more than three times as large as its live data"
+          description: Look for cleaning-paused in `tandem status`. Otherwise use faster disks, or write less.
+          runbook_url: docs/operate/alerts.md#tandemcompactionbehind
+
+      - alert: TandemQuotaRefusing
+        expr: sum by (job) (rate(tandem_quota_refusals_total[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A quota of {{ $labels.job }} refuses senders"
+          description: Find the recipient in `tandem status`. Add workers, or raise the limit of its rule.
+          runbook_url: docs/operate/alerts.md#tandemquotarefusing
+
       - alert: TandemErasureOverdue
         expr: tandem_problem{name="erasure-overdue"} == 1
         for: 5m
@@ -152,6 +171,17 @@ groups:
           summary: "The oldest message of {{ $labels.consumer }} has waited for {{ $value | humanizeDuration }}"
           description: Start or add workers. `tandem consumer list` shows the backlog.
           runbook_url: docs/operate/alerts.md#tandemqueuestalled
+
+      - alert: TandemQueueFailing
+        expr: |
+          sum by (job, consumer) (rate(tandem_consumer_attempts_total{result="failure"}[15m]))
+          / sum by (job, consumer) (rate(tandem_consumer_attempts_total[15m])) > 0.5
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the attempts of {{ $labels.consumer }} fail"
+          description: Open the queue in the console to see why. Pause it until you have fixed the cause.
+          runbook_url: docs/operate/alerts.md#tandemqueuefailing
 
       - alert: TandemUnhandledMessagesRemoved
         expr: sum by (job) (increase(tandem_unhandled_messages_removed_total[1h])) > 0

@@ -211,6 +211,49 @@ tests:
         exp_samples:
           - { labels: '{job="tandem",consumer="jobs",severity="warning"}', value: 1 }
 
+  - name: TandemQueueFailing
+    interval: 1m
+    input_series:
+      - { series: 'tandem_consumer_attempts_total{job="tandem",consumer="jobs",result="failure"}', values: 0+3x30 }
+      - { series: 'tandem_consumer_attempts_total{job="tandem",consumer="jobs",result="success"}', values: 0+1x30 }
+      - { series: 'tandem_consumer_attempts_total{job="tandem",consumer="busy",result="failure"}', values: 0+3x30 }
+      - { series: 'tandem_consumer_attempts_total{job="tandem",consumer="busy",result="success"}', values: 0+90x30 }
+      - { series: 'tandem_consumer_attempts_total{job="tandem",consumer="idle",result="failure"}', values: 9x30 }
+    alert_rule_test: [{ alertname: TandemQueueFailing, eval_time: 15m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemQueueFailing",alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - { labels: '{job="tandem",consumer="jobs",severity="warning"}', value: 1 }
+
+  - name: TandemCompactionBehind
+    interval: 1m
+    input_series:
+      - { series: 'tandem_storage_bytes{job="tandem",instance="a"}', values: 9e9x70 }
+      - { series: 'tandem_storage_live_bytes{job="tandem",instance="a"}', values: 2e9x70 }
+      - { series: 'tandem_storage_bytes{job="healthy",instance="a"}', values: 9e9x70 }
+      - { series: 'tandem_storage_live_bytes{job="healthy",instance="a"}', values: 5e9x70 }
+      - { series: 'tandem_storage_bytes{job="small",instance="a"}', values: 2e8x70 }
+      - { series: 'tandem_storage_live_bytes{job="small",instance="a"}', values: 0x70 }
+    alert_rule_test: [{ alertname: TandemCompactionBehind, eval_time: 59m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemCompactionBehind",alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - { labels: '{job="tandem",severity="warning"}', value: 1 }
+
+  - name: TandemQuotaRefusing
+    interval: 1m
+    input_series:
+      - { series: 'tandem_quota_refusals_total{job="tandem",instance="a"}', values: 0+2x20 }
+      - { series: 'tandem_quota_refusals_total{job="burst",instance="a"}', values: 0 50x20 }
+    alert_rule_test: [{ alertname: TandemQuotaRefusing, eval_time: 10m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemQuotaRefusing",alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - { labels: '{job="tandem",severity="warning"}', value: 1 }
+
   - name: TandemUnhandledMessagesRemoved
     interval: 1m
     input_series:
