@@ -32,6 +32,9 @@ static const struct {
     {"dom.js", (const unsigned char[]){
 #embed "Web/dom.js" suffix(, 0)
     }},
+    {"form.js", (const unsigned char[]){
+#embed "Web/form.js" suffix(, 0)
+    }},
     {"format.js", (const unsigned char[]){
 #embed "Web/format.js" suffix(, 0)
     }},
@@ -43,6 +46,12 @@ static const struct {
     }},
     {"index.html", (const unsigned char[]){
 #embed "Web/index.html" suffix(, 0)
+    }},
+    {"jobs.js", (const unsigned char[]){
+#embed "Web/jobs.js" suffix(, 0)
+    }},
+    {"live.js", (const unsigned char[]){
+#embed "Web/live.js" suffix(, 0)
     }},
     {"main.js", (const unsigned char[]){
 #embed "Web/main.js" suffix(, 0)
@@ -56,6 +65,21 @@ static const struct {
     {"monitor.js", (const unsigned char[]){
 #embed "Web/monitor.js" suffix(, 0)
     }},
+    {"overview.js", (const unsigned char[]){
+#embed "Web/overview.js" suffix(, 0)
+    }},
+    {"queue-form.js", (const unsigned char[]){
+#embed "Web/queue-form.js" suffix(, 0)
+    }},
+    {"queue.js", (const unsigned char[]){
+#embed "Web/queue.js" suffix(, 0)
+    }},
+    {"recurring.js", (const unsigned char[]){
+#embed "Web/recurring.js" suffix(, 0)
+    }},
+    {"scheduled.js", (const unsigned char[]){
+#embed "Web/scheduled.js" suffix(, 0)
+    }},
     {"send.js", (const unsigned char[]){
 #embed "Web/send.js" suffix(, 0)
     }},
@@ -64,6 +88,9 @@ static const struct {
     }},
     {"sign-in.js", (const unsigned char[]){
 #embed "Web/sign-in.js" suffix(, 0)
+    }},
+    {"storage.js", (const unsigned char[]){
+#embed "Web/storage.js" suffix(, 0)
     }},
     {"tail.js", (const unsigned char[]){
 #embed "Web/tail.js" suffix(, 0)

@@ -39,7 +39,8 @@ export function withQuery(path, query) {
 /**
  * @typedef {object} Options
  * @property {string} [node]
- * @property {string} [body] JSON text, which makes the request a POST.
+ * @property {string} [body] JSON text.
+ * @property {string} [method] POST by default if there is a body.
  * @property {Record<string, string>} [headers]
  * @property {number} [timeout] In milliseconds.
  * @property {AbortSignal} [signal]
@@ -50,7 +51,7 @@ export function withQuery(path, query) {
  * @param {string} path
  * @param {Options} options
  */
-export async function request(path, { node = client.node, body, headers = {}, timeout = 15000, signal } = {}) {
+export async function request(path, { node = client.node, body, method, headers = {}, timeout = 15000, signal } = {}) {
   const controller = new AbortController()
   const abort = () => controller.abort()
   const timer = setTimeout(abort, signal?.aborted ? 0 : timeout)
@@ -60,7 +61,8 @@ export async function request(path, { node = client.node, body, headers = {}, ti
   if (body) headers = { "Content-Type": "application/json", ...headers }
   let response, text
   try {
-    response = await fetch(node + path, { method: body ? "POST" : "GET", headers, body, signal: controller.signal })
+    method = method ?? (body ? "POST" : "GET")
+    response = await fetch(node + path, { method, headers, body, signal: controller.signal })
     text = await response.text()
   } catch {
     throw new APIError(0, "No response", `Check that ${new URL(node).host} is running and reachable.`)

@@ -1,14 +1,16 @@
 // A line chart of the last minutes.
 import { h, svg } from "./dom.js"
-import { duration } from "./format.js"
+import { compact, duration } from "./format.js"
 import { SPAN_MAX } from "./history.js"
 import { card } from "./widgets.js"
 
 /** @typedef {import("./history.js").Point} Point */
 /** @typedef {{label: string, tone: import("./widgets.js").Tone, points: Point[]}} Line */
 
+/** @typedef {{stepSeconds: number, leased: number[], acknowledged: number[], failed: number[]}} Rates */
+
 /** Samples that are further apart than this many milliseconds are not connected. */
-const GAP = 5000
+const GAP = 6000
 
 /**
  * The next round number whose half is also round.
@@ -39,12 +41,13 @@ function segments(points) {
  * @param {string} title
  * @param {Line[]} lines
  * @param {(value: number | undefined) => string} format
- * @param {Point[]} markers
+ * @param {Point[]} [markers]
  * @param {string} [note] Replaces the legend.
  */
-export function chart(title, lines, format, markers, note) {
+export function chart(title, lines, format, markers = [], note) {
   const now = performance.now()
-  const span = [30000, 60000, 120000].find((limit) => now < limit + GAP) ?? SPAN_MAX
+  const start = lines[0].points[0]?.time ?? now
+  const span = [30000, 60000, 120000].find((limit) => now - start < limit + GAP) ?? SPAN_MAX
   const visible = (/** @type {Point[]} */ points) => points.filter(({ time }) => time >= now - span)
   const top = roundUp(Math.max(2, ...lines.flatMap(({ points }) => visible(points).map(({ value }) => value ?? 0))))
   const x = (/** @type {Point} */ { time }) => (100 - 100 * (now - time) / span).toFixed(2)
@@ -68,3 +71,18 @@ export function chart(title, lines, format, markers, note) {
         svg("text", { x: `${Math.min(92, Math.max(12, Number(x(marker))))}%`, y: "-6" }, "New primary"))),
     h("div", "axis x", h("small", "", `${duration(span)} ago`), h("small", "", "now"))))
 }
+
+/** @param {Rates} rates */
+export function ratesChart({ stepSeconds, leased, acknowledged, failed }) {
+  const now = performance.now()
+  const points = (/** @type {number[]} */ counts) => counts.map((count, index) =>
+    ({ time: now - (counts.length - 1 - index) * stepSeconds * 1000, value: count / stepSeconds }))
+  return chart("Jobs per second", [
+    { label: "Leased", tone: "accent", points: points(leased) },
+    { label: "Done", tone: "good", points: points(acknowledged) },
+    { label: "Failed", tone: "bad", points: points(failed) },
+  ], compact)
+}
+
+/** @param {Point[]} points */
+export const backlogChart = (points) => chart("Backlog", [{ label: "Messages", tone: "warn", points }], compact)

@@ -11,6 +11,7 @@ import { badge, card, empty, stat } from "./widgets.js"
 
 /** @param {import("./main.js").Context} context */
 export function clusterView({ monitor, signal }) {
+  monitor.history.latencyView = signal
   const root = h("div", "stack")
   const render = () => patch(root, ...monitor.status
     ? sections(monitor, monitor.status)
@@ -26,16 +27,11 @@ function sections(monitor, status) {
   const problems = problemList(monitor)
   const { id } = status.cluster
   const isPrimary = status.role === "primary"
-  const health = monitor.isOffline ? badge("neutral", "Last known state")
-    : !status.leader ? badge("bad", "Unavailable")
-    : problems.length ? badge("warn", plural(problems.length, "problem"))
-    : monitor.members.some(({ reachable }) => reachable === false) ? badge("warn", "Member unreachable")
-    : isPrimary ? badge("good", "Healthy") : badge("neutral", "Partial view")
   const events = monitor.events.map((event) =>
     h("li", { class: `dot ${event.tone}`, "data-key": event.time + event.text },
       h("span", "", event.text), h("time", "end", time(event.time))))
   return [
-    h("div", "row", h("h1", "", "Cluster"), health,
+    h("div", "row", h("h1", "", "Cluster"), badge(...health(monitor, status)),
       id && h("small", { class: "end", title: id }, "ID ", h("code", "", id.slice(0, 8)))),
     summary(monitor, status),
     h("div", "split live",
@@ -50,6 +46,16 @@ function sections(monitor, status) {
         [{ label: "p50", tone: "good", points: p50 }, { label: "p99", tone: "accent", points: p99 }],
         duration, failovers, isPrimary ? undefined : "Needs a connection to the primary")),
   ]
+}
+
+/** @param {Monitor} monitor @param {Status} status @returns {[import("./widgets.js").Tone, string]} */
+export function health(monitor, status) {
+  const problems = problemList(monitor).length
+  if (monitor.isOffline) return ["neutral", "Last known state"]
+  if (!status.leader) return ["bad", "Unavailable"]
+  if (problems) return ["warn", plural(problems, "problem")]
+  if (monitor.members.some(({ reachable }) => reachable === false)) return ["warn", "Member unreachable"]
+  return status.role === "primary" ? ["good", "Healthy"] : ["neutral", "Partial view"]
 }
 
 /** @param {Monitor} monitor @param {Status} status */
@@ -69,7 +75,7 @@ function summary({ members }, { leader, term, role, messages, lastId, storage })
  * One notice for each kind of problem, with every node's details.
  * @param {Monitor} monitor
  */
-function problemList(monitor) {
+export function problemList(monitor) {
   const all = [...monitor.reports].flatMap(([id, { status }]) => status.problems.map((problem) => ({ id, ...problem })))
   return [...new Set(all.map(({ name }) => name))].map((name) => {
     const page = explanation(name)

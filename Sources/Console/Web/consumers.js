@@ -1,79 +1,121 @@
-// The Consumers view: the list of consumers.
-import { curl, isProblem, json, poll, withQuery } from "./api.js"
-import { backlog, consumerPath, consumerView, filterText, flags } from "./consumer.js"
+// The Queues view: all consumers, with search, sorting and totals.
+import { curl, isProblem, json, withQuery } from "./api.js"
+import { backlogText, badges, consumerPath, filterText, oldestText, queueLink } from "./consumer.js"
 import { h, patch } from "./dom.js"
-import { count } from "./format.js"
+import { count, plural } from "./format.js"
+import { LiveView } from "./live.js"
+import { createQueue } from "./queue-form.js"
+import { queueView } from "./queue.js"
 import { may, namesFor } from "./session.js"
-import { alertArea, empty, failure, input } from "./widgets.js"
+import { button, empty, input, stat, table } from "./widgets.js"
 
-/** @typedef {import("./consumer.js").Consumer} Consumer */
+/** @typedef {import("./consumer.js").Backlog} Backlog */
+/** @typedef {import("./consumer.js").BacklogList} BacklogList */
 
-const PAGE_SIZE = 20
+const PAGE_SIZE = 25
+/** The API's limit. */
+const OFFSET_MAX = 10000
+const COLUMNS = { name: "Queue", backlog: "Backlog", age: "Oldest", leased: "Leased", waiting: "Waiting", dead: "Dead" }
+const SUBSETS = { "": "All", attention: "Needs attention", paused: "Paused", push: "Webhooks" }
 
 /** @param {import("./main.js").Context} context */
 export function consumersView(context) {
-  const { query: { name, prefix = "", after = "" }, signal } = context
-  if (name) return consumerView(context)
-  const [alert, list] = [alertArea(), h("div", "card live optional")]
-  const label = may("receive") ? "Filter by name prefix" : "Open a consumer by name"
-  const search = input({ id: "prefix", value: prefix, placeholder: label, "aria-label": label })
-  const onsubmit = (/** @type {Event} */ event) => {
-    event.preventDefault()
-    location.hash = withQuery("consumers", { [may("receive") ? "prefix" : "name"]: search.value })
-  }
-  poll(signal, 2000, async () => {
-    try {
-      const { consumers, last } = await load(prefix, after, signal)
-      patch(list, consumers.length ? table(consumers) : placeholder(prefix || after), h("footer", "row optional",
-        after && h("a", { href: withQuery("#consumers", { prefix }) }, "First page"),
-        last && h("a", { href: withQuery("#consumers", { prefix, after: last }) }, "Next page")))
-      patch(alert)
-    } catch (error) {
-      patch(alert, failure(error))
-    }
+  if (context.query.name) return queueView(context)
+  const body = h("div", "stack live")
+  const view = new LiveView(context, async (view) => {
+    const content = may("receive") ? await allQueues(view) : await ownQueues(view)
+    return () => patch(body, ...content)
   })
-  const form = h("form", { class: "end search", role: "search", onsubmit }, search)
-  return h("div", "stack", h("div", "row", h("h1", "", "Consumers"), form), alert, list)
+  const search = may("receive") ? view.searchField("search", "Search queues") : openByName()
+  return h("div", "stack",
+    h("div", "row", h("h1", "", "Queues"), search, button("New queue", createQueue, "solid accent")),
+    view.alert, body)
 }
 
-/** @param {string} prefix @param {string} after @param {AbortSignal} signal */
-async function load(prefix, after, signal) {
-  // A token for certain recipients cannot list consumers, but can read those that are named after its recipients.
-  /** @type {{consumers: {name: string}[], more?: boolean}} */
-  const page = may("receive")
-    ? await json(withQuery("/consumers", { prefix, after, limit: PAGE_SIZE }), { signal })
-    : { consumers: namesFor("receive").map((name) => ({ name })) }
-  /** @type {Consumer[]} */
-  const consumers = []
-  // The list has no backlogs. Counting one is a query on the node, so request them one at a time.
-  for (const listed of page.consumers) {
+function openByName() {
+  const label = "Open a queue by name"
+  const name = input({ type: "search", placeholder: label, "aria-label": label })
+  const onsubmit = (/** @type {Event} */ event) => {
+    event.preventDefault()
+    location.hash = withQuery("consumers", { name: name.value })
+  }
+  return h("form", { class: "end search", role: "search", onsubmit }, name)
+}
+
+/** @param {LiveView} view */
+async function allQueues(view) {
+  const { search, only = "", sort, offset } = view.query
+  const path = withQuery("/backlogs", { search, only, sort, offset, limit: PAGE_SIZE })
+  /** @type {BacklogList} */
+  const list = await json(path, { signal: view.signal })
+  const subsets = Object.entries(SUBSETS).map(([key, label]) =>
+    view.link({ only: key, offset: undefined }, { "aria-current": key === only && "true" }, label))
+  const headings = Object.entries(COLUMNS).map(([key, label]) => view.link(
+    { sort: key === sort ? undefined : key, offset: undefined },
+    { class: key === "name" ? "sort ascending" : "sort", "aria-current": key === sort && "true" }, label))
+  return [totalStats(list), h("section", "card",
+    h("header", "row", h("nav", { "aria-label": "Queue filters" }, ...subsets)),
+    list.backlogs.length ? queueTable(list.backlogs, headings) : placeholder(search || only || offset),
+    pager(view, list))]
+}
+
+/**
+ * A token for certain recipients cannot list consumers, but can read those that are named after its recipients.
+ * @param {LiveView} view
+ */
+async function ownQueues({ signal }) {
+  /** @type {Backlog[]} */
+  const backlogs = []
+  for (const name of namesFor("receive")) {
     try {
-      // Browsers remove these two names from a path.
-      consumers.push([".", ".."].includes(listed.name) ? listed : await json(consumerPath(listed.name), { signal }))
+      backlogs.push(await json(`${consumerPath(name)}/activity`, { signal }))
     } catch (error) {
       if (!isProblem(error, "no-such-consumer")) throw error
     }
   }
-  return { consumers, last: page.more && page.consumers[page.consumers.length - 1]?.name }
+  return [h("section", "card", backlogs.length ? queueTable(backlogs) : placeholder())]
 }
 
-/** @param {string} search */
-function placeholder(search) {
-  if (search) return empty("No matching consumers", "Names are case-sensitive.")
+/** @param {BacklogList} list */
+export function totalStats({ totals, complete }) {
+  const backlogNote = complete ? `In ${plural(totals.consumers, "queue")}` : "At least; not all are counted"
+  return h("dl", "card stats",
+    stat("Backlog", count(totals.backlog), backlogNote),
+    stat("Leased", count(totals.leased), "Being processed"),
+    stat("Waiting", count(totals.waiting), "For another attempt"),
+    stat("Dead letters", count(totals.dead), "No longer retried", totals.dead > 0 && "bad"))
+}
+
+/** @param {LiveView} view @param {BacklogList} list */
+function pager(view, { totals, backlogs }) {
+  const offset = Number(view.query.offset ?? 0)
+  const end = offset + backlogs.length
+  const link = (/** @type {number} */ start, /** @type {string} */ label) =>
+    view.link({ offset: start > 0 ? `${start}` : undefined }, { "data-key": label }, label)
+  return h("footer", "row optional", offset > 0 && link(offset - PAGE_SIZE, "Previous"),
+    end > offset && h("small", "", `${count(offset + 1)}–${count(end)} of ${plural(totals.consumers, "queue")}`),
+    end < totals.consumers && end <= OFFSET_MAX && link(end, "Next"))
+}
+
+/** @param {string} [selection] */
+export function placeholder(selection) {
+  if (selection) return empty("No matching queues", "The search covers the names of queues and their recipients.")
   const recipient = namesFor("receive")[0] ?? "jobs"
-  return empty("No consumers yet", "A consumer tracks which messages a mailbox, work queue or webhook has handled.",
+  return empty("No queues yet", "A queue is a consumer: it tracks which messages workers or a webhook have handled.",
     curl(consumerPath(recipient), JSON.stringify({ recipient }), "PUT"))
 }
 
-/** @param {Consumer[]} consumers */
-function table(consumers) {
-  const headings = ["Consumer", "Backlog", "Leased", "Waiting", "Dead"].map((text) => h("th", { scope: "col" }, text))
-  return h("table", "", h("thead", "", h("tr", "", ...headings)), h("tbody", "", ...consumers.map((consumer) => {
+/** @param {Backlog[]} backlogs @param {import("./dom.js").Child[]} headings */
+export function queueTable(backlogs, headings = Object.values(COLUMNS)) {
+  return table(headings, backlogs.map((backlog) => {
+    const { consumer } = backlog
     const { name, leased, waiting, dead } = consumer
-    const link = h("a", { href: withQuery("#consumers", { name }) }, h("strong", "", name))
-    return h("tr", { "data-key": name },
-      h("td", "", h("div", "row", link, ...flags(consumer)), h("small", "", filterText(consumer))),
-      ...[backlog(consumer), count(leased), count(waiting)].map((text) => h("td", text === "0" ? "muted" : "", text)),
-      h("td", "muted", dead ? h("strong", "toned bad", count(dead)) : count(dead)))
-  })))
+    const title = h("div", "", h("div", "row", queueLink(name), ...badges(backlog)),
+      h("small", "clip block", filterText(consumer)))
+    const deadCell = dead ? h("strong", "toned bad", count(dead)) : "0"
+    return {
+      key: name,
+      cells: [title, backlogText(consumer), oldestText(consumer), count(leased), count(waiting), deadCell],
+    }
+  }))
 }

@@ -32,6 +32,18 @@ export function duration(milliseconds) {
   return milliseconds >= 999.5 ? `${compact(milliseconds / 1000)} s` : `${compact(milliseconds)} ms`
 }
 
+/** @param {number} seconds */
+export const age = (seconds) => seconds < 1 ? "0 s" : duration(seconds * 1000)
+
+/**
+ * Such as "3 min ago" or "in 20 s", by the browser's clock.
+ * @param {string} moment
+ */
+export function relative(moment) {
+  const seconds = Math.round((Date.parse(moment) - Date.now()) / 1000)
+  return seconds === 0 ? "now" : seconds < 0 ? `${age(-seconds)} ago` : `in ${age(seconds)}`
+}
+
 /** @param {Value} milliseconds */
 export function offset(milliseconds) {
   if (milliseconds == null) return "–"

@@ -21,7 +21,7 @@ export function quantile(buckets, fraction) {
 }
 
 /** @param {Point[]} points @param {number} time @param {number | undefined} value */
-function append(points, time, value) {
+export function append(points, time, value) {
   points.push({ time, value })
   while (points[0].time < time - SPAN_MAX) points.shift()
 }
@@ -34,6 +34,8 @@ export class History {
     this.previous = undefined
     /** @type {{node: string | undefined, buckets: Bucket[]} | undefined} */
     this.histogram = undefined
+    /** @type {AbortSignal | undefined} Of the view that shows the latency. With many queues, a scrape is large. */
+    this.latencyView = undefined
   }
 
   /** @param {import("./monitor.js").Report} report */
@@ -42,7 +44,8 @@ export class History {
     const { time, status } = report
     if (previous && time <= previous.time) return
     this.previous = report
-    if (status.role === "primary") this.sampleLatency(report)
+    if (this.latencyView?.aborted !== false) this.histogram = undefined
+    else if (status.role === "primary") this.sampleLatency(report)
     if (!previous) return
     const entries = status.commitIndex - previous.status.commitIndex
     // A restarted node learns its commit index only from a primary, which would look like a burst of writes.

@@ -5,21 +5,33 @@ import { consumersView } from "./consumers.js"
 import { byId, h, patch } from "./dom.js"
 import { messagesView } from "./messages.js"
 import { Monitor } from "./monitor.js"
-import { claims, mayAny, setToken, storage, token } from "./session.js"
+import { overviewView } from "./overview.js"
+import { scheduledView } from "./scheduled.js"
+import { claims, may, mayAny, setToken, storage, token } from "./session.js"
 import { httpsRequiredView, signInView } from "./sign-in.js"
+import { storageView } from "./storage.js"
 import { empty, notice } from "./widgets.js"
 
 /**
  * @typedef {object} Context What a view gets.
+ * @property {string} hash The view's name in the URL, such as #messages.
  * @property {Record<string, string>} query The parameters in the URL's fragment.
  * @property {AbortSignal} signal Aborts when the user leaves the view.
  * @property {Monitor} monitor
  */
 
 const VIEWS = [
-  { hash: "#cluster", title: "Cluster", create: clusterView, scopes: ["status"] },
-  { hash: "#messages", title: "Messages", create: messagesView, scopes: ["receive", "sent", "send"] },
-  { hash: "#consumers", title: "Consumers", create: consumersView, scopes: ["receive"] },
+  { hash: "#overview", title: "Overview", create: overviewView, isAllowed: () => may("receive") },
+  { hash: "#consumers", title: "Queues", create: consumersView, isAllowed: () => mayAny("receive") },
+  {
+    hash: "#messages",
+    title: "Messages",
+    create: messagesView,
+    isAllowed: () => ["receive", "sent", "send"].some(mayAny),
+  },
+  { hash: "#scheduled", title: "Scheduled", create: scheduledView, isAllowed: () => may("receive") },
+  { hash: "#storage", title: "Storage", create: storageView, isAllowed: () => may("admin") },
+  { hash: "#cluster", title: "Cluster", create: clusterView, isAllowed: () => mayAny("status") },
 ]
 
 const page = document.documentElement.dataset
@@ -32,13 +44,13 @@ function navigate(monitor) {
   visit = new AbortController()
   const [hash] = location.hash.split("?")
   const query = Object.fromEntries(new URLSearchParams(location.hash.slice(hash.length)))
-  const views = VIEWS.filter(({ scopes }) => scopes.some(mayAny))
+  const views = VIEWS.filter(({ isAllowed }) => isAllowed())
   const current = views.find((view) => view.hash === hash) ?? views[0]
   patch(byId("tabs"), ...views.map((view) =>
     h("a", { href: view.hash, "aria-current": view === current && "page" }, view.title)))
   document.title = current ? `${current.title} · Tandem` : "Tandem"
   const focused = document.activeElement?.id
-  byId("view").replaceChildren(current?.create({ query, signal: visit.signal, monitor })
+  byId("view").replaceChildren(current?.create({ hash: current.hash, query, signal: visit.signal, monitor })
     ?? empty("This token has no access to the console", "Use a token with a status, send or receive scope."))
   if (focused) document.getElementById(focused)?.focus()
 }

@@ -58,10 +58,17 @@ function messageList(filter, signal) {
     const { messages, hasOlder } = tail
     const older = withQuery("#messages", { ...filter, before: messages[messages.length - 1]?.id })
     const title = Object.values(filter).some(Boolean) ? "No matching messages" : "No messages yet"
-    patch(rows, ...messages.map((message) => messageRow(message, isLoaded)),
+    patch(rows,
+      ...messages.map((message) => messageRow(message, { isNew: isLoaded, afterDelete: () => forget(message.id) })),
       !messages.length && empty(title, filter.before ? "" : "New messages appear here as they arrive."),
       hasOlder && h("footer", "row", h("a", { href: older }, "Older messages")))
     isLoaded = true
+  }
+
+  /** @param {number} id */
+  function forget(id) {
+    tail.messages = tail.messages.filter((message) => message.id !== id)
+    setPaused(false)
   }
 
   /** @param {boolean} value */

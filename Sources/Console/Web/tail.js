@@ -1,6 +1,7 @@
 // The newest messages that match a filter. A stream would deliver every message of a busy cluster, faster than a page
 // can show them, so the tail waits with a long poll and then fetches only the newest page.
 import { APIError, json, withQuery } from "./api.js"
+import { PREVIEW } from "./message.js"
 
 /** @typedef {import("./message.js").Message} Message */
 /** @typedef {{sender: string, recipient: string, since: string, before: string}} Filter */
@@ -25,7 +26,8 @@ export class Tail {
    */
   list(query) {
     const { sender, recipient } = this.filter
-    return json(withQuery("/messages", { sender, recipient, consistency: "stale", ...query }), { signal: this.signal })
+    const path = withQuery("/messages", { sender, recipient, consistency: "stale", preview: PREVIEW, ...query })
+    return json(path, { signal: this.signal })
   }
 
   /** Loads the first page at once. Later calls wait up to 10 seconds for new messages. */

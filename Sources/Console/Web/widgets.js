@@ -1,6 +1,7 @@
 // The components that several views share.
 import { APIError } from "./api.js"
 import { byId, h } from "./dom.js"
+import { relative, time } from "./format.js"
 
 /** @typedef {import("./dom.js").Child} Child */
 /** @typedef {"accent" | "good" | "warn" | "bad" | "neutral"} Tone */
@@ -20,8 +21,28 @@ export const button = (label, onclick, style = "small") => h("button", { type: "
 /** @param {string} label @param {Child[]} value */
 export const fact = (label, ...value) => h("div", "", h("dt", "", label), h("dd", "", ...value))
 
-/** @param {string} label @param {string} value @param {string} note */
-export const stat = (label, value, note) => fact(label, h("strong", "clip", value), h("small", "", note))
+/** @param {string} label @param {string} value @param {Child} note @param {Tone | false} [tone] */
+export function stat(label, value, note, tone) {
+  return fact(label, h("strong", tone ? `clip toned ${tone}` : "clip", value), h("small", "", note))
+}
+
+/**
+ * A time relative to now. Its tooltip has the exact time.
+ * @param {string} moment
+ */
+export const when = (moment, prefix = "") =>
+  h("time", { datetime: moment, title: time(moment) }, prefix + relative(moment))
+
+/**
+ * A table whose first column names the row. The other columns are aligned right.
+ * @param {Child[]} headings
+ * @param {{key: string, cells: Child[]}[]} rows
+ */
+export function table(headings, rows) {
+  const cell = (/** @type {Child} */ value) => h("td", value === "0" || value === "–" ? "muted" : "", value)
+  return h("table", "", h("thead", "", h("tr", "", ...headings.map((heading) => h("th", { scope: "col" }, heading)))),
+    h("tbody", "", ...rows.map(({ key, cells }) => h("tr", { "data-key": key }, ...cells.map(cell)))))
+}
 
 /** @param {string} title @param {Child} aside @param {Child[]} body */
 export function card(title, aside, ...body) {
@@ -50,7 +71,7 @@ export function failure(error) {
 export const alertArea = () => h("div", { role: "alert", class: "optional" })
 
 /** @param {HTMLElement} content */
-function toast(content) {
+export function toast(content) {
   byId("toast").replaceChildren(content)
   setTimeout(() => content.remove(), content.matches(".bad") ? 15000 : 4000)
 }

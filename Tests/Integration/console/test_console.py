@@ -3,58 +3,9 @@
 import re
 import signal
 
-import pytest
-from harness import TIMEOUT, find_primary, kill, launch_chromium
-from playwright.sync_api import expect, sync_playwright
-from secured import Secret
-
-expect.set_options(timeout=TIMEOUT * 1000)
-MARKUP = "<script>window.injected = true</script><img src=x onerror='window.injected = true'>"
-LARGE_NUMBER = 12345678901234567890123
-
-
-@pytest.fixture
-def secret(sandbox):
-    secret = Secret(sandbox)
-    secret.trust_in_chromium()
-    return secret
-
-
-@pytest.fixture
-def failed_requests():
-    """The URLs of failed requests. Chromium logs each one, even if the page handles the failure."""
-    return []
-
-
-@pytest.fixture
-def page(sandbox, secret, failed_requests):
-    """Fails the test on an exception, a policy violation or any other error in the browser's console."""
-    errors = []
-
-    def record(message):
-        if message.text.startswith("Failed to load resource"):
-            failed_requests.append(message.location["url"])
-        elif message.type in ("error", "warning"):
-            errors.append(message.text)
-
-    with sync_playwright() as playwright, launch_chromium(playwright, env={"HOME": str(sandbox.directory)}) as browser:
-        page = browser.new_page(reduced_motion="reduce")
-        page.set_default_timeout(TIMEOUT * 1000)
-        page.on("console", record)
-        page.on("pageerror", lambda error: errors.append(error.stack))
-        yield page
-        assert not page.evaluate("window.injected")
-    assert errors == []
-
-
-def press(scope, name, role="button"):
-    """Uses the keyboard, which must reach every control."""
-    scope.get_by_role(role, name=name, exact=True).press("Enter")
-
-
-def sign_in(page, token):
-    page.get_by_label("Token").fill(token)
-    page.keyboard.press("Enter")
+from browsing import LARGE_NUMBER, MARKUP, call, lease, press, previews, sign_in
+from harness import find_primary, kill
+from playwright.sync_api import expect
 
 
 def send(page, content):
@@ -63,26 +14,12 @@ def send(page, content):
     press(page, "Send")
 
 
-def previews(page):
-    return page.locator("summary code")
-
-
 def name_of(node):
     return node.flags[node.flags.index("--id") + 1]
 
 
 def card(page, node):
     return page.get_by_role("article", name=f"Node {name_of(node)}")
-
-
-def call(node, method, path, **body):
-    response = node.request(method, path, json=body)
-    assert response.ok, response.text
-    return response
-
-
-def lease(node, consumer):
-    return call(node, "POST", f"{consumer}/lease?wait=20s", max=100, **{"for": "1h"}).json()["deliveries"]
 
 
 def test_user_can_sign_in_send_fail_over_and_redrive(page, secret, failed_requests):
@@ -111,7 +48,7 @@ def test_user_can_sign_in_send_fail_over_and_redrive(page, secret, failed_reques
     call(new, "PUT", "/consumers/jobs", recipient="bob", attempts=1)
     [delivery] = lease(new, "/consumers/jobs")
     call(new, "POST", "/consumers/jobs/nack", leases=[delivery["lease"]], reason=MARKUP)
-    press(page, "Consumers", "link")
+    press(page, "Queues", "link")
     press(page, "jobs", "link")
     expect(page.locator(".attempt")).to_contain_text(MARKUP)
     press(page, "Redrive")
@@ -128,7 +65,7 @@ def test_user_can_sign_in_send_fail_over_and_redrive(page, secret, failed_reques
 def test_console_transfers_leadership_and_survives_a_frozen_primary(page, sandbox):
     nodes = sandbox.cluster(3, "--not-primary=reject")
     backup = next(node for node in nodes if node is not find_primary(nodes))
-    page.goto(backup.url)
+    page.goto(f"{backup.url}/#cluster")
     expect(page.get_by_text("in sync")).to_have_count(2)
     press(card(page, backup), "Make primary")
     press(page, "Transfer leadership")
@@ -146,7 +83,7 @@ def test_console_on_another_host_name_calls_only_its_own_origin(page, sandbox):
     url = next(node for node in nodes if node is not find_primary(nodes)).url.replace("127.0.0.1", "proxy.test")
     requested = []
     page.on("request", lambda request: requested.append(request.url))
-    page.goto(url)
+    page.goto(f"{url}/#cluster")
     expect(page.get_by_text("Partial view")).to_be_visible()
     press(page, "Messages", "link")
     send(page, "hello")
@@ -164,7 +101,12 @@ def test_console_handles_limited_and_invalid_tokens(page, secret):
         sign_in(page, token)
         expect(page.get_by_role("alert")).to_contain_text(error)
     sign_in(page, f' Bearer "{secret.user_token("bob")}" ')
-    expect(page.locator("#tabs a")).to_have_text(["Messages", "Consumers"])
+    expect(page.locator("#tabs a")).to_have_text(["Queues", "Messages"])
+    expect(page.get_by_text("No queues yet")).to_be_visible()
+    call(node, "PUT", "/consumers/bob", recipient="bob")
+    press(page, "bob", "link")
+    expect(previews(page)).to_have_text(["for bob"])
+    press(page, "Messages", "link")
     page.reload()
     send(page, "from bob")
     expect(previews(page)).to_have_text(["from bob", "for bob"])
@@ -221,25 +163,3 @@ def test_reconnects_and_stores_a_repeated_send_once(page, node):
     expect(page.get_by_text("Sent as")).to_be_visible()
     node.send("later")
     expect(previews(page)).to_have_text(["later", "once"])
-
-
-def test_dead_letters_can_be_discarded_or_all_redriven(page, sandbox, node):
-    page.goto(f"{node.url}/#consumers")
-    sandbox.run("sh", "-c", page.locator(".empty pre").text_content())
-    expect(page.get_by_role("link", name="jobs")).to_be_visible()
-    name, path = "a/b ?#%é", "/consumers/a%2Fb%20%3F%23%25%C3%A9"
-    call(node, "PUT", path, recipient="bob")
-    node.send(*[{"n": LARGE_NUMBER}] * 21)
-    call(node, "POST", f"{path}/nack", leases=[delivery["lease"] for delivery in lease(node, path)], dead=True)
-    press(page, name, "link")
-    press(page, "Next page", "link")
-    expect(previews(page)).to_have_text([f'{{"n":{LARGE_NUMBER}}}'])
-    press(page, "Redrive all")
-    page.keyboard.press("Escape")
-    press(page, "Discard")
-    press(page.get_by_role("dialog"), "Discard")
-    expect(page.locator("#toast")).to_contain_text("1 message discarded")
-    press(page, "Redrive all")
-    press(page.get_by_role("dialog"), "Redrive")
-    expect(page.locator("#toast")).to_contain_text("20 messages queued")
-    assert len(lease(node, path)) == 20

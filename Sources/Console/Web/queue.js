@@ -1,0 +1,154 @@
+// One queue: its health, charts, messages, failures and settings, and the commands that change it.
+import { isProblem, json, request } from "./api.js"
+import { backlogChart, ratesChart } from "./chart.js"
+import { backlogText, concerns, consumerPath, filterText, flags, mayChange, oldestText } from "./consumer.js"
+import { h, patch } from "./dom.js"
+import { count, plural } from "./format.js"
+import { append } from "./history.js"
+import { busiestState, loadJobs } from "./jobs.js"
+import { LiveView } from "./live.js"
+import { editQueue } from "./queue-form.js"
+import { button, card, confirmAndPerform, empty, fact, perform, stat, table, when } from "./widgets.js"
+
+/** @typedef {import("./consumer.js").Activity} Activity */
+/** @typedef {import("./consumer.js").Consumer} Consumer */
+/** @typedef {import("./consumer.js").Failure} Failure */
+
+/** @param {import("./main.js").Context} context */
+export function queueView(context) {
+  const { query: { name }, signal } = context
+  const title = h("h1", "", h("a", { href: "#consumers" }, "Queues"), h("span", "muted", " / "), name)
+  if (name === "." || name === "..") {
+    return h("div", "stack", title, empty("Browsers can't request this name", "Use the command tandem consumer."))
+  }
+  const [summary, commands, body] = [h("div", "row"), h("div", "row end"), h("div", "stack live")]
+  /** @type {import("./history.js").Point[]} */
+  const samples = []
+  /** Chosen once, so that the list does not change by itself when it becomes empty. */
+  let defaultState = ""
+
+  const view = new LiveView(context, async (view) => {
+    /** @type {Activity} */
+    const activity = await json(`${consumerPath(name)}/activity`, { signal })
+    const { consumer, rates, failures } = activity
+    defaultState = defaultState || busiestState(consumer)
+    const [jobs, groups] = await Promise.all([
+      loadJobs(view, activity, view.query.state ?? defaultState),
+      consumer.backlog + consumer.leased > 0 && loadGroups(name, signal),
+    ])
+    return () => {
+      append(samples, performance.now(), consumer.backlog)
+      patch(summary, ...flags(consumer), h("span", "muted", filterText(consumer)))
+      patch(commands, ...mayChange(consumer) ? commandButtons(view, consumer) : [])
+      patch(body, advice(activity), counts(activity), h("div", "halves", ratesChart(rates), backlogChart(samples)),
+        h("div", "split start", jobs, h("div", "stack", failureList(failures), groups, settings(consumer))))
+    }
+  }, (error) => {
+    if (isProblem(error, "no-such-consumer")) for (const part of [summary, commands, body]) patch(part)
+  })
+  return h("div", "stack", h("div", "row heading", h("div", "", title, summary), commands), view.alert, body)
+}
+
+/** @param {LiveView} view @param {Consumer} consumer */
+function commandButtons(view, consumer) {
+  const { name, paused, leased, dead } = consumer
+  const path = consumerPath(name)
+  const togglePause = () => perform(view.refreshing(async () => {
+    await request(path, { method: "PATCH", body: JSON.stringify({ paused: !paused }) })
+    return paused ? "Queue resumed." : "Queue paused. Jobs that are leased can still finish."
+  }))
+  const open = `${plural(leased, "lease")} and ${plural(dead, "dead letter")}`
+  const contents = `its backlog of ${backlogText(consumer)}, ${open}`
+  const purge = () => confirmAndPerform({
+    title: `Purge ${name}?`,
+    detail: `The queue drops ${contents}, and any messages that arrive until you confirm. `
+      + "Other queues and scheduled messages are not affected.",
+    verb: "Purge",
+    tone: "bad",
+  }, view.refreshing(async () => {
+    await request(`${path}/seek`, { body: JSON.stringify({ after: "latest" }) })
+    return "Queue purged."
+  }))
+  const remove = () => confirmAndPerform({
+    title: `Remove ${name}?`,
+    detail: `This removes the queue with its settings, ${contents}. The messages stay in the log until retention `
+      + "removes them.",
+    verb: "Remove",
+    tone: "bad",
+  }, async () => {
+    await request(path, { method: "DELETE" })
+    location.hash = "consumers"
+    return "Queue removed."
+  })
+  return [
+    button(paused ? "Resume" : "Pause", togglePause, paused ? "solid accent" : ""),
+    button("Edit", () => editQueue(consumer, () => view.refresh()), ""),
+    button("Purge", purge, "danger"),
+    button("Remove", remove, "danger"),
+  ]
+}
+
+/** @param {Activity} activity */
+function advice(activity) {
+  const all = concerns(activity)
+  return h("section", { class: `notice optional ${all[0]?.tone ?? ""}`, "aria-label": "Needs attention" },
+    ...all.map(({ tone, label, text, advice }) =>
+      h("p", tone, h("strong", "", `${label}. `), `${text} `, h("span", "muted", advice))))
+}
+
+/** @param {Activity} activity */
+function counts({ consumer, attention }) {
+  const { unread, waiting, leased, maxLeased, dead, deadTo } = consumer
+  return h("dl", "card stats",
+    stat("Backlog", backlogText(consumer), `${count(unread)} unread, ${count(waiting)} waiting`),
+    stat("Oldest job", oldestText(consumer), "Time in the backlog", attention.includes("stalled") && "warn"),
+    stat("Leased", count(leased), `Of at most ${count(maxLeased)}`),
+    stat("Dead letters", count(dead), deadTo ? "Not counting moved ones" : "No longer retried", dead > 0 && "bad"))
+}
+
+/**
+ * The most frequent reasons.
+ * @param {Failure[]} failures Newest first.
+ */
+function failureList(failures) {
+  const reasons = [...new Set(failures.map(({ reason }) => reason))]
+  const groups = reasons.map((reason) => failures.filter((failure) => failure.reason === reason))
+  const rows = groups.sort((a, b) => b.length - a.length).slice(0, 5).map(([latest, ...earlier]) =>
+    h("li", "", h("code", "reason", latest.reason ?? "No reason given"),
+      h("div", "row spread", h("small", "", plural(earlier.length + 1, "attempt")),
+        when(latest.time, `Last: #${latest.id}, `))))
+  const note = plural(failures.length, "recent failure")
+  return rows.length > 0 && card("Why attempts fail", note, h("ol", "rows", ...rows))
+}
+
+/** @param {string} name @param {AbortSignal} signal */
+async function loadGroups(name, signal) {
+  /** @type {{total: number, groups: {group: string | null, unread: number, leased: number, waiting: number}[]}} */
+  const { total, groups } = await json(`${consumerPath(name)}/groups?limit=5`, { signal })
+  if (groups.every(({ group }) => group === null)) return false
+  const rows = groups.map(({ group, unread, leased, waiting }) =>
+    ({ key: group ?? "", cells: [group ?? h("span", "muted", "No group"), ...[unread, leased, waiting].map(count)] }))
+  return card("Busiest groups", `${count(rows.length)} of ${count(total)}`,
+    h("div", "compact", table(["Group", "Unread", "Leased", "Waiting"], rows)))
+}
+
+/** The fields that the title, the badges and the counts cover. */
+const SHOWN_ELSEWHERE = new Set(["name", "recipient", "recipientPrefix", "recipients", "match", "sender", "ordered",
+  "paused", "unread", "backlog", "backlogAgeSeconds", "leased", "waiting", "dead"])
+
+/**
+ * A setting that has no caption here appears under its name in the API.
+ * @param {Consumer} consumer
+ */
+function settings(consumer) {
+  const { after, gap, lease, attempts, backoff, maxLeased, maxLeasedPerGroup, keep, deadTo, push, labels = {}, ...rest }
+    = consumer
+  const others = Object.entries(rest).filter(([name]) => !SHOWN_ELSEWHERE.has(name))
+  return card("Settings", "", h("dl", "settings",
+    fact("Position", after ? `After #${after}` : "Start", gap && "; may have missed messages"), fact("Lease", lease),
+    fact("Attempts", attempts ? count(attempts) : "Unlimited"), fact("Backoff", backoff.join(", ") || "None"),
+    fact("Lease limit", count(maxLeased), !!maxLeasedPerGroup && `, or ${count(maxLeasedPerGroup)} per group`),
+    fact("Keeps unhandled jobs", keep ? "Yes" : "No"),
+    deadTo && fact("Dead letters go to", deadTo), push && fact("Webhook", push.url),
+    ...[...others, ...Object.entries(labels)].map(([name, value]) => fact(name, String(value)))))
+}

@@ -1,0 +1,70 @@
+// The list of recurring messages, and their commands.
+import { json, request, withQuery } from "./api.js"
+import { h } from "./dom.js"
+import { positionAfter } from "./live.js"
+import { parties, PREVIEW } from "./message.js"
+import { mayAny } from "./session.js"
+import { badge, button, card, confirmAndPerform, empty, perform, when } from "./widgets.js"
+
+/**
+ * @typedef {import("./live.js").LiveView} LiveView
+ * @typedef {{name: string, cron?: string, timeZone?: string, every?: string, paused: boolean, state: string,
+ *   next: string[], last: string | null, message: import("./message.js").Message}} Recurring
+ */
+
+const PAGE_SIZE = 10
+
+/** @type {Record<string, string | undefined>} */
+const OBSTACLES = {
+  revoked: "Token revoked",
+  "recipient-full": "Recipient full",
+  "disk-full": "Disk full",
+  "zone-missing": "Time zone missing",
+}
+
+/** @param {LiveView} view */
+export async function loadRecurring(view) {
+  const query = { after: view.query.afterName, limit: PAGE_SIZE, preview: PREVIEW }
+  /** @type {{recurring: Recurring[], next: string, more: boolean}} */
+  const page = await json(withQuery("/recurring", query), { signal: view.signal })
+  return card("Recurring messages", "", h("ol", "rows", ...page.recurring.map((entry) => recurringRow(view, entry))),
+    !page.recurring.length && empty("No recurring messages", "Create one with tandem recurring set."),
+    view.pager(positionAfter(page), "afterName"))
+}
+
+/** @param {LiveView} view @param {Recurring} recurring */
+function recurringRow(view, recurring) {
+  const { name, cron, timeZone, every, paused, state, next: [next], last, message } = recurring
+  const isStuck = !paused && state !== "active"
+  return h("li", { class: "entry", "data-key": name },
+    h("div", "",
+      h("div", "row", h("strong", "", name), paused && badge("warn", "Paused"),
+        isStuck && badge("bad", OBSTACLES[state] ?? state)),
+      h("small", "", ...cron ? [h("code", "", cron), ` in ${timeZone}`] : [`Every ${every}`])),
+    h("div", "", h("p", "clip", ...parties(message.sender, message.recipient)),
+      h("code", "clip block muted", message.content)),
+    h("div", "", next && !paused && h("p", "", when(next, "Due ")),
+      h("p", "", last ? when(last, "Last sent ") : h("small", "", "Not sent yet"))),
+    h("div", "row", ...mayAny("send") ? commands(view, recurring) : []))
+}
+
+/** @param {LiveView} view @param {Recurring} recurring */
+function commands(view, { name, paused }) {
+  const path = `/recurring/${encodeURIComponent(name)}`
+  const togglePause = () => perform(view.refreshing(async () => {
+    // Edit the text, because parsing would round large numbers in the content. The field precedes the message.
+    const body = (await request(path)).text.replace(/,"paused":(true|false)/, `,"paused":${!paused}`)
+    await request(path, { method: "PUT", body, headers: { "If-Match": "*" } })
+    return paused ? "Recurring message resumed." : "Recurring message paused."
+  }))
+  const remove = () => confirmAndPerform({
+    title: `Remove ${name}?`,
+    detail: "It is not sent again. The messages that it has already sent stay.",
+    verb: "Remove",
+    tone: "bad",
+  }, view.refreshing(async () => {
+    await request(path, { method: "DELETE" })
+    return "Recurring message removed."
+  }))
+  return [button(paused ? "Resume" : "Pause", togglePause), button("Remove", remove, "small danger")]
+}

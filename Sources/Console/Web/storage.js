@@ -1,0 +1,98 @@
+// The Storage view: disk use by recipient, and the retention rules and policy.
+import { APIError, json, withQuery } from "./api.js"
+import { h, patch, svg } from "./dom.js"
+import { bytes, count, plural } from "./format.js"
+import { LiveView, positionAfter } from "./live.js"
+import { badge, card, empty, fact, stat, table, when } from "./widgets.js"
+
+/**
+ * @typedef {{messages: number, bytes: number, unhandledMessages: number, unhandledBytes: number}} Amount
+ * @typedef {Amount & {measuredAt: string, storedBytes: number, liveBytes: number,
+ *   recipients: (Amount & {recipient: string, rule: string | null})[]}} Usage
+ * @typedef {{maxAge: string | null, maxMessages: number | null, maxBytes: number | null,
+ *   whenFull?: string | null}} Limits
+ * @typedef {Limits & {name: string, recipient?: string, recipientPrefix?: string, untilHandled: boolean,
+ *   paused: boolean}} Rule
+ */
+
+/** @param {import("./main.js").Context} context */
+export function storageView(context) {
+  const { monitor, signal } = context
+  const body = h("div", "stack live")
+  const view = new LiveView(context, async (view) => {
+    const [usage, rules, policy] = await Promise.all([
+      json("/retention/usage?limit=20", { signal }).catch(keepIfUnavailable),
+      json(withQuery("/retention/rules", { after: view.query.after, limit: 20 }), { signal }),
+      json("/retention", { signal }),
+    ])
+    return () => patch(body,
+      ...usage instanceof APIError ? [h("div", "card", empty(usage.title, usage.message))]
+        : [usageStats(usage, monitor.status?.storage.freeBytes), recipientList(usage)],
+      h("div", "split start", ruleList(view, rules), policyCard(policy)))
+  })
+  return h("div", "stack", h("h1", "", "Storage"), view.alert, body)
+}
+
+/**
+ * A new primary has no usage until it has read its log, but it does have the rules.
+ * @param {unknown} error
+ */
+function keepIfUnavailable(error) {
+  if (error instanceof APIError && error.status === 503) return error
+  throw error
+}
+
+/** @param {Usage} usage @param {number | null | undefined} freeBytes */
+function usageStats(usage, freeBytes) {
+  return h("dl", "card stats",
+    stat("Log size", bytes(usage.storedBytes), `${bytes(freeBytes)} free on the primary`),
+    stat("Still needed", bytes(usage.liveBytes), "Compaction can free the rest"),
+    stat("Messages", bytes(usage.bytes), plural(usage.messages, "message")),
+    stat("Unhandled", bytes(usage.unhandledBytes), `${count(usage.unhandledMessages)} kept for queues`))
+}
+
+/** @param {Usage} usage */
+function recipientList({ recipients, measuredAt }) {
+  const rows = recipients.map((usage) => {
+    const bar = (/** @type {number} */ size, /** @type {string} */ tone) =>
+      svg("rect", { class: tone, width: `${100 * size / recipients[0].bytes}%`, height: "100%", rx: "3" })
+    const name = h("div", "", h("a", { href: withQuery("#messages", { recipient: usage.recipient }) }, usage.recipient),
+      svg("svg", { class: "bar", "aria-hidden": "true" },
+        bar(usage.bytes, "accent"), bar(usage.unhandledBytes, "warn")))
+    const unhandled = usage.unhandledBytes ? h("span", "toned warn", bytes(usage.unhandledBytes)) : "–"
+    const cells = [name, bytes(usage.bytes), unhandled, count(usage.messages), usage.rule ?? "–"]
+    return { key: usage.recipient, cells }
+  })
+  return card("Largest recipients", when(measuredAt, "Counted "), rows.length
+    ? table(["Recipient", "Size", "Unhandled", "Messages", "Rule"], rows)
+    : empty("No messages", "The recipients that use the most disk space appear here."))
+}
+
+/** @param {LiveView} view @param {{rules: Rule[], next: string, more: boolean}} page */
+function ruleList(view, page) {
+  const rows = page.rules.map((rule) => {
+    const { name, recipient, recipientPrefix, untilHandled, whenFull, paused, maxAge, maxMessages, maxBytes } = rule
+    const scope = recipient ? `Messages to ${recipient}`
+      : recipientPrefix ? `Each recipient that starts with ${recipientPrefix}` : "Each recipient"
+    const title = h("div", "",
+      h("div", "row", h("strong", "", name), untilHandled && badge("accent", "Until handled"),
+        whenFull && badge("neutral", whenFull === "refuse" ? "Refuses when full" : "Drops when full"),
+        paused && badge("warn", "Paused")),
+      h("small", "", scope))
+    return { key: name, cells: [title, maxAge ?? "–", count(maxMessages), bytes(maxBytes)] }
+  })
+  return card("Retention rules", "", rows.length
+    ? table(["Rule", "Age", "Messages", "Size"], rows)
+    : empty("No retention rules", "A rule limits a recipient's messages, or frees them once they are handled.",
+      "tandem retention rule set jobs \\\n  --recipient jobs --until-handled"),
+  view.pager(positionAfter(page)))
+}
+
+/** @param {Limits & {eraseWithin?: string}} policy */
+function policyCard({ maxAge, maxMessages, maxBytes, whenFull, eraseWithin }) {
+  return card("Policy", "", h("dl", "settings",
+    fact("Age", maxAge ?? "Unlimited"), fact("Messages", maxMessages ? count(maxMessages) : "Unlimited"),
+    fact("Log size", maxBytes ? bytes(maxBytes) : "Unlimited"),
+    !!maxBytes && fact("When full", whenFull === "refuse" ? "Refuses senders" : "Drops the oldest"),
+    fact("Erases removed content", eraseWithin ? `Within ${eraseWithin}` : "No deadline")))
+}

@@ -1,0 +1,28 @@
+"""Steps that the tests of the console share."""
+
+MARKUP = "<script>window.injected = true</script><img src=x onerror='window.injected = true'>"
+LARGE_NUMBER = 12345678901234567890123
+
+
+def press(scope, name, role="button"):
+    """Uses the keyboard, which must reach every control."""
+    scope.get_by_role(role, name=name, exact=True).press("Enter")
+
+
+def sign_in(page, token):
+    page.get_by_label("Token").fill(token)
+    page.keyboard.press("Enter")
+
+
+def previews(page):
+    return page.locator("summary code")
+
+
+def call(node, method, path, **body):
+    response = node.request(method, path, json=body)
+    assert response.ok, response.text
+    return response
+
+
+def lease(node, consumer):
+    return call(node, "POST", f"{consumer}/lease?wait=20s", max=100, **{"for": "1h"}).json()["deliveries"]
