@@ -172,6 +172,18 @@ groups:
           description: Start or add workers. `tandem consumer list` shows the backlog.
           runbook_url: docs/operate/alerts.md#tandemqueuestalled
 
+      # Anyone can send a wrong signature, so rejections alone are no reason to alert.
+      - alert: TandemHookRejecting
+        expr: |
+          sum by (job, hook) (increase(tandem_hook_requests_total{result="rejected"}[1h])) > 2
+          unless sum by (job, hook) (increase(tandem_hook_requests_total{result!="rejected"}[1h])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The hook {{ $labels.hook }} rejects all requests"
+          description: Look up the last cause in the console. Check that the provider has the hook's secret.
+          runbook_url: docs/operate/alerts.md#tandemhookrejecting
+
       - alert: TandemQueueFailing
         expr: |
           sum by (job, consumer) (rate(tandem_consumer_attempts_total{result="failure"}[15m]))

@@ -211,6 +211,20 @@ tests:
         exp_samples:
           - { labels: '{job="tandem",consumer="jobs",severity="warning"}', value: 1 }
 
+  - name: TandemHookRejecting
+    interval: 1m
+    input_series:
+      - { series: 'tandem_hook_requests_total{job="tandem",hook="github",result="rejected"}', values: 0+1x30 }
+      - { series: 'tandem_hook_requests_total{job="tandem",hook="github",result="accepted"}', values: 7x30 }
+      - { series: 'tandem_hook_requests_total{job="tandem",hook="probed",result="rejected"}', values: 0+9x30 }
+      - { series: 'tandem_hook_requests_total{job="tandem",hook="probed",result="accepted"}', values: 0+1x30 }
+    alert_rule_test: [{ alertname: TandemHookRejecting, eval_time: 5m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemHookRejecting",alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{job="tandem",hook="github",severity="warning"}', value: 1 }
+
   - name: TandemQueueFailing
     interval: 1m
     input_series:
