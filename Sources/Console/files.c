@@ -41,6 +41,9 @@ static const struct {
     {"history.js", (const unsigned char[]){
 #embed "Web/history.js" suffix(, 0)
     }},
+    {"hooks.js", (const unsigned char[]){
+#embed "Web/hooks.js" suffix(, 0)
+    }},
     {"icon.svg", (const unsigned char[]){
 #embed "Web/icon.svg" suffix(, 0)
     }},

@@ -1,4 +1,5 @@
 // Dialogs with fields for the settings of the API.
+import { APIError, isProblem, request } from "./api.js"
 import { h, patch } from "./dom.js"
 import { alertArea, button, failure, field, input, notice, toast } from "./widgets.js"
 
@@ -75,4 +76,19 @@ export function showDialog(title, verb, fields, submit) {
   dialog.append(form)
   document.body.append(dialog)
   dialog.showModal()
+}
+
+/**
+ * Creates a resource, but never replaces one.
+ * @param {string} noun
+ * @param {string} path
+ * @param {Values} settings
+ */
+export async function create(noun, path, settings) {
+  try {
+    await request(path, { method: "PUT", body: JSON.stringify(settings), headers: { "If-None-Match": "*" } })
+  } catch (error) {
+    if (!isProblem(error, "precondition-failed")) throw error
+    throw new APIError(412, `This ${noun} already exists`, "Choose another name.")
+  }
 }

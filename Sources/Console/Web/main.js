@@ -3,6 +3,7 @@ import { client, home } from "./api.js"
 import { clusterView } from "./cluster.js"
 import { consumersView } from "./consumers.js"
 import { byId, h, patch } from "./dom.js"
+import { hooksView } from "./hooks.js"
 import { messagesView } from "./messages.js"
 import { Monitor } from "./monitor.js"
 import { overviewView } from "./overview.js"
@@ -30,6 +31,7 @@ const VIEWS = [
     isAllowed: () => ["receive", "sent", "send"].some(mayAny),
   },
   { hash: "#scheduled", title: "Scheduled", create: scheduledView, isAllowed: () => may("receive") },
+  { hash: "#hooks", title: "Hooks", create: hooksView, isAllowed: () => may("admin") },
   { hash: "#storage", title: "Storage", create: storageView, isAllowed: () => may("admin") },
   { hash: "#cluster", title: "Cluster", create: clusterView, isAllowed: () => mayAny("status") },
 ]

@@ -7,11 +7,14 @@ import { placeholder, queueTable, totalStats } from "./consumers.js"
 import { h, patch } from "./dom.js"
 import { count, plural } from "./format.js"
 import { append } from "./history.js"
+import { rejectionRow } from "./hooks.js"
 import { LiveView } from "./live.js"
+import { may } from "./session.js"
 import { badge, card } from "./widgets.js"
 
 /** @typedef {import("./consumer.js").Backlog} Backlog */
 /** @typedef {import("./consumer.js").BacklogList} BacklogList */
+/** @typedef {import("./hooks.js").HookList} HookList */
 
 /** The most rows of each list. */
 const ROWS_MAX = 6
@@ -32,12 +35,15 @@ export function overviewView(context) {
 
   const view = new LiveView(context, async () => {
     // The queues that need attention come first, and then the busiest others.
-    /** @type {BacklogList} */
-    const list = await json(`/backlogs?limit=${2 * ROWS_MAX}`, { signal })
+    /** @type {[BacklogList, HookList]} */
+    const [list, rejecting] = await Promise.all([
+      json(`/backlogs?limit=${2 * ROWS_MAX}`, { signal }),
+      may("admin") ? json(`/hooks?only=rejecting&limit=${ROWS_MAX}`, { signal }) : { hooks: [] },
+    ])
     return () => {
       append(samples, performance.now(), list.complete ? list.totals.backlog : undefined)
-      patch(verdict, verdictOf(list))
-      patch(body, ...sections(list, samples))
+      patch(verdict, verdictOf(list), rejecting.hooks.length > 0 && badge("bad", "Hooks reject requests"))
+      patch(body, ...sections(list, rejecting, samples))
     }
   }, () => patch(verdict))
   monitor.addEventListener("change", showCluster, { signal })
@@ -52,19 +58,21 @@ function verdictOf({ totals: { attention, consumers }, complete }) {
   return consumers > 0 && badge("good", "No queue needs attention")
 }
 
-/** @param {BacklogList} list @param {import("./history.js").Point[]} samples */
-function sections(list, samples) {
+/** @param {BacklogList} list @param {HookList} rejecting @param {import("./history.js").Point[]} samples */
+function sections(list, rejecting, samples) {
   const { totals, backlogs, rates } = list
-  if (!totals.consumers) return [h("div", "card", placeholder())]
   const urgent = backlogs.filter(({ attention }) => attention.length).slice(0, ROWS_MAX)
   const others = backlogs.filter(({ attention }) => !attention.length).slice(0, ROWS_MAX)
   const rest = totals.attention > urgent.length
     && h("a", { href: "#consumers?only=attention" }, `All ${count(totals.attention)}`)
+  const rows = [...rejecting.hooks.map(rejectionRow), ...urgent.map(attentionRow)]
+  const attention = rows.length > 0 && card("Needs attention", rest, h("ol", "rows", ...rows))
+  if (!totals.consumers) return [attention, h("div", "card", placeholder())]
   const links = h("span", "row", h("a", { href: "#scheduled" }, plural(totals.scheduled, "scheduled message")),
     h("a", { href: "#consumers" }, "All queues"))
   return [
     totalStats(list),
-    urgent.length > 0 && card("Needs attention", rest, h("ol", "rows", ...urgent.map(attentionRow))),
+    attention,
     h("div", "halves", ratesChart(rates), backlogChart(samples)),
     others.length > 0 && card(urgent.length ? "Other queues" : "Busiest queues", links, queueTable(others)),
   ]

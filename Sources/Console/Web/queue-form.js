@@ -1,8 +1,8 @@
 // The dialogs that create a queue and edit its settings.
-import { APIError, isProblem, request, withQuery } from "./api.js"
+import { request, withQuery } from "./api.js"
 import { consumerPath } from "./consumer.js"
 import { h } from "./dom.js"
-import { controls, showDialog } from "./form.js"
+import { controls, create, showDialog } from "./form.js"
 import { may, namesFor } from "./session.js"
 import { field, input } from "./widgets.js"
 
@@ -44,13 +44,8 @@ export function createQueue() {
     const settings = changes()
     // A queue without any filter would receive every message of the cluster.
     if (!settings.recipient && !settings.recipientPrefix) settings.recipient = name.value
-    const body = JSON.stringify({ ...settings, after: skipsExisting.checked ? "latest" : undefined })
-    try {
-      await request(consumerPath(name.value), { method: "PUT", body, headers: { "If-None-Match": "*" } })
-    } catch (error) {
-      if (!isProblem(error, "precondition-failed")) throw error
-      throw new APIError(412, "This queue already exists", "Choose another name.")
-    }
+    if (skipsExisting.checked) settings.after = "latest"
+    await create("queue", consumerPath(name.value), settings)
     location.hash = withQuery("consumers", { name: name.value })
     return "Queue created."
   })

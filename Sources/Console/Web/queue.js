@@ -3,7 +3,7 @@ import { isProblem, json, request } from "./api.js"
 import { backlogChart, ratesChart } from "./chart.js"
 import { backlogText, concerns, consumerPath, filterText, flags, mayChange, oldestText } from "./consumer.js"
 import { h, patch } from "./dom.js"
-import { count, plural } from "./format.js"
+import { count, duration, plural } from "./format.js"
 import { append } from "./history.js"
 import { busiestState, loadJobs } from "./jobs.js"
 import { LiveView } from "./live.js"
@@ -32,16 +32,17 @@ export function queueView(context) {
     const activity = await json(`${consumerPath(name)}/activity`, { signal })
     const { consumer, rates, failures } = activity
     defaultState = defaultState || busiestState(consumer)
-    const [jobs, groups] = await Promise.all([
+    const [jobs, groups, pushes] = await Promise.all([
       loadJobs(view, activity, view.query.state ?? defaultState),
       consumer.backlog + consumer.leased > 0 && loadGroups(name, signal),
+      consumer.push && loadPushes(name, signal),
     ])
     return () => {
       append(samples, performance.now(), consumer.backlog)
       patch(summary, ...flags(consumer), h("span", "muted", filterText(consumer)))
       patch(commands, ...mayChange(consumer) ? commandButtons(view, consumer) : [])
       patch(body, advice(activity), counts(activity), h("div", "halves", ratesChart(rates), backlogChart(samples)),
-        h("div", "split start", jobs, h("div", "stack", failureList(failures), groups, settings(consumer))))
+        h("div", "split start", jobs, h("div", "stack", pushes, failureList(failures), groups, settings(consumer))))
     }
   }, (error) => {
     if (isProblem(error, "no-such-consumer")) for (const part of [summary, commands, body]) patch(part)
@@ -130,6 +131,25 @@ async function loadGroups(name, signal) {
     ({ key: group ?? "", cells: [group ?? h("span", "muted", "No group"), ...[unread, leased, waiting].map(count)] }))
   return card("Busiest groups", `${count(rows.length)} of ${count(total)}`,
     h("div", "compact", table(["Group", "Unread", "Leased", "Waiting"], rows)))
+}
+
+/** @typedef {{time: string, status?: number, durationMilliseconds: number, reason?: string, response?: string}} Push */
+
+/** @param {string} name @param {AbortSignal} signal */
+async function loadPushes(name, signal) {
+  /** @type {{push?: {lastSuccess?: Push, lastFailure?: Push}}} */
+  const { push: { lastSuccess, lastFailure } = {} } = await json(consumerPath(name), { signal })
+  const rows = [lastSuccess && pushRow("good", "Success", lastSuccess),
+    lastFailure && pushRow("bad", "Failure", lastFailure)]
+  return rows.some(Boolean) && card("Latest pushes", "", h("ol", "rows", ...rows))
+}
+
+/** @param {string} tone @param {string} label @param {Push} push */
+function pushRow(tone, label, { time, status, durationMilliseconds, reason, response }) {
+  const outcome = `${status ? `HTTP ${status}` : "No response"} after ${duration(durationMilliseconds)}`
+  return h("li", "stack tight",
+    h("div", "row", h("span", `dot ${tone}`, label), h("small", "", outcome), h("span", "end", when(time))),
+    !status && reason && h("code", "reason", reason), response && h("pre", "", response))
 }
 
 /** The fields that the title, the badges and the counts cover. */

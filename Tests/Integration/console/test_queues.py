@@ -264,6 +264,7 @@ def test_every_view_fits_a_phone_with_the_longest_names(page, node):
     for delay in (None, "1h"):
         call(node, "POST", "/messages", sender=name, recipient=name, content=name, group=name[:64], deliver=delay)
     call(node, "PUT", f"/recurring/{name}", every="1d", message={"sender": name, "recipient": name, "content": name})
+    call(node, "PUT", f"/hooks/{name}", recipient=name, provider="github", secrets=[name[:32]])
     fail(node, path, name, delay="1h")
     wait_until("the usage", lambda: node.request("GET", "/retention/usage").json().get("recipients"))
     page.set_viewport_size({"width": 360, "height": 740})
@@ -273,6 +274,7 @@ def test_every_view_fits_a_phone_with_the_longest_names(page, node):
         f"consumers?name={name}": "Why attempts fail",
         "messages": "Live",
         "scheduled": "Due in",
+        "hooks": "0 accepted",
         "storage": "Until handled",
     }
     for view, text in views.items():
