@@ -65,7 +65,7 @@ export function concerns({ consumer, attention }) {
     blocked: ["bad", "Blocked", "It gets no new messages, because too many are open.",
       "Redrive or discard its dead letters, and fix the jobs that are retried."],
     failing: ["bad", "Failing", `${plural(waiting, "job")} waiting for another attempt.`,
-      push ? "Check the receiver." : "Pause the queue while you fix the cause, so that they don't use up their attempts."],
+      push ? "Check the receiver." : "Pause the queue while you fix the cause, so that they keep their attempts."],
     dead: ["bad", "Dead letters", `${plural(dead, "job")} no longer retried.`, "Fix the cause, and then redrive."],
     gap: ["bad", "Messages lost", "Retention may have removed unhandled messages.", "Raise the size limit."],
     growing: ["warn", "Growing", wait, speedUp],
