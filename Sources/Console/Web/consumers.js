@@ -3,10 +3,10 @@ import { curl, isProblem, json, withQuery } from "./api.js"
 import { backlogText, badges, consumerPath, filterText, oldestText, queueLink } from "./consumer.js"
 import { h, patch } from "./dom.js"
 import { count, plural } from "./format.js"
-import { LiveView } from "./live.js"
+import { LiveView, positionAfter } from "./live.js"
 import { createQueue } from "./queue-form.js"
 import { queueView } from "./queue.js"
-import { may, namesFor } from "./session.js"
+import { confinement, may, namesFor, prefixFor } from "./session.js"
 import { button, empty, input, stat, table } from "./widgets.js"
 
 /** @typedef {import("./consumer.js").Backlog} Backlog */
@@ -23,7 +23,7 @@ export function consumersView(context) {
   if (context.query.name) return queueView(context)
   const body = h("div", "stack live")
   const view = new LiveView(context, async (view) => {
-    const content = may("receive") ? await allQueues(view) : await ownQueues(view)
+    const content = await (may("receive") ? allQueues : confinement("receive") ? confinedQueues : ownQueues)(view)
     return () => patch(body, ...content)
   })
   const search = may("receive") ? view.searchField("search", "Search queues") : openByName()
@@ -57,6 +57,18 @@ async function allQueues(view) {
     h("header", "row", h("nav", { "aria-label": "Queue filters" }, ...subsets)),
     list.backlogs.length ? queueTable(list.backlogs, headings) : placeholder(search || only || offset),
     pager(view, list))]
+}
+
+/**
+ * A confined token can list the consumers inside its prefix, but not rank them.
+ * @param {LiveView} view
+ */
+async function confinedQueues(view) {
+  const path = withQuery("/consumers", { after: view.query.after, limit: PAGE_SIZE })
+  /** @type {{consumers: Backlog["consumer"][], next: string, more: boolean}} */
+  const page = await json(path, { signal: view.signal })
+  const backlogs = page.consumers.map((consumer) => ({ consumer, attention: [] }))
+  return [h("section", "card", backlogs.length ? queueTable(backlogs) : placeholder(), view.pager(positionAfter(page)))]
 }
 
 /**
@@ -100,7 +112,7 @@ function pager(view, { totals, backlogs }) {
 /** @param {string} [selection] */
 export function placeholder(selection) {
   if (selection) return empty("No matching queues", "The search covers the names of queues and their recipients.")
-  const recipient = namesFor("receive")[0] ?? "jobs"
+  const recipient = namesFor("receive")[0] ?? `${prefixFor("receive") ?? ""}jobs`
   return empty("No queues yet", "A queue is a consumer: it tracks which messages workers or a webhook have handled.",
     curl(consumerPath(recipient), JSON.stringify({ recipient }), "PUT"))
 }

@@ -5,7 +5,7 @@ import { h } from "./dom.js"
 import { count, plural, time } from "./format.js"
 import { positionAfter } from "./live.js"
 import { messageRow, PREVIEW } from "./message.js"
-import { may, namesFor } from "./session.js"
+import { mayFor } from "./session.js"
 import { button, confirmAndPerform, empty, perform, when } from "./widgets.js"
 
 /**
@@ -38,7 +38,7 @@ export const busiestState = ({ dead, waiting, unread, leased }) =>
  * @param {string} requested A state.
  */
 export async function loadJobs(view, { consumer, failures }, requested) {
-  const mayReadMoved = consumer.deadTo && (may("receive") || namesFor("receive").includes(consumer.deadTo))
+  const mayReadMoved = consumer.deadTo && mayFor("receive", consumer.deadTo)
   const states = /** @type {State[]} */ (Object.keys(STATES)).filter((key) => key !== "moved" || mayReadMoved)
   const state = states.find((key) => key === requested) ?? "unread"
   const list = { view, consumer, state }

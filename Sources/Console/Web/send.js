@@ -3,7 +3,7 @@ import { APIError, curl, request } from "./api.js"
 import { h, patch } from "./dom.js"
 import { plural, time } from "./format.js"
 import { jsonError } from "./message.js"
-import { claims, namesFor, token } from "./session.js"
+import { claims, namesFor, prefixFor, token } from "./session.js"
 import { alertArea, copyButton, failure, field, input, notice } from "./widgets.js"
 
 /** @type {{token: string, form: HTMLFormElement} | undefined} */
@@ -17,7 +17,7 @@ export function sendForm() {
 }
 
 function createForm() {
-  const sender = input({ required: true, value: namesFor("send")[0] ?? "console" })
+  const sender = input({ required: true, value: namesFor("send")[0] ?? `${prefixFor("send") ?? ""}console` })
   const recipient = input({ required: true, value: claims()?.to?.[0], placeholder: "Recipient" })
   const content = h("textarea", { rows: "4", required: true, spellcheck: "false" })
   const isJSON = input({ type: "checkbox" })

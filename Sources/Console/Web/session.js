@@ -20,7 +20,9 @@ export function setToken(value) {
   storage("sessionStorage")?.setItem("tandem-token", value)
 }
 
-/** @returns {{sub: string, scope: string[], to?: string[]} | undefined} Undefined if the text is not a token. */
+/** @typedef {{sub: string, scope: string[], to?: string[], tandem_prefix?: string}} Claims */
+
+/** @returns {Claims | undefined} Undefined if the text is not a token. */
 export function claims(text = token) {
   const payload = /^[\w-]+\.([\w-]+)\.[\w-]+$/.exec(text)?.[1] ?? ""
   try {
@@ -36,7 +38,23 @@ export function claims(text = token) {
  * Whether the user has a scope for every name.
  * @param {string} scope
  */
-export const may = (scope) => claims()?.scope.some((granted) => granted === scope || granted === "admin") ?? true
+export function may(scope) {
+  const user = claims()
+  return !user || !user.tandem_prefix && user.scope.some((granted) => granted === scope || granted === "admin")
+}
+
+/**
+ * The prefix of a confined token, if the token has a scope for every name inside it.
+ * @param {string} scope
+ */
+export const confinement = (scope) => claims()?.scope.includes(scope) ? claims()?.tandem_prefix : undefined
+
+/**
+ * A prefix for whose names the user has a scope.
+ * @param {string} scope
+ * @returns {string | undefined}
+ */
+export const prefixFor = (scope) => may(scope) ? undefined : confinement(scope) ?? namesFor(`${scope}-prefix`)[0]
 
 /**
  * The names to which a scope is limited, such as bob for `receive:bob`.
@@ -51,4 +69,10 @@ export function namesFor(scope) {
  * Whether the user has a scope for at least one name.
  * @param {string} scope
  */
-export const mayAny = (scope) => may(scope) || namesFor(scope).length > 0
+export const mayAny = (scope) => may(scope) || namesFor(scope).length > 0 || !!prefixFor(scope)
+
+/** @param {string} scope @param {string} name */
+export function mayFor(scope, name) {
+  const prefix = prefixFor(scope)
+  return may(scope) || namesFor(scope).includes(name) || prefix !== undefined && name.startsWith(prefix)
+}

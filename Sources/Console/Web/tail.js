@@ -2,6 +2,7 @@
 // can show them, so the tail waits with a long poll and then fetches only the newest page.
 import { APIError, json, withQuery } from "./api.js"
 import { PREVIEW } from "./message.js"
+import { prefixFor } from "./session.js"
 
 /** @typedef {import("./message.js").Message} Message */
 /** @typedef {{sender: string, recipient: string, since: string, before: string}} Filter */
@@ -26,7 +27,9 @@ export class Tail {
    */
   list(query) {
     const { sender, recipient } = this.filter
-    const path = withQuery("/messages", { sender, recipient, consistency: "stale", preview: PREVIEW, ...query })
+    const recipientPrefix = recipient || sender ? undefined : prefixFor("receive")
+    const path = withQuery("/messages",
+      { sender, recipient, recipientPrefix, consistency: "stale", preview: PREVIEW, ...query })
     return json(path, { signal: this.signal })
   }
 

@@ -5,7 +5,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import requests
-from browsing import LARGE_NUMBER, MARKUP, call, lease, press, previews
+from browsing import LARGE_NUMBER, MARKUP, call, lease, press, previews, sign_in
 from harness import TIMEOUT, wait_until
 from playwright.sync_api import expect
 
@@ -254,6 +254,22 @@ def test_queue_shows_its_busiest_groups(page, node):
     page.goto(f"{node.url}/#consumers?name=jobs")
     cells = page.get_by_role("region", name="Busiest groups").locator("td")
     expect(cells).to_have_text([MARKUP, "2", "1", "0", "small", "0", "1", "0"])
+
+
+def test_confined_token_sees_only_its_own_queues_and_messages(page, secret, failed_requests):
+    node, *_ = secret.cluster()
+    for name in ("shop/jobs", "bank/jobs"):
+        call(node, "PUT", f"/consumers/{name.replace('/', '%2F')}", recipient=name)
+        call(node, "POST", "/messages", sender="alice", recipient=name, content=f"for {name}")
+    page.goto(node.url)
+    sign_in(page, secret.token("new", "dana", "--prefix=shop/", "--scope=receive"))
+    expect(page.locator("#tabs a")).to_have_text(["Queues", "Messages"])
+    expect(queue_names(page)).to_have_text(["shop/jobs"])
+    for link in ("shop/jobs", "Messages"):
+        press(page, link, "link")
+        expect(page.get_by_role("heading", level=1)).to_contain_text(link)
+        expect(previews(page)).to_have_text(["for shop/jobs"])
+    assert failed_requests == []
 
 
 def test_every_view_fits_a_phone_with_the_longest_names(page, node):
