@@ -1,4 +1,4 @@
-import Messaging
+package import Messaging
 
 /// The time at which an open message or a schedule is next due.
 struct Deadline: Comparable {
@@ -124,7 +124,7 @@ extension Timestamp {
     }
 
     /// Zero if `earlier` is later.
-    func duration(since earlier: Timestamp) -> Duration {
+    package func duration(since earlier: Timestamp) -> Duration {
         .milliseconds(millisecondsSinceEpoch - min(self, earlier).millisecondsSinceEpoch)
     }
 }

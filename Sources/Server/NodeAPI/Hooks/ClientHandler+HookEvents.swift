@@ -3,6 +3,7 @@ import HTTPAPI
 import HTTPServer
 import HTTPTypes
 import Messaging
+import Node
 import Replica
 
 /// `POST /hooks/NAME`.
@@ -24,7 +25,7 @@ extension ClientHandler {
         }
         // Providers don't follow redirects.
         try begin(call, isRepeatable: localEvent?.key != nil, alwaysForwards: true) { [self] step in
-            step.readOnPrimary { snapshot in
+            step.readOnPrimary { [self] snapshot in
                 guard let hook = snapshot.state.hooks[name] else { throw Problem.noSuchHook }
                 switch (hook == known ? verified : nil) ?? event(in: step.request, for: hook) {
                 case .success(let event): store(event, step)

@@ -4,6 +4,7 @@ import HTTPAPI
 import HTTPServer
 import HTTPTypes
 import Messaging
+import Node
 
 /// Creates, inspects and removes hooks. The primary answers reads too, because it has the counts.
 extension ClientHandler {

@@ -1,5 +1,6 @@
 import APITestSupport
 import Consumers
+import HTTPServer
 import Messaging
 import Security
 import XCTest
