@@ -54,7 +54,7 @@ info:
 
     **Unknown parameters and fields** are rejected with 400 and 422.
 
-    **Server limits.** The server can reject a request before routing it: 400 (invalid HTTP, or more than 100
+    **Server limits.** The server can reject a request before routing it: 400 (invalid HTTP, or too many
     parameters), 408 (not received within 30 s), 411 (no length), 413 (body too large for any endpoint), 414 (URL over
     8 KiB), 431 (more than 100 headers or 16 KiB), 501 (a `Transfer-Encoding` other than `chunked`), 503
     `too-many-connections` or 505 (not HTTP/1.x). These errors use the same format and store nothing. Most close the

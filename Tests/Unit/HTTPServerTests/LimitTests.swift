@@ -44,7 +44,7 @@ class LimitTests: XCTestCase {
 
     func testTooManyParametersGet400() throws {
         let server = try ServerUnderTest(self)
-        for (separators, status) in [(99, 200), (100, 400), (600, 400), (4000, 400)] {
+        for (separators, status) in [(220, 200), (221, 400), (600, 400), (4000, 400)] {
             let client = try server.connect()
             try client.send("GET /?\(String(repeating: "a&", count: separators)) HTTP/1.1\r\nHost: h\r\n\r\n")
             let reply = try client.reply()
@@ -231,6 +231,9 @@ class LimitTests: XCTestCase {
         let second = try server.connect()
         try second.send("GET /?\(parameters) HTTP/1.1\r\nHost: h\r\nA: \(value)\r\n\r\n")
         XCTAssertEqual(try second.reply().status, 200)
+        let third = try server.connect()
+        try third.send("GET /?\(String(repeating: "a&", count: 220)) HTTP/1.1\r\nHost: h\r\nA: \(value)\r\n\r\n")
+        XCTAssertEqual(try third.reply().status, 200)
     }
 
     func testConnectionLimitRefusesClientsButAdmitsPeers() throws {

@@ -2,8 +2,10 @@ import HTTPTypes
 import Threads
 
 extension ConnectionLoop {
-    /// The limit on URL parameters, which leaves the library enough memory for the largest URL and headers.
+    /// The library has enough memory for this many URL parameters together with the largest URL and headers.
     static let parametersMax = 100
+    /// The library's memory for one parameter. Further parameters fit if the URL is that much shorter.
+    private static let parameterBytes: Int = 64
 
     func requestBegan(_ connection: Connection, target: some Collection<UInt8>) {
         environment.counters.requests.add(1)
@@ -20,8 +22,10 @@ extension ConnectionLoop {
         receive(on: connection, until: now + receiveTimeout)
         // Count the parameters first. The library reports no useful error if they overflow its 32 KiB buffer.
         let separators = target.reduce(0) { $0 + ($1 == UInt8(ascii: "&") ? 1 : 0) }
-        if separators >= Self.parametersMax {
-            turnAway(connection, .badRequest("The URL has more than \(Self.parametersMax) parameters."))
+        let extra: Int = separators + 1 - Self.parametersMax
+        if extra > 0, target.count + extra * Self.parameterBytes > environment.configuration.urlBytesMax {
+            let rule: String = "Each after the first \(Self.parametersMax) counts as \(Self.parameterBytes) more bytes"
+            turnAway(connection, .badRequest("The URL has too many parameters for its length. \(rule)."))
         }
     }
 

@@ -9,6 +9,7 @@ final class ReceiveFilterTests: CommandTestCase {
             XCTAssertEqual(try shell(#""$TANDEM" send --from a \#(options) \#(number)"#).status, 0)
         }
         let cases: [String: [String]] = [
+            #"$(seq -f '--to %058g' 99) --to "$PARTY.2" --after 1"#: ["2"],
             #"--to "$PARTY.1" --to "$PARTY.3""#: ["1", "3"], #"--to-prefix "$PARTY." --last 2"#: ["2", "3"],
             #"--to-prefix "$PARTY." --match kind=new --match kind=lost --since 1h --follow --limit 2"#: ["2", "3"],
         ]

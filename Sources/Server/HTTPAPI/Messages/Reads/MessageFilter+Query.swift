@@ -57,7 +57,9 @@ extension MessageFilter {
         if let name = match.keys.first(where: { $0.text.utf8.contains(UInt8(ascii: "=")) }) {
             throw Problem(.invalidFilter, "A URL can't filter by \(name.text.excerpt), which contains =. \(advice)")
         }
-        let size: Int = queryText.utf8.count
+        // The HTTP server counts each parameter after the first 100 as 64 more bytes.
+        let count: Int = match.values.reduce(recipients.count) { $0 + $1.count }
+        let size: Int = queryText.utf8.count + 64 * max(0, count - 100)
         guard size > Self.queryBytesMax else { return }
         throw Problem(
             .invalidFilter,
