@@ -66,7 +66,11 @@ class Timeline:
 def term(nodes: list[Node]) -> int:
     """The term of a primary that has committed an entry."""
     primary = find_primary(nodes)
-    wait_until("a ready primary", lambda: primary.request("GET", "/readyz").ok)
+    try:
+        wait_until("a ready primary", lambda: primary.request("GET", "/readyz").ok)
+    except AssertionError as timeout:
+        timeout.add_note(primary.request("GET", "/readyz").text)
+        raise
     return int(primary.status()["term"])
 
 

@@ -66,6 +66,20 @@ final class IndexTests: XCTestCase {
         try cluster?.eventually("the view is made, though nothing is written") { feeder.position == last ? true : nil }
     }
 
+    func testIndexerResumesAfterAnEntryWasMissingFromTheLog() throws {
+        let log = try makeLog()
+        let last = log.summary.last.index
+        let feeder = feeder(log, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
+        feeder.forget(through: last.next)
+        feeder.advance(to: last)
+        feeder.start()
+        defer { feeder.stop() }
+        // Aim the next wake-up at the indexer's pause of 250 ms. The index must be built whenever it arrives.
+        Thread.sleep(forTimeInterval: 0.1)
+        feeder.forget(through: .zero)
+        try cluster?.eventually("the index is built") { feeder.position == last ? true : nil }
+    }
+
     func testPagesAndCountsSkipDeletedMessagesInLogAndIndex() throws {
         let log = try makeLog()
         let (cluster, last) = (try XCTUnwrap(cluster), log.summary.last.index)

@@ -341,6 +341,20 @@ final class CompactionTests: XCTestCase {
         XCTAssertEqual(try lease(30, from: "jobs").map(\.id), [jobs[1].id, jobs[29].id])
     }
 
+    func testMessageDeletedDuringACompactionRunStaysDeleted() throws {
+        try createQueue("jobs", keep: false)
+        try send(30, to: "jobs")
+        let jobs = try stored()
+        for job in jobs.dropFirst(2).dropLast() { try perform(.deleteMessage(job.id)) }
+        let outcome = try delayedRun()
+        try perform(.deleteMessage(jobs[0].id))
+        replica.turn(.diskWork(outcome))
+        try replica.writeAll()
+        XCTAssertEqual(try stored().prefix(2), jobs.prefix(2))
+        XCTAssertTrue(replica.core.applier.consumers.deleted.contains(jobs[0].id))
+        XCTAssertEqual(try lease(30, from: "jobs").map(\.id), [jobs[1].id, jobs[29].id])
+    }
+
     /// `retain` is how version 0.2.0 has stored the policy.
     func testUnhandledJobRetainsAllLaterMessagesAfterUpgradeUntilTheOperatorOptsIn() throws {
         try createQueue("jobs")

@@ -105,13 +105,14 @@ final class LaneTests: XCTestCase {
         let queue = try ConsumerFixture { $0.ordered = true }
         let count = ConsumerLimits.detailedDeadLetters * 6 / 10
         try queue.run(.put(ConsumerSettings(recipient: "q")))
-        try send((1...count).map { "a\($0) b\($0)" }.joined(separator: " "), to: queue)
+        try send((1...count).map { $0 == 9 ? "a9 c1" : "a\($0) b\($0)" }.joined(separator: " "), to: queue)
         for _ in 0..<2 { try queue.run(.nack(held(try lease(count, from: queue)), dead: true)) }
         var ordered = ConsumerSettings(recipient: "q")
         ordered.ordered = true
         try queue.run(.put(ordered))
         try queue.run(.redrive(ids: nil))
         XCTAssertFalse(queue.replica.core.consumers.snapshot.state.open["q"]?.packed.redriven.isEmpty ?? true)
+        try send("c2", to: queue)
         for number in 1...3 {
             XCTAssertEqual(try lease(from: queue), "a\(number) b\(number)")
             try queue.run(.ack(held("a\(number) b\(number)")))

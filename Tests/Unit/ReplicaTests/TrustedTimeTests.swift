@@ -33,6 +33,19 @@ final class TrustedTimeTests: XCTestCase {
         XCTAssertNil(trustedDays(offsets: [1], derived: [1, 1, 1], members: 5))
     }
 
+    func testExchangeFromBeforeTheProcessStartedIsIgnored() throws {
+        let replica = try ReplicaOnPaper(["a", "b", "c"])
+        let wall: Int64 = replica.core.context.wall
+        for (peer, time) in [(NodeID("b"), wall - Self.day), (NodeID("c"), wall)] {
+            replica.core.clock.record(
+                ClockExchange(sent: time, received: time, answered: time, returned: time),
+                with: peer
+            )
+        }
+        XCTAssertNil(replica.core.clock.state.offsets.offset(of: "b", now: replica.now))
+        XCTAssertEqual(replica.core.clock.state.offsets.offset(of: "c", now: replica.now), 0)
+    }
+
     func testTrustedTimeFollowsTheMajorityOrTheEarlierClockOnATie() {
         XCTAssertEqual(trustedDays(offsets: [1, 1], members: 3), 1)
         XCTAssertEqual(trustedDays(offsets: [0, -1], members: 3), 0)
