@@ -115,6 +115,34 @@ extension Authorizer {
         return limiter.withLock { $0.addDebt(sentBytes / bytesPerUnit, to: token.owner, rate: rate, now: now) }
     }
 
+    /// A subject gets one more concurrent read for each multiple of this rate.
+    private static let ratePerRead: UInt64 = 500
+
+    /// Starts a disk read in the caller's turn. One that had to wait gets 429 if those before it have left a debt.
+    ///
+    /// - Parameter read: must call `end` on its argument when the read is complete.
+    func inTurn(of caller: Caller, for exchange: any Responder, _ read: @escaping @Sendable (ReadTurns?) -> Void) {
+        guard let token = caller.token, let account = token.account else { return read(nil) }
+        let rate: UInt64 = rate(of: token)
+        guard rate > 0 else { return read(nil) }
+        account.reads.begin(limit: 1 + Int(rate / Self.ratePerRead)) {
+            read(account.reads)
+        } delayed: { [self] in
+            let now: Duration = uptime
+            do throws(Problem) {
+                try limiter.withLock { limiter throws(Problem) in
+                    try limiter.charge(0, to: token.owner, rate: rate, now: now)
+                }
+                read(account.reads)
+            } catch {
+                rateRejections.add(1, ordering: .relaxed)
+                account.count(now: now) { $0.rejections += 1 }
+                exchange.refuse(error)
+                account.reads.end()
+            }
+        }
+    }
+
     private func rate(of token: VerifiedToken) -> UInt64 {
         token.claims.rate ?? (token.claims.isFromApplication ? limits.rate : 0)
     }

@@ -37,6 +37,7 @@ final class SubjectAccount: Sendable {
     }
 
     let memory: MemoryShare
+    let reads = ReadTurns()
     private let names: (issuer: String, subject: String)
     private let issuer: IssuerAccount
     private let state = Mutex(State())

@@ -104,7 +104,7 @@ final class RouteAccessTests: SecuredClusterTestCase {
         let path: String = operation.path.replacing("{id}", with: id).replacing("{name}", with: other.encodedQueue)
         let filters: [String: [String]] = [
             "/messages": ["recipient", "recipientPrefix", "sender", "consumer"], "/scheduled": ["recipient", "sender"],
-            "/consumers": ["prefix"], "/recurring": ["prefix"],
+            "/consumers": ["prefix"], "/recurring": ["prefix"], "/hooks": ["prefix"],
         ]
         let queries: [String] = method == .post ? [] : filters[path, default: []].map { "?\($0)=\(other.encodedQueue)" }
         let body: String = [.post, .put, .patch].contains(method) ? other.body(for: operation) : ""
@@ -114,7 +114,7 @@ final class RouteAccessTests: SecuredClusterTestCase {
             let reply = try await api.send(method, path + query, headers: headers, body: Array(body.utf8))
             let label: String = "\(operation.name)\(query): \(reply.text)"
             let isList: Bool = [.get, .head].contains(method) && filters[path] != nil
-            XCTAssertTrue([403, 404].contains(reply.status) || (isList && reply.status == 200), label)
+            XCTAssertTrue([401, 403, 404].contains(reply.status) || (isList && reply.status == 200), label)
             XCTAssertFalse(reply.text.contains(other.mark), label)
         }
     }

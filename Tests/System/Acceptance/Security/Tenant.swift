@@ -13,7 +13,7 @@ struct Tenant {
     private(set) var messageID: String = ""
     private(set) var scheduleID: String = ""
 
-    /// The name of its sender, recipient, consumer and recurring message.
+    /// The name of its sender, recipient, consumer, hook and recurring message.
     private var queue: String { "\(name)/jobs" }
     var encodedQueue: String { "\(name)%2Fjobs" }
     /// A text in each of its objects.
@@ -31,6 +31,7 @@ struct Tenant {
         let settings = #"{"recipient":"\#(queue)","keep":true,"deadTo":"\#(name)/dead","labels":{"a":"\#(mark)"}}"#
         try await api.expect(201, "PUT /consumers/\(encodedQueue)", settings, headers: headers)
         try await api.expect(201, "PUT /recurring/\(encodedQueue)", recurring(draft()), headers: headers)
+        try await api.expect(201, "PUT /hooks/\(encodedQueue)", hook(to: queue), headers: headers)
         messageID = "\(try await api.expect(201, "POST /messages", draft(), headers: headers).id)"
         let later: String = draft().replacing("{", with: #"{"deliver":"1h","#)
         scheduleID = "\(try await api.expect(202, "POST /messages", later, headers: headers).scheduled)"
@@ -43,6 +44,10 @@ struct Tenant {
         #"{"sender":"\#(sender ?? queue)","recipient":"\#(recipient ?? queue)","content":"\#(mark)"}"#
     }
 
+    private func hook(to recipient: String) -> String {
+        #"{"provider":"github","secrets":["0123456789abcdef"],"sender":"\#(name)/\#(mark)","recipient":"\#(recipient)"}"#
+    }
+
     private func recurring(_ draft: String) -> String { #"{"every":"24h","message":\#(draft)}"# }
 
     /// Its objects, as it reads them itself, without the ages that change by themselves.
@@ -50,7 +55,7 @@ struct Tenant {
         var texts: [String] = []
         for target in [
             "/messages?recipientPrefix=\(name)/", "/messages/\(messageID)", "/scheduled", "/scheduled/\(scheduleID)",
-            "/recurring", "/consumers", "/consumers/\(encodedQueue)/open",
+            "/recurring", "/hooks", "/consumers", "/consumers/\(encodedQueue)/open",
         ] {
             let reply = try await api.send(.get, target, headers: headers, body: [])
             texts.append(reply.text.replacing(#/"\w+Seconds":[\d.]+/#, with: ""))
@@ -63,6 +68,7 @@ struct Tenant {
         switch operation.path.split(separator: "/").map(String.init) {
         case ["messages"]: draft()
         case ["recurring", "{name}"]: recurring(draft())
+        case ["hooks", "{name}"]: hook(to: queue)
         case ["revocations"]: #"{"issuer":"\#(name)","subject":"server"}"#
         case ["consumers", "{name}"]: #"{"recipient":"\#(queue)","paused":true}"#
         case ["consumers", "{name}", "ack"]: #"{"through":\#(messageID)}"#
@@ -81,6 +87,7 @@ struct Tenant {
             ("POST /messages", outgoing), ("POST /messages", forged),
             ("POST /messages", draft(from: "sqs", to: other.queue)),
             ("PUT /recurring/\(encodedQueue)", recurring(outgoing)),
+            ("PUT /hooks/\(encodedQueue)", hook(to: other.queue)),
             ("PUT /recurring/\(other.encodedQueue)2", recurring(draft())),
             ("PUT /consumers/\(other.encodedQueue)2", #"{"recipient":"\#(queue)"}"#),
             ("POST /consumers/\(encodedQueue)/ack", #"{"through":\#(messageID),"send":[\#(outgoing)]}"#),

@@ -12,6 +12,7 @@ package struct MessageRead: Sendable {
     /// The last event that the client got.
     package let resumed: EventID?
     package var exchange: any Responder
+    let caller: Caller
     let begun = MonotonicInstant.now
 
     package var wait: Duration { selection.effectiveWait ?? .zero }
@@ -36,7 +37,8 @@ extension MessageHandler {
             selection: selection,
             format: format,
             resumed: try call.lastEventID(),
-            exchange: call.exchange
+            exchange: call.exchange,
+            caller: call.caller
         )
     }
 
@@ -84,8 +86,13 @@ extension MessageHandler {
         in view: LogView,
         granted: MemoryReservation? = nil
     ) {
+        inTurn(of: read.caller, for: read.exchange) { [self] in page(read, in: view, granted: granted, turn: $0) }
+    }
+
+    private func page(_ read: MessageRead, in view: LogView, granted: MemoryReservation?, turn: ReadTurns?) {
         let (selection, exchange) = (read.selection, read.exchange)
         log.page(selection.query(through: view.through, listLimit: configuration.listLimit)) { [self] result in
+            defer { turn?.end() }
             switch result {
             case .success(let page):
                 // Only a client that resumes from an id can miss removed messages.
@@ -96,7 +103,7 @@ extension MessageHandler {
                 if selection.wait != nil, page.messages.isEmpty, !page.more {
                     return wait(selection, after: page, view.consistency, until: read.begun + read.wait, for: exchange)
                 }
-                respond(to: exchange, with: page.messages, granted: granted) {
+                respond(to: exchange, of: read.caller, with: page.messages, granted: granted) {
                     MessageList(page, of: selection).response(view.consistency)
                 } readAgain: {
                     self.page(read, in: view, granted: $0)

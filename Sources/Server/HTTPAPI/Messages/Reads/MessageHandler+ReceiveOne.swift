@@ -55,20 +55,23 @@ extension MessageHandler {
         granted: MemoryReservation? = nil,
         otherwise absent: @escaping @Sendable () -> Void
     ) {
-        log.message(id: id) { [self] result in
-            switch result {
-            case .success(let message?)
-            where caller.mayRead(to: ExactText(message.recipient), from: ExactText(message.sender)):
-                respond(to: exchange, with: [message], granted: granted) {
-                    response(message, view.consistency, to: exchange.request)
-                } readAgain: {
-                    self.read(id, in: view, as: caller, for: exchange, granted: $0, otherwise: absent)
+        inTurn(of: caller, for: exchange) { [self] turn in
+            log.message(id: id) { [self] result in
+                defer { turn?.end() }
+                switch result {
+                case .success(let message?)
+                where caller.mayRead(to: ExactText(message.recipient), from: ExactText(message.sender)):
+                    respond(to: exchange, of: caller, with: [message], granted: granted) {
+                        response(message, view.consistency, to: exchange.request)
+                    } readAgain: {
+                        self.read(id, in: view, as: caller, for: exchange, granted: $0, otherwise: absent)
+                    }
+                // Another user's message is reported exactly like a missing one.
+                case .success: absent()
+                case .failure(.expired(let sender, let recipient))
+                where !caller.mayRead(to: ExactText(recipient), from: ExactText(sender)): absent()
+                case .failure(let failure): refuse(exchange, failure, firstID: view.firstID)
                 }
-            // Another user's message is reported exactly like a missing one.
-            case .success: absent()
-            case .failure(.expired(let sender, let recipient))
-            where !caller.mayRead(to: ExactText(recipient), from: ExactText(sender)): absent()
-            case .failure(let failure): refuse(exchange, failure, firstID: view.firstID)
             }
         }
     }
