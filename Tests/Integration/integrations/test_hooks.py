@@ -76,10 +76,11 @@ def test_library_signature_is_accepted_by_every_node_unless_changed_or_old(
 
 def test_guide_runs_a_script_for_githubs_example(sandbox: Sandbox, node: Node) -> None:
     sandbox.write("deploy.sh", "#!/bin/sh\ncat >>deployed\n").chmod(0o755)
+    (sandbox.directory / "tandem").symlink_to(TANDEM)
     commands = recipe("From GitHub to a script", {}, name="webhooks")
     assert len(commands.splitlines()) == 3
     environment = {"TANDEM_URL": node.url, "secret": GITHUB_SECRET}
-    sandbox.start("sh", "-ec", commands, env=environment | {"PATH": f"{os.path.dirname(TANDEM)}:{os.environ['PATH']}"})
+    sandbox.start("sh", "-ec", commands, env=environment | {"PATH": f"{sandbox.directory}:{os.environ['PATH']}"})
     wait_for_http(f"{node.url}/consumers/deploys")
     for event in ["ping", "push"]:
         assert deliver(node, GITHUB_BODY, GITHUB_HEADERS | {"X-GitHub-Event": event}, "github").status_code == 200

@@ -33,7 +33,7 @@ package struct ConsumerState: Sendable {
 
     /// An upper bound of the length of `encoded`, in constant time.
     package var encodedSize: Int {
-        41 + table.encodedSizeMax + variableBytes + schedules.encodedSize + 8 * deleted.count
+        45 + table.encodedSizeMax + variableBytes + schedules.encodedSize + 8 * deleted.count
             + recurring.encodedSize + hooks.encodedSize
     }
 
