@@ -269,7 +269,8 @@ def test_confined_token_sees_only_its_own_queues_and_messages(page, secret, fail
         press(page, link, "link")
         expect(page.get_by_role("heading", level=1)).to_contain_text(link)
         expect(previews(page)).to_have_text(["for shop/jobs"])
-    assert failed_requests == []
+    # Signing in checks the token with this request.
+    assert failed_requests == [f"{node.url}/status"]
 
 
 def test_every_view_fits_a_phone_with_the_longest_names(page, node):

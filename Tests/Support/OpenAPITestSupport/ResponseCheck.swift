@@ -45,7 +45,7 @@ package struct ResponseCheck {
         }
         let type = (headers[.contentType] ?? "").prefix { $0 != ";" }
         guard let media = content[String(type)] else { return mistakes + ["\(place) is \(type), not \(content.keys)"] }
-        let isJSON = type.hasSuffix("json")
+        let isJSON = type.hasSuffix("/json") || type.hasSuffix("+json")
         let value: Any =
             isJSON ? try JSONSerialization.jsonObject(with: Data(body)) : String(decoding: body, as: UTF8.self)
         let isFromGateway = (value as? OpenAPI.Object)?["engine"] != nil
