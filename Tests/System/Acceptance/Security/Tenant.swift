@@ -36,7 +36,7 @@ struct Tenant {
         let later: String = draft().replacing("{", with: #"{"deliver":"1h","#)
         scheduleID = "\(try await api.expect(202, "POST /messages", later, headers: headers).scheduled)"
         let request: String = "POST /consumers/\(encodedQueue)/lease"
-        let leased: JSONValue = try await api.expect(200, request, #"{"duration":"1h"}"#, headers: headers)
+        let leased: JSONValue = try await api.expect(200, request, #"{"for":"1h"}"#, headers: headers)
         lease = "\(try XCTUnwrap(leased.deliveries.items.first).lease)"
     }
 
