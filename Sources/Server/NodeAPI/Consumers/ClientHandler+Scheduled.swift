@@ -103,7 +103,9 @@ extension ClientHandler: MessageScheduler {
                 .init(parameter: "recipient")
             )
         }
-        if !call.caller.hasWithinPrefix(.send(nil)) { try call.caller.require(.send(filter.sender)) }
+        if filter.sender != nil || !call.caller.hasWithinPrefix(.send(nil)) {
+            try call.caller.require(.send(filter.sender))
+        }
         try MediaType.requireAcceptsJSON(call.exchange.request)
         try begin(call, isRepeatable: true) { step in
             step.onPrimary { step.read { step.cancelSchedules(matching: filter, after: after, in: $0, for: call) } }

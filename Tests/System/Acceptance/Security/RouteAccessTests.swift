@@ -82,7 +82,10 @@ final class RouteAccessTests: SecuredClusterTestCase {
     func testConfinedApplicationsCannotReadChangeOrListEachOther() async throws {
         let cluster = try await start(nodes: 1)
         let api = cluster.api(of: "a")
-        let operations = try OpenAPI().operations().filter { !Self.publicPaths.contains($0.path) }
+        // A hook's signature replaces the token.
+        let operations = try OpenAPI().operations().filter {
+            !Self.publicPaths.contains($0.path) && $0.name != "POST /hooks/{name}"
+        }
         var tenants: [Tenant] = []
         for name in ["shop", "blog"] { tenants.append(try await Tenant(name, in: cluster)) }
         for (own, other) in zip(tenants, tenants.reversed()) {
@@ -114,7 +117,7 @@ final class RouteAccessTests: SecuredClusterTestCase {
             let reply = try await api.send(method, path + query, headers: headers, body: Array(body.utf8))
             let label: String = "\(operation.name)\(query): \(reply.text)"
             let isList: Bool = [.get, .head].contains(method) && filters[path] != nil
-            XCTAssertTrue([401, 403, 404].contains(reply.status) || (isList && reply.status == 200), label)
+            XCTAssertTrue([403, 404].contains(reply.status) || (isList && reply.status == 200), label)
             XCTAssertFalse(reply.text.contains(other.mark), label)
         }
     }
