@@ -26,9 +26,17 @@ final class HookTests: SecuredTestCase {
 
     /// Decides `PUT /hooks/NAME` as the primary would, and returns its outcome.
     @discardableResult
-    private func set(_ fields: String, name: ExactText = "h") throws -> String {
-        let body = Array(#"{"recipient":"jobs",\#(fields)}"#.utf8)
-        let exchange = try exchange(.put, "/hooks/\(name.text)", Self.json + staff(.admin), bytes: body)
+    private func set(
+        _ fields: String,
+        name: ExactText = "h",
+        to recipient: String = "jobs",
+        as caller: HTTPFields? = nil
+    )
+        throws -> String
+    {
+        let body = Array(#"{"recipient":"\#(recipient)",\#(fields)}"#.utf8)
+        let headers: HTTPFields = try caller ?? staff(.admin)
+        let exchange = try exchange(.put, "/hooks/\(name.text)", Self.json + headers, bytes: body)
         guard exchange.response == nil else { return exchange.outcome }
         guard case .hook(_, let update)? = replica.read(\.consumers.requests.last) else { return "no change" }
         let complete = try XCTUnwrap(replica.read(\.consumers.unanswered.last))
@@ -159,7 +167,9 @@ final class HookTests: SecuredTestCase {
 
     func testConfinedApplicationManagesOnlyHooksInsideItsPrefix() throws {
         try setGitHub("bank.in")
-        try setGitHub("shop.in")
+        try setGitHub("shop.foreign")
+        let fields = #""provider":"github","secrets":["a"]"#
+        XCTAssertEqual(try set(fields, name: "shop.in", to: "shop.jobs"), "200")
         let application: HTTPFields = try user("app") {
             ($0.prefix, $0.scopes) = ("shop.", [.send(nil), .receive(nil)])
         }
@@ -173,7 +183,9 @@ final class HookTests: SecuredTestCase {
         XCTAssertEqual(try put("bob", to: "bob", as: user("bob")), "scope-missing")
         XCTAssertEqual(try exchange(.delete, "/hooks/bank.in", application).outcome, "scope-missing")
         let list: String = try get("/hooks", application).text
-        XCTAssertTrue(list.contains("shop.in") && !list.contains("bank.in"), list)
+        XCTAssertTrue(list.contains("shop.in") && !list.contains("bank.in") && !list.contains("shop.foreign"), list)
+        XCTAssertEqual(try get("/hooks/shop.foreign", application).outcome, "no-such-hook")
+        XCTAssertEqual(try set(fields, name: "shop.foreign", to: "shop.jobs", as: application), "no-such-hook")
     }
 
     func testFloodOfForgeriesIsLimitedWhileRealWebhooksPass() throws {

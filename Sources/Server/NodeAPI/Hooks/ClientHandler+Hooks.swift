@@ -18,7 +18,8 @@ extension ClientHandler {
         try call.caller.requireDefinition(of: body.requested, among: replica.recentConsumers.state.hooks)
         let request: Request = call.exchange.request
         let (mustExist, mustBeNew) = (request.header(.ifMatch) == "*", request.header(.ifNoneMatch) == "*")
-        let change = ConsumerRequest.hook(name) { current in
+        let change = ConsumerRequest.hook(name) { [caller = call.caller] current in
+            if let current, !caller.mayManage(current) { throw Problem.noSuchHook }
             guard current == nil ? mustExist : mustBeNew else { return try body.hook(replacing: current) }
             throw Problem(.preconditionFailed, "The hook \(current == nil ? "does not exist" : "exists").")
         }
@@ -38,8 +39,8 @@ extension ClientHandler {
         try call.caller.requireHookAccess()
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let name: ExactText = try call.name(of: "hook")
-        let change = ConsumerRequest.hook(name) { current in
-            guard current != nil else { throw Problem.noSuchHook }
+        let change = ConsumerRequest.hook(name) { [caller = call.caller] current in
+            guard let current, caller.mayManage(current) else { throw Problem.noSuchHook }
             return nil
         }
         try begin(call) { [activity] step in
@@ -54,7 +55,7 @@ extension ClientHandler {
         try call.caller.requireHookAccess()
         let name: ExactText = try call.name(of: "hook")
         try readHooks(call) { [activity] hooks in
-            guard let hook = hooks[name] else { throw Problem.noSuchHook }
+            guard let hook = hooks[name], call.caller.mayManage(hook) else { throw Problem.noSuchHook }
             return .json(text: .object { $0.add(hook, activity.hooks[name]) })
         }
     }
@@ -67,7 +68,7 @@ extension ClientHandler {
         if let only, only != "rejecting" { throw Query.invalid("only", only, "one of", ["rejecting"]) }
         try readHooks(call) { [activity] hooks in
             let matching = hooks.all(after: ExactText(after)).lazy.filter {
-                $0.name.hasPrefix(prefix) && call.caller.mayUse(name: $0.name)
+                $0.name.hasPrefix(prefix) && call.caller.mayUse(name: $0.name) && call.caller.mayManage($0)
                     && (only == nil || activity.hooks[$0.name].isRejecting)
             }
             let found = Array(matching.prefix(limit + 1))
