@@ -74,7 +74,7 @@ package enum Caller: Sendable {
         has(.receive(recipient)) || sender.map { has(.sent($0)) } == true
     }
 
-    /// The first scope that the caller lacks to receive for all recipients of a filter. Other conditions only narrow it.
+    /// The first scope that the caller lacks to receive for a filter's recipients. Other conditions only narrow it.
     package func missingScope(toReceive filter: MessageFilter) -> Scope? {
         if has(.receive(nil)) { return nil }
         if let prefix = filter.recipientPrefix { return has(.receivePrefix(prefix)) ? nil : .receivePrefix(prefix) }
