@@ -57,9 +57,10 @@ def write_svg(samples: list[Sample], events: list[tuple[float, str]], disk_bytes
         anchor = "end" if quarter == 4 else "middle"
         parts.append(text(x(sample.seconds), BOTTOM + 16, f"{sample.seconds:.0f} s", anchor))
         parts.append(text(x(sample.seconds), BOTTOM + 31, f"{sample.client_bytes / 1e9:.1f} GB sent", anchor))
-    for seconds, name in events:
+    for number, (seconds, name) in enumerate(events):
         parts.append(f'<path d="M{x(seconds)} {TOP}V{BOTTOM}" stroke="#999" stroke-dasharray="2 3"/>')
-        parts.append(text(x(seconds), TOP - 6, name))
+        # Neighboring labels would overlap on one line.
+        parts.append(text(x(seconds), TOP - 6 - 14 * (number % 2), name))
     series = [(f"log of {'abc'[n]}", NODE_COLORS[n], [sample.log_bytes[n] for sample in samples]) for n in range(3)]
     series.append(("live bytes", "#2a8a2a", [sample.live_bytes for sample in samples]))
     series.append(("2 × live + 4 segments + key stubs", "#c22", [sample.bound_bytes for sample in samples]))
