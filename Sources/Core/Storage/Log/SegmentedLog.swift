@@ -128,7 +128,9 @@ package final class SegmentedLog: Sendable {
     /// `retryInterval`. Never blocks on a write.
     func prepareNext() {
         let current = positions.withLock { $0.segments.last }
-        guard let current, current.bytesLeft < current.file.header.capacity / 2 else { return }
+        guard let current else { return }
+        // An erasure can fail to start a segment at any time. Until a retry succeeds, free disk space does not count.
+        guard current.bytesLeft < current.file.header.capacity / 2 || preparer.failure != nil else { return }
         preparer.prepare(nextHeader(after: current.file.header))
     }
 
