@@ -57,7 +57,8 @@ extension MessageHandler {
     ) {
         inTurn(of: caller, for: exchange) { [self] turn in
             log.message(id: id) { [self] result in
-                defer { turn?.end() }
+                // End the turn first, because `absent` may read again.
+                turn?.end()
                 switch result {
                 case .success(let message?)
                 where caller.mayRead(to: ExactText(message.recipient), from: ExactText(message.sender)):
