@@ -15,8 +15,8 @@ import re
 import shutil
 import socket
 import subprocess
-from collections.abc import Callable
 import time
+from collections.abc import Callable
 
 import data
 from security import Secured

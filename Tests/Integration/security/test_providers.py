@@ -147,10 +147,12 @@ def test_wrong_audience_issuer_or_algorithm_gets_401(sandbox):
     provider = Provider(sandbox, keys)
     node = single_node(sandbox, provider)
     wait_until("the keys", lambda: accepts(node, provider.token(keys[0])))
-    changes = [{"aud": "billing"}, {"aud": None}, {"iss": f"{provider.issuer}/"}, {"iss": "staff"}, {"exp": None}]
+    changes: list[dict[str, object]] = [{"aud": "billing"}, {"aud": None}, {"exp": None}]
+    changes += [{"iss": f"{provider.issuer}/"}, {"iss": "staff"}]
     for key in keys:
         assert accepts(node, provider.token(key, aud=["billing", "tandem"]))
-        for change in [*changes, {"exp": int(time.time()) - 1}, {"nbf": int(time.time()) + 300}]:
+        times: list[dict[str, object]] = [{"exp": int(time.time()) - 1}, {"nbf": int(time.time()) + 300}]
+        for change in changes + times:
             assert ask(node, provider.token(key, **change)).status_code == 401, change
         assert ask(node, provider.token(Key(key.algorithm, key.name))).status_code == 401
 

@@ -9,7 +9,7 @@ import XCTest
 
 /// The cleaner on a single node, with the disk work run by hand.
 final class CompactionTests: XCTestCase {
-    private var replica: ReplicaOnPaper!
+    var replica: ReplicaOnPaper!
     private var calls: UInt64 = 0
 
     override func setUpWithError() throws { try start(format: .latest) }
@@ -23,7 +23,7 @@ final class CompactionTests: XCTestCase {
         try run(for: 1)
     }
 
-    private var broker: Broker { replica.core.applier.broker }
+    var broker: Broker { replica.core.applier.broker }
 
     /// Completes all writes, reads and disk work, and then the work that these cause.
     private func settle() throws {
@@ -45,21 +45,21 @@ final class CompactionTests: XCTestCase {
         }
     }
 
-    private func run(for seconds: Int, step: Int = 2) throws {
+    func run(for seconds: Int, step: Int = 2) throws {
         for _ in stride(from: 0, to: seconds, by: step) {
             replica.turn(after: .seconds(step))
             try settle()
         }
     }
 
-    private func stored(_ recipient: String? = nil) throws -> [Message] {
+    func stored(_ recipient: String? = nil) throws -> [Message] {
         var payloads = PayloadReader(LogContents(broker), in: replica.directory.log)
         return try (1...broker.appliedIndex).compactMap { try Message(payloads.payload(of: $0), id: $0) }
             .filter { recipient == nil || $0.recipient == recipient }
     }
 
     @discardableResult
-    private func send(_ count: Int = 1, to recipient: String, key: String? = nil) throws -> WriteOutcome {
+    func send(_ count: Int = 1, to recipient: String, key: String? = nil) throws -> WriteOutcome {
         let told = Told<WriteOutcome>()
         let draft = Draft(sender: "alice", recipient: recipient, content: String(repeating: "x", count: 300))
         let key = key.flatMap { IdempotencyKey($0) }
@@ -75,7 +75,7 @@ final class CompactionTests: XCTestCase {
     }
 
     @discardableResult
-    private func perform(_ request: ConsumerRequest, settles: Bool = true) throws -> ConsumerResult? {
+    func perform(_ request: ConsumerRequest, settles: Bool = true) throws -> ConsumerResult? {
         let told = Told<ConsumerOutcome>()
         calls += 1
         let call = ConsumerCall(
@@ -106,7 +106,7 @@ final class CompactionTests: XCTestCase {
         XCTAssertEqual(try perform(.consumer(name, .ack(lease(count, from: name)))), .done)
     }
 
-    private func change(_ change: RetentionChange, settles: Bool = true) throws {
+    func change(_ change: RetentionChange, settles: Bool = true) throws {
         let told = Told<DirectiveOutcome>()
         replica.turn(.retain(change, completion: told.record))
         if settles { try settle() } else { try replica.writeAll() }
@@ -368,36 +368,6 @@ final class CompactionTests: XCTestCase {
         try change(.policy(policy, RetentionOptions(keepsPerMessage: true)))
         try run(for: 2)
         XCTAssertEqual(try stored().map(\.recipient), ["jobs"] + Array(repeating: "chat", count: 5))
-    }
-
-    func testErasureLeavesNoCopyOfADeletedMessageInTheLog() throws {
-        try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 60_000)))
-        try send(20, to: "audit")
-        guard case .committed(let ids, _, _) = try send(to: "secret name") else { return XCTFail("refused") }
-        try run(for: 60)
-        XCTAssertEqual(broker.compaction.erasureIndex, 0, "nothing was removed yet")
-        try perform(.deleteMessage(ids.lowerBound))
-        try run(for: 40)
-        for name in try replica.disk.list("log") {
-            let text = String(decoding: replica.disk.bytes(of: "log/" + name) ?? [], as: UTF8.self)
-            XCTAssertFalse(text.contains("secret name"), name)
-        }
-        XCTAssertEqual(try stored().count, 20)
-        let last = broker.appliedIndex
-        try run(for: 120, step: 10)
-        XCTAssertEqual(broker.appliedIndex, last)
-    }
-
-    func testFrequentDeletionsShareOneErasurePerThirdOfTheErasureDeadline() throws {
-        try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 900_000)))
-        try send(40, to: "audit")
-        var erasures: Set<UInt64> = []
-        for message in try stored().prefix(11) {
-            try perform(.deleteMessage(message.id))
-            try run(for: 30, step: 10)
-            erasures.insert(broker.compaction.erasureIndex)
-        }
-        XCTAssertEqual(erasures.count, 2)
     }
 
     func testRetentionRuleIsRefusedIfItConflictsOrTheClusterFormatIsTooOld() throws {

@@ -5,8 +5,8 @@ import XCTest
 @testable import Consumers
 @testable import Replica
 
-/// Filters, groups and priorities of consumers. A job such as "a1" is in the group "a", "-1" has no group, and "a1!" has
-/// priority 9.
+/// Filters, groups and priorities of consumers. A job such as "a1" is in the group "a", "-1" has no group, and "a1!"
+/// has priority 9.
 final class LaneTests: XCTestCase {
     private var leases: [String: Lease] = [:]
 

@@ -36,7 +36,7 @@ extension ClientHandler {
 }
 
 extension BacklogReader {
-    /// Counts the unread messages of the oldest lanes. Those without a cursor are found among the first unread messages.
+    /// Counts the unread messages of the oldest lanes. Lanes without a cursor are found in the first unread ones.
     ///
     /// - Parameter completion: gets the counted groups, and the number of all known ones.
     fileprivate func groups(

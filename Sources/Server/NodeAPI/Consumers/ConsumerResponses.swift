@@ -133,7 +133,7 @@ extension Problem {
             let filter = "\(recipient) and \(sender)" + (settings.filter.match.isEmpty ? "" : ", with match")
             self.init(
                 .consumerDiffers,
-                "The consumer exists for \(filter). Repeat the filter that GET /consumers/NAME shows, or remove it first."
+                "The consumer exists for \(filter). Repeat the filter from GET /consumers/NAME, or remove it first."
             )
         case .positionDiffers(let after):
             self.init(.positionDiffers, "The consumer's position is \(after). Read again from there.")

@@ -68,7 +68,8 @@ package enum JWT {
         }
         let remedy =
             claims.isFromApplication
-            ? "sign it with the text that tandem token key \(claims.issuer) prints, and set tandem_prefix to its --prefix, if any"
+            ? "sign it with the text that tandem token key \(claims.issuer) prints, "
+                + "and set tandem_prefix to its --prefix, if any"
             : "create one with tandem token new"
         throw .invalid("the signature does not match this cluster's secret; \(remedy)")
     }

@@ -45,7 +45,7 @@ struct Tenant {
     }
 
     private func hook(to recipient: String) -> String {
-        #"{"provider":"github","secrets":["0123456789abcdef"],"sender":"\#(name)/\#(mark)","recipient":"\#(recipient)"}"#
+        #"{"provider":"github","secrets":["0123456789"],"sender":"\#(name)/\#(mark)","recipient":"\#(recipient)"}"#
     }
 
     private func recurring(_ draft: String) -> String { #"{"every":"24h","message":\#(draft)}"# }

@@ -96,8 +96,8 @@ final class QuotaTests: SecuredTestCase {
         configuration.subjectLimits.quotasPerSubject[.stored] = 10_000
         XCTAssertEqual(try [6000, 6000, 100].map { limit(of: try send($0, as: "eve")) }, ["201", "stored", "201"])
         XCTAssertEqual(replica.read(\.proposals).count, 2)
-        let ack =
-            #"{"through":1,"send":[{"sender":"eve","recipient":"x","content":"\#(String(repeating: "x", count: 6000))"}]}"#
+        let result = String(repeating: "x", count: 6000)
+        let ack = #"{"through":1,"send":[{"sender":"eve","recipient":"x","content":"\#(result)"}]}"#
         XCTAssertEqual(limit(of: try post("/consumers/eve/ack", user("eve"), ack)), "stored")
         XCTAssertEqual(try get("/messages?recipient=eve", user("eve")).outcome, "200")
         XCTAssertEqual(try send(6000, as: "alice").outcome, "201")
