@@ -210,7 +210,7 @@ def counts(programs, wanted, top):
         "write, 10,000 filtered consumers": (single, lambda node: writes(node, consumers=10_000)),
         "write, TLS and tokens": (lambda: TracedSecured(1), writes),
         "write, TLS and an application's token": (lambda: TracedApplication(1), writes),
-        "1 node, batches of 100": (single, lambda node: writes(node, 1, 100)),
+        "write, batches of 100": (single, lambda node: writes(node, 1, 100)),
         "write, 3 nodes, 1 client": (TracedTandem, lambda cluster: writes(cluster, 1)),
         "job, one at a time": (single, lambda node: jobs(node, programs, 1)),
         "job, batches of 100": (single, lambda node: jobs(node, programs, 100)),

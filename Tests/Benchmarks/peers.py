@@ -82,7 +82,7 @@ class Peers:
         return self.running.enter_context(Postgres())
 
     def postgres_pages(self):
-        with Postgres(standbys=0) as server:
+        with Postgres(standbys=0, port=14551) as server:
             return server.pages(64, self.seconds)
 
     def tandem(self, clients, voters=3, batch=1):

@@ -10,8 +10,6 @@ from typing import Any
 from loads import Speed
 from servers import Failure, Servers
 
-PORT = 14541
-CONNECTION = ["--host=127.0.0.1", f"--port={PORT}", "--username=benchmark"]
 JOBS = """
 CREATE TABLE jobs (id bigserial PRIMARY KEY, visible timestamptz DEFAULT now(), content text);
 INSERT INTO jobs (content) SELECT repeat('x', 100) FROM generate_series(1, {count});
@@ -40,9 +38,11 @@ SELECT json_agg(page) FROM (SELECT * FROM messages WHERE recipient = 'user' || :
 class Postgres(Servers):
     """A primary that waits for any one of its standbys, if it has some."""
 
-    def __init__(self, standbys: int = 2) -> None:
+    def __init__(self, standbys: int = 2, port: int = 14541) -> None:
         super().__init__()
         self.standbys = standbys
+        self.port = port
+        self.connection = ["--host=127.0.0.1", f"--port={port}", "--username=benchmark"]
         self.options: dict[str, Any] = {"cwd": self.folder}
         if os.geteuid() == 0:
             # PostgreSQL refuses to run as root.
@@ -59,12 +59,12 @@ class Postgres(Servers):
         return str(done.stdout)
 
     def sql(self, statements: str) -> str:
-        return self.tool("psql", *CONNECTION, "--no-psqlrc", "-At", "--command", statements, "postgres").strip()
+        return self.tool("psql", *self.connection, "--no-psqlrc", "-At", "--command", statements, "postgres").strip()
 
     def launch(self, number: int) -> None:
         settings = ["--shared_buffers=512MB", "--max_connections=300"]
         settings += ["--synchronous_standby_names=ANY 1 (*)"] if self.standbys else []
-        address = ["-h", "127.0.0.1", "-p", PORT + number, "-k", self.folder]
+        address = ["-h", "127.0.0.1", "-p", self.port + number, "-k", self.folder]
         self.run(f"p{number}", "postgres", "-D", number, *address, *settings, **self.options)
         self.wait(lambda: "ready to accept" in (self.folder / f"p{number}.log").read_text())
 
@@ -72,7 +72,7 @@ class Postgres(Servers):
         self.tool("initdb", "--username=benchmark", "--auth=trust", "--no-locale", "--no-sync", "0")
         self.launch(0)
         for number in range(1, self.standbys + 1):
-            self.tool("pg_basebackup", *CONNECTION, f"--pgdata={number}", "-R", "--checkpoint=fast", "--no-sync")
+            self.tool("pg_basebackup", *self.connection, f"--pgdata={number}", "-R", "--checkpoint=fast", "--no-sync")
             self.launch(number)
         streaming = "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'"
         self.wait(lambda: self.sql(streaming) == str(self.standbys))
@@ -87,7 +87,7 @@ class Postgres(Servers):
 
     def bench(self, script: str, clients: int, limit: str, batch: int = 1) -> Speed:
         options = ["--no-vacuum", "--protocol=prepared", f"--client={clients}", limit, "--file=-"]
-        output = self.tool("pgbench", *CONNECTION, *options, "postgres", text=script)
+        output = self.tool("pgbench", *self.connection, *options, "postgres", text=script)
         # Leave no vacuum or checkpoint to run during the next system's turn.
         self.sql("DROP TABLE IF EXISTS jobs, messages")
         self.sql("CHECKPOINT")
