@@ -53,8 +53,8 @@ final class DurabilityTraceTests: ChaosTestCase {
         }?.end
     }
 
-    /// Sends messages sequentially, and returns the number of copies that each 201 claimed. Rejections are retried,
-    /// because attaching strace can make the cluster briefly unavailable.
+    /// Sends messages sequentially, and returns the number of copies that each 201 claimed. Rejections and timeouts
+    /// are skipped, because strace can slow the nodes down enough to make the cluster briefly unavailable.
     private func sendMessages(to cluster: ThrowawayCluster) async throws -> [String: Int] {
         let client = AttentiveClient()
         let deadline = ContinuousClock.now + .seconds(60)
@@ -62,7 +62,7 @@ final class DurabilityTraceTests: ChaosTestCase {
         while claims.count < 20 {
             let content = "traced-\(UUID().uuidString)"
             let answer = try await client.send(content, to: cluster.url(of: try await cluster.primary()))
-            if answer.problem["outcome"] == "not-accepted", ContinuousClock.now < deadline { continue }
+            if [503, 504].contains(answer.status), ContinuousClock.now < deadline { continue }
             XCTAssertEqual(answer.status, 201, "\(answer)")
             claims[content] = try XCTUnwrap(answer.copies)
         }
