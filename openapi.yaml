@@ -1690,7 +1690,7 @@ paths:
         ```
         curl -s 'http://127.0.0.1:12345/backlogs?only=attention'
         ```
-        Settings and open messages are current. `unread` and the age come from a background pass over all consumers,
+        Settings and open messages are current. `unread` and the age come from a background scan of all consumers,
         which these requests advance. With up to 250 consumers, a request normally completes a pass.
       parameters:
         - name: search

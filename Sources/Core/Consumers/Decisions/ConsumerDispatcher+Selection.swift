@@ -62,7 +62,7 @@ extension ConsumerDispatcher {
         return activity.leased + planned >= limit || (consumer.settings.ordered && followsRetry)
     }
 
-    /// Ends a plan that has passed over too many lanes or retries. An empty one continues in the next turn.
+    /// Ends a plan that has skipped too many lanes or retries. An empty one continues in the next turn.
     private func pause(_ plan: LeasePlan, _ queue: DeliveryQueue) -> Step {
         guard plan.messages.isEmpty else { return .stop }
         queues.wake(queue)

@@ -17,7 +17,7 @@ struct LeasePlan {
     var visited: [Lane] = []
     /// The lanes whose `planned` is not zero.
     private var sources: [Lane] = []
-    /// How many more lanes and retries the plan may pass over, so that it does not delay heartbeats.
+    /// How many more lanes and retries the plan may skip, so that it does not delay heartbeats.
     var skipsLeft: Int = ConsumerDispatcher.stepsPerTurn
 
     init(for consumer: Consumer, wanted: Int, newAllowed: Int) {

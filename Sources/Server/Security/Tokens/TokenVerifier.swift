@@ -62,7 +62,7 @@ package final class TokenVerifier: Sendable {
     package func verify(_ text: String, now: UInt64) throws(TokenError) -> VerifiedToken {
         let key = text.withBytes { $0.suffix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) } }
         let cached = cache.withLock { $0.tokens[key] }.flatMap { Self.isSame($0.text, text) ? $0.token : nil }
-        // A provider may publish a withdrawn key again, so such a token is verified anew.
+        // A provider may republish a withdrawn key, so such a token is verified again.
         if let cached, !cached.hasWithdrawnKey {
             try recheck(cached, now: now)
             return cached
