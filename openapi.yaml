@@ -3658,6 +3658,14 @@ components:
         ordered:
           type: boolean
           description: Deliver a message only after the previous one of its group is handled or dead.
+        maxBatchPerGroup:
+          type: integer
+          minimum: 2
+          maximum: 1000
+          description: With `ordered`, one lease may take this many consecutive messages of a group. Not with `push`.
+        delay:
+          $ref: '#/components/schemas/Duration'
+          description: Lease a message only this long after it was stored, up to 12 hours.
         keep: { type: boolean, description: Protect unhandled and dead messages from `maxAge` and `maxMessages`. }
         paused: { type: boolean, description: Lease and push nothing. }
         deadTo:
@@ -3755,6 +3763,8 @@ components:
         maxLeased: { type: integer, minimum: 1, maximum: 100000 }
         maxLeasedPerGroup: { type: integer, minimum: 1, maximum: 100000 }
         ordered: { type: boolean }
+        maxBatchPerGroup: { type: integer, minimum: 2, maximum: 1000 }
+        delay: { $ref: '#/components/schemas/Duration' }
         keep: { type: boolean }
         paused: { type: boolean }
         deadTo: { $ref: '#/components/schemas/Party' }

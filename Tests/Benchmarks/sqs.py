@@ -1,4 +1,7 @@
-"""Compares the SQS API with the native one: each message is sent, received and deleted, in batches of 10."""
+"""Compares standard queues with the native API and FIFO queues.
+
+Each message is sent, received and deleted, in batches of 10.
+"""
 
 import json
 import re
@@ -38,25 +41,31 @@ function delete(items) return post("/consumers/q/ack", '{"leases":[' .. items ..
 SQS = """
 local function post(action, members, key)
   local headers = { ["X-Amz-Target"] = "AmazonSQS." .. action, ["amz-sdk-invocation-id"] = key }
-  return wrk.format("POST", "/", headers, '{"QueueUrl":"http://127.0.0.1/123456789012/q",' .. members .. '}')
+  return wrk.format("POST", "/", headers, '{"QueueUrl":"http://127.0.0.1/123456789012/QUEUE",' .. members .. '}')
 end
 handles, sent = '"ReceiptHandle":("[^"]+")', '"MD5OfMessageBody"'
 function init() receive = post("ReceiveMessage", '"MaxNumberOfMessages":10') end
-function send(key) return post("SendMessageBatch", '"Entries":%s', key) end
+local batches = 0
+function send(key)
+  batches = batches + 1
+  local entries = ('%s'):gsub("@key", key):gsub("@group", tostring(batches %% 100))
+  return post("SendMessageBatch", '"Entries":' .. entries, key)
+end
 function item(index, handle) return '{"Id":"' .. index .. '","ReceiptHandle":' .. handle .. '}' end
 function delete(items) return post("DeleteMessageBatch", '"Entries":[' .. items .. ']') end
 """
 CLIENTS = 64
 
 
-def rate(script, seconds):
+def rate(script, seconds, queue="q"):
     """Deleted messages per second, as the primary counts them."""
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     with Tandem() as cluster:
-        create = urllib.request.Request(cluster.url, b'{"QueueName":"q"}', {"X-Amz-Target": "AmazonSQS.CreateQueue"})
+        body = json.dumps({"QueueName": queue, "Attributes": {"FifoQueue": str(queue.endswith(".fifo"))}})
+        create = urllib.request.Request(cluster.url, body.encode(), {"X-Amz-Target": "AmazonSQS.CreateQueue"})
         opener.open(create, timeout=10).close()
         start = time.monotonic()
-        loads.http(cluster.url, script + CYCLE, CLIENTS, seconds)
+        loads.http(cluster.url, script.replace("QUEUE", queue) + CYCLE, CLIENTS, seconds)
         with opener.open(f"{cluster.url}/metrics", timeout=10) as metrics:
             return int(re.findall(rb'operation="ack"} (\d+)', metrics.read())[0]) / (time.monotonic() - start)
 
@@ -65,10 +74,14 @@ def comparison(seconds, rounds):
     """Yields a table. The APIs alternate, so that other load on the machine affects both."""
     content = "x" * 100
     native = NATIVE % json.dumps([{"sender": "sqs", "recipient": "q", "content": content}] * 10)
-    sqs = SQS % json.dumps([{"Id": str(index), "MessageBody": content} for index in range(10)])
-    pairs = [(rate(native, seconds), rate(sqs, seconds)) for _ in range(rounds)]
-    yield f"| 3 nodes, {CLIENTS} clients | messages/s | ratio |"
+    entries = [{"Id": str(index), "MessageBody": content} for index in range(10)]
+    standard = SQS % json.dumps(entries)
+    # The batches go to 100 groups in turn.
+    keyed = [entry | {"MessageGroupId": "@group", "MessageDeduplicationId": f"@key-{entry['Id']}"} for entry in entries]
+    fifo = SQS % json.dumps(keyed)
+    runs = [(rate(native, seconds), rate(standard, seconds), rate(fifo, seconds, "q.fifo")) for _ in range(rounds)]
+    yield f"| 3 nodes, {CLIENTS} clients | messages/s | ratio to the row above |"
     yield "|---|---|---|"
-    for index, name in enumerate(["native", "SQS"]):
-        ratio = statistics.median(pair[index] / pair[0] for pair in pairs)
-        yield f"| {name} | {statistics.median(pair[index] for pair in pairs):,.0f} | {ratio:.2f} |"
+    for index, name in enumerate(["native", "SQS, standard", "SQS, FIFO"]):
+        ratio = statistics.median(run[index] / run[max(index - 1, 0)] for run in runs)
+        yield f"| {name} | {statistics.median(run[index] for run in runs):,.0f} | {ratio:.2f} |"

@@ -30,6 +30,8 @@ extension HTTPField.Name {
     package static let adapterOperation = name("Tandem-Operation")
     /// The origin that the client addressed, in a request that a protocol adapter has normalized.
     package static let adapterOrigin = name("Tandem-Origin")
+    /// The client's trace header, in a request that a protocol adapter has normalized.
+    package static let adapterTrace = name("Tandem-Trace")
 
     package static func name(_ text: String) -> HTTPField.Name {
         guard let name = HTTPField.Name(text) else { preconditionFailure("\(text) is not a field name") }

@@ -1,13 +1,12 @@
 import Coding
 import Consumers
-import HTTPAPI
 import Messaging
 import Security
 
 /// A consumer viewed as an SQS queue. The queue is named after the consumer's recipient, and its tags and extra
 /// attributes are stored in the consumer's labels.
 struct Queue: Equatable, Sendable {
-    /// A numeric attribute that is stored in a label.
+    /// A numeric attribute.
     struct Setting {
         let name: String
         let range: ClosedRange<Int>
@@ -21,19 +20,17 @@ struct Queue: Equatable, Sendable {
     }
 
     static let account = "123456789012"
+    static let arnPrefix: String = "arn:aws:sqs:us-east-1:\(account):"
     static let sender: String = Scope.sqsSender
     static let visibilityRange = 0...43_200
-    static let unsupportedAttributes = [
-        "Policy", "FifoQueue", "ContentBasedDeduplication", "DeduplicationScope", "FifoThroughputLimit",
-        "KmsMasterKeyId", "KmsDataKeyReusePeriodSeconds", "SqsManagedSseEnabled", "RedriveAllowPolicy",
-    ]
+    static let receiveMax: Int = 10
     private static let labelPrefix = "sqs:"
-    private static let modifiedLabel = labelPrefix + "LastModifiedTimestamp"
 
     let name: ExactText
-    private(set) var settings: ConsumerSettings
+    var settings: ConsumerSettings
 
-    init(new name: ExactText) {
+    /// - Parameter cluster: makes the queue's message ids differ from those of other clusters.
+    init(new name: ExactText, cluster: UInt64) {
         (self.name, settings) = (name, ConsumerSettings(recipient: name))
         settings.keep = true
         settings.attempts = 0
@@ -41,25 +38,68 @@ struct Queue: Equatable, Sendable {
         settings.maxLeased = ConsumerLimits.openMax
         // Store the default explicitly, because the primary reads this label when it moves a dead letter here.
         settings.labels[ConsumerSettings.retentionPeriodLabel] = "\(Setting.retention.standard)"
+        self[label: "Cluster"] = String(cluster, radix: 16)
+        if name.text.isFIFOName { (settings.ordered, settings.maxBatchPerGroup) = (true, Self.receiveMax) }
     }
 
     /// Returns nil unless the consumer exists and receives exactly the messages that are sent to its name.
     init?(_ name: ExactText, _ settings: ConsumerSettings?) {
-        guard let settings, settings.filter == MessageFilter(recipient: name.text), name.text.isIdentifier() else {
-            return nil
-        }
+        guard let settings, settings.filter == MessageFilter(recipient: name.text), name.text.isQueueName,
+            settings.ordered || !name.text.isFIFOName
+        else { return nil }
         (self.name, self.settings) = (name, settings)
     }
 
-    /// The native API can store any label, so an invalid one counts as unset.
-    subscript(setting: Setting) -> Int {
-        guard !settings.labels.isEmpty,
-            let value = settings.labels[Self.labelPrefix + setting.name].flatMap({ Int($0) })
-        else {
-            return setting.standard
-        }
-        return setting.range.contains(value) ? value : setting.standard
+    var isFIFO: Bool { name.text.isFIFOName }
+
+    /// Whether this is the path of the endpoint, or of a queue in any account.
+    static func isEndpoint(path: String) -> Bool {
+        let parts: [Substring] = path.split(separator: "/", maxSplits: 1)
+        return path == "/" || (parts.count == 2 && parts[0].utf8.count == account.utf8.count && UInt64(parts[0]) != nil)
     }
+
+    /// The queue that an ARN of any region and account refers to.
+    static func name(inARN arn: String) -> ExactText? {
+        let parts: [Substring] = arn.split(separator: ":")
+        guard parts.count == 6, parts[0] == "arn", parts[2] == "sqs", arn.hasSuffix(parts[5]) else { return nil }
+        return ExactText(String(parts[5]))
+    }
+
+    /// The native API can store any label, so readers must expect invalid values.
+    subscript(label name: String) -> String? {
+        get { settings.labels[Self.labelPrefix + name] }
+        set { settings.labels[Self.labelPrefix + name] = newValue }
+    }
+
+    /// A FIFO queue delays messages in its consumer, because schedules with different delays would change their order.
+    subscript(setting: Setting) -> Int {
+        get {
+            if isFIFO, setting.name == Setting.delay.name { return Int(settings.delay?.components.seconds ?? 0) }
+            guard let value = self[label: setting.name].flatMap({ Int($0) }) else { return setting.standard }
+            return setting.range.contains(value) ? value : setting.standard
+        }
+        set {
+            guard newValue != self[setting] else { return }
+            if isFIFO, setting.name == Setting.delay.name {
+                settings.delay = newValue > 0 ? .seconds(newValue) : nil
+            } else {
+                self[label: setting.name] = "\(newValue)"
+            }
+        }
+    }
+
+    /// A message's id depends only on stored data, so it survives a restore.
+    ///
+    /// - Parameters:
+    ///   - number: the schedule number of a delayed message, and otherwise its id.
+    ///   - digest: tells apart the messages that have the same number before and after a restore.
+    func messageID(_ number: UInt64, digest: [UInt8]) -> String {
+        let cluster: UInt64 = self[label: "Cluster"].flatMap { UInt64($0, radix: 16) } ?? 0
+        return String(uuid: cluster ^ UInt64(digest: digest), number)
+    }
+
+    /// Always 20 digits, so that clients can also compare it as text.
+    static func sequenceNumber(of id: UInt64) -> String { "\(10_000_000_000_000_000_000 + id)" }
 
     var tags: [String: String] { settings.labels.filter { !$0.key.hasPrefix(Self.labelPrefix) } }
 
@@ -78,70 +118,5 @@ struct Queue: Equatable, Sendable {
             settings.labels[key] = value
         }
         guard tags.count <= 50 else { throw SQSError(.invalidParameterValue, "A queue can have at most 50 tags.") }
-    }
-
-    /// All attributes except the numbers of messages.
-    func attributes(created: Timestamp) -> [String: String] {
-        let created = "\(created.millisecondsSinceEpoch / 1000)"
-        var attributes = [
-            "QueueArn": Self.arn(name), "CreatedTimestamp": created, "SqsManagedSseEnabled": "false",
-            "LastModifiedTimestamp": settings.labels[Self.modifiedLabel] ?? created,
-            "VisibilityTimeout": "\(settings.lease.components.seconds)",
-        ]
-        for setting in Setting.all { attributes[setting.name] = "\(self[setting])" }
-        if let target = settings.deadTo {
-            let policy = [UInt8].object { json in
-                json.add("deadLetterTargetArn", Self.arn(target))
-                json.add("maxReceiveCount", settings.attempts)
-            }
-            attributes["RedrivePolicy"] = String(decoding: policy, as: UTF8.self)
-        }
-        return attributes
-    }
-
-    mutating func markModified(at time: Timestamp) {
-        settings.labels[Self.modifiedLabel] = "\(time.millisecondsSinceEpoch / 1000)"
-    }
-
-    mutating func setAttributes(_ attributes: [String: String]) throws(SQSError) {
-        for (name, value) in attributes.sorted(by: { $0.key < $1.key }) {
-            if let setting = Setting.all.first(where: { $0.name == name }) {
-                let number = try Self.number(value, in: setting.range, name)
-                if number != self[setting] { settings.labels[Self.labelPrefix + name] = "\(number)" }
-            } else if name == "VisibilityTimeout" {
-                settings.lease = .seconds(try Self.number(value, in: Self.visibilityRange, name))
-            } else if name == "RedrivePolicy" {
-                try setRedrivePolicy(value)
-            } else if !Self.unsupportedAttributes.contains(name) {
-                throw SQSError(.invalidAttributeName, "The attribute \(name.excerpt) is unknown or read-only.")
-            } else if !["", "false"].contains(value.lowercased()) {
-                throw .unsupported("the attribute \(name)")
-            }
-        }
-    }
-
-    private mutating func setRedrivePolicy(_ text: String) throws(SQSError) {
-        guard !text.isEmpty else { return (settings.deadTo, settings.attempts) = (nil, 0) }
-        let example = #"{"deadLetterTargetArn":"\#(Self.arn("OTHER-QUEUE"))","maxReceiveCount":10}"#
-        let names = ["deadLetterTargetArn", "maxReceiveCount"]
-        guard text.utf8.count <= 1024,
-            let fields = try? JSONFields(body: Array(text.utf8), names: names, example: example),
-            let arn = fields[names[0]]?.text?.split(separator: ":"), arn.count == 6, arn[2] == "sqs",
-            arn[5] != name.text
-        else { throw SQSError(.invalidParameterValue, "RedrivePolicy must look like \(example).") }
-        let count = fields[names[1]].map { $0.text ?? "\($0.wholeNumber ?? 0)" } ?? "10"
-        (settings.deadTo, settings.attempts) = (
-            ExactText(String(arn[5])), try Self.number(count, in: 1...1000, names[1])
-        )
-    }
-
-    private static func arn(_ name: ExactText) -> String { "arn:aws:sqs:us-east-1:\(account):\(name.text)" }
-
-    private static func number(_ text: String, in range: ClosedRange<Int>, _ name: String) throws(SQSError) -> Int {
-        if let number = Int(text), range.contains(number) { return number }
-        throw SQSError(
-            .invalidAttributeValue,
-            "\(name) must be an integer from \(range.lowerBound) to \(range.upperBound)."
-        )
     }
 }

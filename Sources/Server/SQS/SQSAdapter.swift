@@ -7,32 +7,33 @@ package import NodeAPI
 package import Security
 import Synchronization
 
-/// The JSON protocol of Amazon SQS for standard queues, on top of consumers.
+/// The JSON protocol of Amazon SQS, on top of consumers.
 package final class SQSAdapter: ConsumerAdapter {
     private let credentials: Credentials
     private let requestPrefix = UInt64.random(in: 0...UInt64.max)
     private let requestCount = Atomic<UInt64>(0)
+    private let storesAttributes: Bool
+    private let attempts = ReceiveAttempts()
 
-    package init(credentials: Credentials) { self.credentials = credentials }
+    /// A longer trace header is ignored, so that it can't make a send fail.
+    private static let traceBytesMax: Int = 1024
+
+    /// - Parameter storesAttributes: whether to accept the queue attributes that have no effect in Tandem.
+    package init(credentials: Credentials, storesAttributes: Bool = false) {
+        self.credentials = credentials
+        self.storesAttributes = storesAttributes
+    }
 
     package func recognizes(_ head: Request) -> Bool {
-        guard head.method == .post else { return false }
-        if head.isForwarded { return head.header(.adapterOperation) != nil }
-        return head.header(.amzTarget) != nil || head.header(.authorization)?.hasPrefix(SignatureV4.algorithm) == true
+        if head.isForwarded { return head.method == .post && head.header(.adapterOperation) != nil }
+        let isSigned: Bool = head.header(.authorization)?.hasPrefix(SignatureV4.algorithm) == true
+        return (head.method == .post && (isSigned || head.header(.amzTarget) != nil)) || head.usesQueryProtocol
     }
 
-    /// Clients post to the endpoint or to the URL of a queue.
-    package func mayLast(_ target: String) -> Bool {
-        target == "/" || target.hasPrefix("/?wait=") || target.hasPrefix("/\(Queue.account)/")
-    }
+    package func mayLast(_ target: String) -> Bool { target.hasPrefix("/?wait=") || Queue.isEndpoint(path: target) }
 
     package func normalize(_ request: Request, now: Timestamp?) throws(SQSError) -> Request {
-        guard let target = request.header(.amzTarget) else {
-            throw SQSError(
-                .unsupportedProtocol,
-                "Tandem supports only the JSON protocol of SQS. Upgrade the AWS SDK or CLI."
-            )
-        }
+        guard request.method == .post, let target = request.header(.amzTarget) else { throw request.protocolError }
         let operation = target.hasPrefix("AmazonSQS.") ? String(target.dropFirst("AmazonSQS.".count)) : target
         let host = request.targetAuthority ?? request.header(.hostField) ?? "localhost"
         var headers: HTTPFields = [
@@ -40,6 +41,7 @@ package final class SQSAdapter: ConsumerAdapter {
             .adapterOrigin: (request.usesHTTPS ? "https://" : "http://") + host,
         ]
         headers[.authorization] = try authorization(of: request, now: now)
+        headers[.adapterTrace] = request.header(.amzTrace).flatMap { $0.utf8.count <= Self.traceBytesMax ? $0 : nil }
         // Derive the idempotency key from the invocation id, which an SDK keeps when it retries a call.
         if operation.hasPrefix("SendMessage"), let invocation = request.header(.invocationID) {
             headers[.idempotencyKey] =
@@ -75,22 +77,32 @@ package final class SQSAdapter: ConsumerAdapter {
         return (try? Batch(request, fields: SQSCall.sendFields, isBatch: true).entries.count) ?? 1
     }
 
-    private static let audited: Set<String> = [
-        "CreateQueue", "DeleteQueue", "PurgeQueue", "SetQueueAttributes", "TagQueue", "UntagQueue",
+    /// The audited actions, each with the field that names its target.
+    private static let audited: [String: String] = [
+        "CreateQueue": "QueueName", "DeleteQueue": "QueueUrl", "PurgeQueue": "QueueUrl",
+        "SetQueueAttributes": "QueueUrl", "TagQueue": "QueueUrl", "UntagQueue": "QueueUrl",
+        "StartMessageMoveTask": "SourceArn", "CancelMessageMoveTask": "TaskHandle",
     ]
 
     package func auditedAction(of request: Request) -> AuditedAction? {
-        guard let operation = request.header(.adapterOperation), Self.audited.contains(operation) else { return nil }
+        guard let operation = request.header(.adapterOperation), let field = Self.audited[operation] else { return nil }
         // An invalid body has no target. The handler reports the error.
-        let others: [String] = ["Attributes", "Tags", "TagKeys", "tags"]
-        let isCreation: Bool = operation == "CreateQueue"
-        let fields = try? JSONFields(request, [isCreation ? "QueueName" : "QueueUrl"] + others)
-        let queue: String? = isCreation ? try? fields?.required("QueueName") : try? fields?.queueName().text
+        let others: [String] = [
+            "Attributes", "Tags", "TagKeys", "tags", "DestinationArn", "MaxNumberOfMessagesPerSecond",
+        ]
+        let fields = try? JSONFields(request, [field] + others)
+        let queue: String? =
+            switch field {
+            case "QueueUrl": try? fields?.queueName().text
+            case "SourceArn": try? fields?.queueName(inARN: field).text
+            case "TaskHandle": try? fields?.taskHandle().source.text
+            default: try? fields?.required(field)
+            }
         return AuditedAction("SQS \(operation)", target: queue ?? "")
     }
 
     package func handle(_ call: ConsumerAttempt) throws {
-        let sqs = SQSCall(call: call)
+        let sqs = SQSCall(call: call, storesAttributes: storesAttributes, attempts: attempts)
         switch call.request.header(.adapterOperation) ?? "" {
         case "SendMessage": try sqs.send(isBatch: false)
         case "SendMessageBatch": try sqs.send(isBatch: true)
@@ -110,14 +122,13 @@ package final class SQSAdapter: ConsumerAdapter {
         case "TagQueue": try sqs.tagQueue()
         case "UntagQueue": try sqs.untagQueue()
         case "ListQueueTags": try sqs.listTags()
-        case let name where Self.unsupported.contains(name): throw SQSError.unsupported(name)
+        case "StartMessageMoveTask": try sqs.startMoveTask()
+        case "CancelMessageMoveTask": try sqs.cancelMoveTask()
+        case "ListMessageMoveTasks": try sqs.listMoveTasks()
+        case let name where ["AddPermission", "RemovePermission"].contains(name): throw SQSError.unsupported(name)
         case let name: throw SQSError(.invalidAction, "\(name.excerpt) is not an SQS action.")
         }
     }
-
-    private static let unsupported = [
-        "AddPermission", "RemovePermission", "StartMessageMoveTask", "CancelMessageMoveTask", "ListMessageMoveTasks",
-    ]
 
     package func translate(_ response: inout Response) {
         if let problem = Problem(response) { response = SQSError(problem: problem).response }
@@ -129,6 +140,7 @@ package final class SQSAdapter: ConsumerAdapter {
 extension HTTPField.Name {
     static let amzDate = name("X-Amz-Date")
     static let amzTarget = name("X-Amz-Target")
+    static let amzTrace = name("X-Amzn-Trace-Id")
     static let invocationID = name("amz-sdk-invocation-id")
     static let queryError = name("x-amzn-query-error")
     static let requestID = name("x-amzn-RequestId")

@@ -10,16 +10,17 @@ extension SQSCall {
     func createQueue() throws {
         let fields = try fields("QueueName", "Attributes", "tags")
         let name = ExactText(try fields.required("QueueName"))
-        if name.text.hasSuffix(".fifo") { throw SQSError.unsupported("FIFO queues") }
-        guard name.text.isIdentifier() else {
-            throw SQSError(.invalidParameterValue, "QueueName \(String.identifierRule).")
+        guard name.text.isQueueName else {
+            throw SQSError(.invalidParameterValue, "QueueName \(String.identifierRule), and may end in .fifo.")
         }
         let (attributes, tags) = (try fields.dictionary("Attributes") ?? [:], try fields.dictionary("tags") ?? [:])
+        if name.text.isFIFOName, attributes["FifoQueue"] == nil { throw Queue.wrongType }
+        let cluster: UInt64 = call.clusterPrefix
         let create: @Sendable (ConsumerSettings?) throws -> ConsumerSettings = { current in
             let existing = visibleQueue(name, current)
             if existing == nil { try requireOwnership(of: name) }
-            var queue = existing ?? Queue(new: name)
-            try queue.setAttributes(attributes)
+            var queue = existing ?? Queue(new: name, cluster: cluster)
+            try queue.setAttributes(attributes, storing: storesAttributes)
             try queue.setTags(tags)
             guard current == nil || queue == existing else {
                 throw SQSError(.queueNameExists, "A queue or consumer with this name has other attributes or tags.")
@@ -34,8 +35,8 @@ extension SQSCall {
         }
     }
 
-    /// Creating and deleting a queue need `receive`, and a name inside the caller's prefix.
-    private func requireOwnership(of name: ExactText) throws(Problem) {
+    /// Creating or deleting a queue, or starting a move task, needs `receive` and a name inside the caller's prefix.
+    func requireOwnership(of name: ExactText) throws(Problem) {
         try call.caller.requireInsidePrefix(name)
         guard call.caller.hasWithinPrefix(.receive(nil)) else { throw .scopeMissing(.receive(nil)) }
     }
@@ -77,9 +78,6 @@ extension SQSCall {
     func getQueueURL() throws {
         let fields = try fields("QueueName", "QueueOwnerAWSAccountId")
         let name = ExactText(try fields.required("QueueName"))
-        guard try fields.string("QueueOwnerAWSAccountId") ?? Queue.account == Queue.account else {
-            throw SQSError.unsupported("a QueueOwnerAWSAccountId other than \(Queue.account)")
-        }
         call.read { respondWithURL(of: try queue(name, $0[name]?.settings).name) }
     }
 
@@ -103,7 +101,12 @@ extension SQSCall {
         relatedTo target: ExactText? = nil,
         where matches: @escaping @Sendable (Queue) -> Bool
     ) throws {
-        let after = ExactText(try fields.string("NextToken") ?? "")
+        let tokenPrefix: String = "after:"
+        let token: String = try fields.string("NextToken") ?? ""
+        guard token.isEmpty || token.hasPrefix(tokenPrefix) else {
+            throw SQSError(.invalidParameterValue, "NextToken is not from the previous page of this list.")
+        }
+        let after = ExactText(String(token.dropFirst(tokenPrefix.count)))
         let limit = try fields.number("MaxResults", in: 1...1000) ?? 1000
         call.read { snapshot in
             if let target { _ = try queue(target, snapshot[target]?.settings) }
@@ -112,7 +115,7 @@ extension SQSCall {
             let names = queues.filter { $0.name > after && matches($0) }.map(\.name)
             respond { json in
                 if !names.isEmpty || target != nil { json.add(member, names.prefix(limit).map(url)) }
-                if names.count > limit { json.add("NextToken", names[limit - 1].text) }
+                if names.count > limit { json.add("NextToken", tokenPrefix + names[limit - 1].text) }
             }
         }
     }
@@ -124,26 +127,44 @@ extension SQSCall {
         let isWanted: @Sendable (String) -> Bool = { wanted.contains($0) || wanted.contains("All") }
         call.read { snapshot in
             guard let consumer = snapshot[name] else { throw SQSError.noSuchQueue }
-            var attributes = try queue(name, consumer.settings).attributes(created: consumer.created.timestamp)
+            let queue: Queue = try queue(name, consumer.settings)
+            var attributes: [String: String] = queue.attributes(created: consumer.created.timestamp)
             let (visible, delayed) = ("ApproximateNumberOfMessages", "ApproximateNumberOfMessagesDelayed")
             attributes["ApproximateNumberOfMessagesNotVisible"] = "\(consumer.counts.leased)"
-            let known = ["All", "RedrivePolicy", visible, delayed] + Queue.unsupportedAttributes + attributes.keys
+            let known: [String] = ["All", visible, delayed] + Queue.optionalAttributes + attributes.keys
             if let unknown = wanted.first(where: { !known.contains($0) }) {
                 throw SQSError(.invalidAttributeName, "The attribute \(unknown.excerpt) is unknown.")
             }
-            let selected = attributes.filter { isWanted($0.key) }
-            let finish: @Sendable ([String: String]) -> Void = { selected in
-                guard isWanted(visible) else { return respond { $0.add("Attributes", selected) } }
-                call.countUnread(of: consumer, in: snapshot) { unread in
-                    let complete = selected.merging([visible: "\(unread + consumer.counts.waiting)"]) { $1 }
-                    respond { $0.add("Attributes", complete) }
+            let finish: @Sendable (Int, Int) -> Void = { [attributes] visibleCount, delayedCount in
+                let all = attributes.merging([visible: "\(visibleCount)", delayed: "\(delayedCount)"]) { $1 }
+                respond { $0.add("Attributes", all.filter { isWanted($0.key) }) }
+            }
+            guard isWanted(visible) || isWanted(delayed) else { return finish(0, 0) }
+            countMessages(of: consumer, in: snapshot) { visibleCount, delayedCount in
+                guard isWanted(delayed) else { return finish(visibleCount, 0) }
+                call.readSchedules { record in
+                    try snapshot.scheduledCount(matching: consumer.settings.filter, record: record)
+                } then: { scheduled in
+                    finish(visibleCount, delayedCount + scheduled)
                 }
             }
-            guard isWanted(delayed) else { return finish(selected) }
-            call.readSchedules { record in
-                try snapshot.scheduledCount(matching: consumer.settings.filter, record: record)
-            } then: { count in
-                finish(selected.merging([delayed: "\(count)"]) { $1 })
+        }
+    }
+
+    /// Counts the messages that can be received, and those that wait for the consumer's `delay`.
+    func countMessages(
+        of consumer: Consumer,
+        in snapshot: ConsumerSnapshot,
+        _ next: @escaping @Sendable (_ visible: Int, _ delayed: Int) -> Void
+    ) {
+        // A dead letter belongs to its queue until the next receive moves it.
+        let received: Int = consumer.counts.waiting + (consumer.settings.deadTo == nil ? 0 : consumer.counts.dead)
+        call.countUnread(of: consumer, in: snapshot) { unread in
+            guard let delay = consumer.settings.delay else { return next(unread + received, 0) }
+            let milliseconds: UInt64 = call.now.millisecondsSinceEpoch - UInt64(delay / .milliseconds(1))
+            call.countMessages(of: consumer, since: Timestamp(millisecondsSinceEpoch: milliseconds), in: snapshot) {
+                let delayed: Int = min($0, unread)
+                next(unread - delayed + received, delayed)
             }
         }
     }
@@ -156,15 +177,15 @@ extension SQSCall {
         call.read { snapshot in
             try validate(attributes, of: name, in: snapshot)
             update(name) { queue in
-                try queue.setAttributes(attributes)
+                try queue.setAttributes(attributes, storing: storesAttributes)
                 queue.markModified(at: now)
             }
         }
     }
 
     private func validate(_ attributes: [String: String], of name: ExactText, in snapshot: ConsumerSnapshot) throws {
-        var queue = Queue(new: name)
-        try queue.setAttributes(attributes)
+        var queue = Queue(new: name, cluster: 0)
+        try queue.setAttributes(attributes, storing: storesAttributes)
         if let target = queue.settings.deadTo, visibleQueue(target, snapshot[target]?.settings) == nil {
             throw SQSError(
                 .invalidParameterValue,

@@ -9,6 +9,8 @@ import Security
 /// One SQS request on the primary. Its extensions implement the actions.
 struct SQSCall: Sendable {
     let call: ConsumerAttempt
+    let storesAttributes: Bool
+    let attempts: ReceiveAttempts
 
     func fields(_ names: String...) throws -> JSONFields { try JSONFields(call.request, names) }
 
@@ -49,7 +51,7 @@ extension JSONFields {
             decoding: url.reversed().drop { $0 == slash }.prefix { $0 != slash }.reversed(),
             as: UTF8.self
         )
-        guard name.isIdentifier() else { throw SQSError.noSuchQueue }
+        guard name.isQueueName else { throw SQSError.noSuchQueue }
         return ExactText(name)
     }
 
@@ -60,7 +62,12 @@ extension JSONFields {
 
     func strings(_ name: String) throws -> [String] { try list(name, count: 0...100, of: "strings") { $0.text } ?? [] }
 
-    func refuse(_ names: String...) throws {
-        if let name = names.first(where: { self[$0] != nil }) { throw SQSError.unsupported(name) }
+    /// A group id, a deduplication id or a receive attempt id.
+    func token(_ name: String) throws -> String? {
+        guard let text = try string(name) else { return nil }
+        guard (1...128).contains(text.utf8.count), text.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {
+            throw SQSError(.invalidParameterValue, "\(name) must be 1 to 128 ASCII letters, digits and punctuation.")
+        }
+        return text
     }
 }

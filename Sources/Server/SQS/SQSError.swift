@@ -10,7 +10,7 @@ package struct SQSError: ResponseError {
         case invalidBatchEntryId, invalidClientTokenId, invalidMessageContents, invalidParameterValue, invalidSecurity
         case messageNotInflight, missingParameter, overLimit, queueDoesNotExist, queueNameExists, receiptHandleIsInvalid
         case requestExpired, requestThrottled, serviceUnavailable, signatureDoesNotMatch, tooManyEntriesInBatchRequest
-        case unsupportedOperation, unsupportedProtocol
+        case resourceNotFoundException, unsupportedOperation, unsupportedProtocol
 
         var name: String { rawValue.prefix(1).uppercased() + rawValue.dropFirst() }
 
@@ -31,6 +31,7 @@ package struct SQSError: ResponseError {
             case .accessDenied, .expiredToken, .invalidClientTokenId, .invalidSecurity, .overLimit, .requestThrottled,
                 .signatureDoesNotMatch:
                 .forbidden
+            case .resourceNotFoundException: .notFound
             case .internalFailure: .internalServerError
             case .serviceUnavailable: .serviceUnavailable
             default: .badRequest

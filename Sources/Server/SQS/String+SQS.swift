@@ -1,7 +1,11 @@
 import Security
 
 extension String {
-    var md5: String { Crypto.hex(Crypto.md5(Array(utf8))) }
+    var md5: [UInt8] { Crypto.md5(Array(utf8)) }
+    var sha256: [UInt8] { Crypto.sha256(Array(utf8)) }
+
+    var isFIFOName: Bool { hasSuffix(".fifo") }
+    var isQueueName: Bool { isFIFOName ? String(dropLast(5)).isIdentifier(maxLength: 75) : isIdentifier() }
 
     /// Whether XML 1.0 allows every character, as SQS requires of messages.
     var isXMLText: Bool {
@@ -12,7 +16,7 @@ extension String {
         }
     }
 
-    /// Whether the string is a valid queue name or batch entry id.
+    /// Whether the string is a valid name of a standard queue, or a batch entry id.
     func isIdentifier(maxLength: Int = 80) -> Bool {
         (1...maxLength).contains(utf8.count)
             && utf8.allSatisfy { byte in
@@ -39,4 +43,9 @@ extension String {
             return 36
         }
     }
+}
+
+extension FixedWidthInteger {
+    /// The first bytes of a digest.
+    init(digest: [UInt8]) { self = digest.prefix(Self.bitWidth / 8).reduce(0) { $0 << 8 | Self($1) } }
 }

@@ -7,6 +7,7 @@ import boto3
 import botocore.config
 import botocore.exceptions
 import pytest
+from harness import find_primary, kill, wait_until
 
 for variable in [name for name in os.environ if name.startswith(("AWS_", "CELERY_"))]:
     del os.environ[variable]
@@ -38,3 +39,13 @@ def fails(code, mentions="", status=400):
         yield
     response = raised.value.response
     assert (response["Error"]["QueryErrorCode"], response["ResponseMetadata"]["HTTPStatusCode"]) == (code, status)
+
+
+def fail_over(nodes, endpoint):
+    """Kills and restarts the primary. The endpoint stays up, as a load balancer would."""
+    if find_primary(nodes) is endpoint:
+        wait_until("a transfer", lambda: endpoint.request("POST", "/leader", json={}).ok)
+    primary = find_primary([node for node in nodes if node is not endpoint])
+    kill(primary.process)
+    find_primary([node for node in nodes if node is not primary])
+    primary.restart()

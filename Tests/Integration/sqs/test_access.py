@@ -2,6 +2,7 @@
 
 import datetime
 
+import boto3
 import pytest
 from aws import access_key, client, fails
 from harness import find_primary, wait_until
@@ -65,6 +66,16 @@ def test_purge_cancels_only_the_schedules_that_the_caller_may_cancel(secret, bac
     assert [(draft["sender"], draft["recipient"]) for draft in remaining] == [("foreign", "bob"), ("own", "alice")]
 
 
+def test_a_fifo_send_needs_only_the_send_scope(secret, backup):
+    worker = client(backup, access_key(secret, "worker", "--scope", "receive"))
+    worker.create_queue(QueueName="a.fifo", Attributes={"FifoQueue": "true"})
+    message = {"QueueUrl": "a.fifo", "MessageBody": "x", "MessageGroupId": "g", "MessageDeduplicationId": "1"}
+    with fails("AccessDenied", status=403):
+        worker.send_message(**message)
+    client(backup, access_key(secret, "app", "--scope", "send:sqs", "--to", "a.fifo")).send_message(**message)
+    assert backup.contents("a.fifo") == ["x"]
+
+
 def test_scopes_limits_and_revocation_are_enforced(secret, backup):
     expiring = client(backup, access_key(secret, "brief", "--scope", "receive", "--valid", "1s"))
     bob = client(backup, access_key(secret, "bob", "--scope", "receive:bob"))
@@ -78,6 +89,9 @@ def test_scopes_limits_and_revocation_are_enforced(secret, backup):
         lambda: bob.delete_queue(QueueUrl="bob"),
         lambda: bob.create_queue(QueueName="new"),
         lambda: bob.send_message(QueueUrl="bob", MessageBody="x"),
+        lambda: bob.start_message_move_task(SourceArn="arn:aws:sqs:r:1:bob"),
+        lambda: bob.list_message_move_tasks(SourceArn="arn:aws:sqs:r:1:alice"),
+        lambda: bob.cancel_message_move_task(TaskHandle="alice:1"),
         lambda: producer.receive_message(QueueUrl="alice"),
         lambda: producer.tag_queue(QueueUrl="alice", Tags={"a": "b"}),
     ]:
@@ -98,6 +112,15 @@ def test_scopes_limits_and_revocation_are_enforced(secret, backup):
         wait_until("the expiry", lambda: not expiring.list_queues())
 
 
-def test_the_query_protocol_gets_advice_in_xml(node):
-    response = node.request("POST", "/", headers={"Authorization": "AWS4-HMAC-SHA256 x"}, data={"Action": "ListQueues"})
-    assert response.status_code == 400 and "Upgrade the AWS SDK or CLI.</Message>" in response.text
+@pytest.mark.parametrize("is_secured", [False, True])
+def test_the_query_protocol_and_sns_are_refused_by_name_in_xml(sandbox, secret, is_secured):
+    node = secret.cluster()[0] if is_secured else sandbox.cluster(1)[0]
+    action = {"Action": "ListQueues", "Version": "2012-11-05"}
+    for headers in [{}, {"Authorization": "AWS4-HMAC-SHA256 x"}]:
+        for path in ["/", "/000000000000/jobs"]:
+            for method, place in [("POST", "data"), ("GET", "params")]:
+                response = node.request(method, path, headers=headers, auth=None, **{place: action})
+                assert response.status_code == 400 and "Query protocol. Upgrade the AWS SDK" in response.text
+    sns = boto3.client("sns", endpoint_url=node.url, verify=node.options.get("verify"))
+    with pytest.raises(sns.exceptions.ClientError, match="UnsupportedProtocol.*does not support SNS"):
+        sns.list_topics()

@@ -2,7 +2,6 @@
 
 import concurrent.futures
 import datetime
-import functools
 import hashlib
 import json
 import struct
@@ -10,59 +9,9 @@ import time
 import uuid
 
 import pytest
-from aws import access_key, client, fails
-from harness import Sandbox, find_primary
-from secured import Secret
-
-
-@pytest.fixture(scope="module", params=["primary", "backup", "signed"])
-def endpoint(request, tmp_path_factory):
-    with Sandbox(tmp_path_factory.mktemp("sqs")) as sandbox:
-        secret = Secret(sandbox) if request.param == "signed" else None
-        nodes = secret.cluster() if secret else sandbox.cluster(3, "--not-primary=redirect")
-        primary = find_primary(nodes)
-        node = primary if request.param == "primary" else next(node for node in nodes if node is not primary)
-        yield node, client(node, secret and access_key(secret, "app", "--scope", "send", "receive"))
-
-
-@pytest.fixture
-def sqs(endpoint):
-    return endpoint[1]
-
-
-@pytest.fixture
-def queue(sqs):
-    return Queue(sqs)
-
-
-class Queue:
-    """A new queue, with the client's methods bound to its URL."""
-
-    def __init__(self, sqs, **attributes):
-        self.sqs, self.name = sqs, uuid.uuid4().hex
-        self.url = sqs.create_queue(QueueName=self.name, Attributes=attributes)["QueueUrl"]
-
-    def __getattr__(self, action):
-        return functools.partial(getattr(self.sqs, action), QueueUrl=self.url)
-
-    def attributes(self):
-        return self.get_queue_attributes(AttributeNames=["All"])["Attributes"]
-
-    def counts(self):
-        attributes = self.attributes()
-        return [int(attributes[f"ApproximateNumberOfMessages{kind}"]) for kind in ("", "NotVisible", "Delayed")]
-
-    def receive(self, **options):
-        defaults = {"MaxNumberOfMessages": 10, "WaitTimeSeconds": 20, "MessageSystemAttributeNames": ["All"]}
-        return self.receive_message(**defaults | options)["Messages"]
-
-
-def entries(*items):
-    return [{"Id": str(number)} | item for number, item in enumerate(items)]
-
-
-def failures(response):
-    return {entry["Id"]: entry["Code"] for entry in response["Failed"]}
+from aws import fails
+from harness import wait_until
+from queues import Queue, bodies, entries, failures, redrive_to
 
 
 def attribute_md5(attributes):
@@ -91,6 +40,14 @@ def test_queues_can_be_created_and_listed(endpoint, sqs, queue):
     pages = sqs.get_paginator("list_queues").paginate(QueueNamePrefix=queue.name, PaginationConfig={"PageSize": 1})
     assert [page["QueueUrls"] for page in pages] == [[queue.url], [second]]
     assert "QueueUrls" not in sqs.list_queues(QueueNamePrefix="none")
+    with fails("InvalidParameterValue", "NextToken"):
+        sqs.list_queues(NextToken="nonsense", MaxResults=1)
+
+
+def test_any_account_finds_a_queue(sqs, queue):
+    assert sqs.get_queue_url(QueueName=queue.name, QueueOwnerAWSAccountId="0" * 12)["QueueUrl"] == queue.url
+    sqs.send_message(QueueUrl=queue.url.replace("123456789012", "0" * 12), MessageBody="x")
+    assert bodies(queue.receive()) == ["x"]
 
 
 def test_queues_can_be_purged_and_deleted(sqs, queue):
@@ -105,6 +62,7 @@ def test_queues_can_be_purged_and_deleted(sqs, queue):
     for call in [
         lambda: queue.send_message(MessageBody="x"),
         lambda: queue.delete_message(ReceiptHandle=handle),
+        lambda: queue.delete_message(ReceiptHandle="nonsense"),
         lambda: queue.tag_queue(Tags={"a": "b"}),
         lambda: queue.set_queue_attributes(Attributes={}),
         lambda: sqs.get_queue_url(QueueName=queue.name),
@@ -157,13 +115,9 @@ def test_queue_tags_can_be_set_and_read(queue):
 
 def test_unsupported_features_are_named(sqs, queue):
     for name, call in {
-        "FIFO": lambda: sqs.create_queue(QueueName="a.fifo"),
-        "KmsMasterKeyId": lambda: Queue(sqs, KmsMasterKeyId="key"),
-        "Policy": lambda: queue.set_queue_attributes(Attributes={"Policy": "{}"}),
-        "MessageGroupId": lambda: queue.send_message(MessageBody="x", MessageGroupId="g"),
-        "ReceiveRequestAttemptId": lambda: queue.receive(ReceiveRequestAttemptId="x"),
+        "KmsMasterKeyId.*--sqs-store-attributes": lambda: Queue(sqs, KmsMasterKeyId="key"),
+        "Policy.*--sqs-store-attributes": lambda: queue.set_queue_attributes(Attributes={"Policy": "{}"}),
         "support AddPermission": queue.add_permission,
-        "support StartMessageMoveTask": sqs.start_message_move_task,
     }.items():
         with fails("UnsupportedOperation", name):
             call()
@@ -205,7 +159,6 @@ def test_invalid_messages_and_parameters_are_rejected(queue):
         ("a", "Text", "x"),
         ("a", "String", ""),
         ("a", "Number", "nan"),
-        ("a", "String", "x" * 8192),
     ]:
         with fails("InvalidParameterValue", "ttribute"):
             queue.send_message(MessageBody="x", MessageAttributes={name: {"DataType": kind, "StringValue": value}})
@@ -221,13 +174,62 @@ def test_received_message_is_hidden_for_its_visibility_timeout(sqs, queue):
     assert "Messages" not in queue.receive_message()
     queue.change_message_visibility(ReceiptHandle=old, VisibilityTimeout=1)
     new = queue.receive()[0]["ReceiptHandle"]
-    with fails("MessageNotInflight"):
-        queue.change_message_visibility(ReceiptHandle=old, VisibilityTimeout=5)
     with fails("ReceiptHandleIsInvalid"):
         Queue(sqs).delete_message(ReceiptHandle=new)
-    for handle, in_flight in [(old, 1), (new, 0), (new, 0)]:
-        queue.delete_message(ReceiptHandle=handle)
-        assert queue.counts() == [0, in_flight, 0]
+    for _ in range(2):
+        queue.delete_message(ReceiptHandle=new)
+        assert queue.counts() == [0, 0, 0]
+    with fails("InvalidParameterValue", "deleted"):
+        queue.change_message_visibility(ReceiptHandle=new, VisibilityTimeout=5)
+
+
+def test_an_earlier_receipt_handle_takes_effect(queue):
+    queue.send_message(MessageBody="x")
+    old = queue.receive(VisibilityTimeout=0)[0]["ReceiptHandle"]
+    queue.receive(VisibilityTimeout=600)
+    queue.change_message_visibility(ReceiptHandle=old, VisibilityTimeout=1)
+    assert bodies(queue.receive()) == ["x"]
+    queue.delete_message(ReceiptHandle=old)
+    assert queue.counts() == [0, 0, 0]
+
+
+def test_a_visibility_entry_without_a_timeout_releases_its_message(queue):
+    queue.send_message(MessageBody="x")
+    handle = {"ReceiptHandle": queue.receive(ReceiveRequestAttemptId="ignored")[0]["ReceiptHandle"]}
+    assert "Messages" not in queue.receive_message(ReceiveRequestAttemptId="ignored")
+    assert failures(queue.change_message_visibility_batch(Entries=entries(handle))) == {}
+    assert queue.counts() == [1, 0, 0]
+
+
+def test_the_trace_header_becomes_a_system_attribute(sqs, queue):
+    def add_header(request, **_):
+        request.headers["X-Amzn-Trace-Id"] = "Root=1-header"
+
+    sqs.meta.events.register("before-sign", add_header)
+    queue.send_message(MessageBody="x")
+    sqs.meta.events.unregister("before-sign", add_header)
+    assert queue.receive()[0]["Attributes"]["AWSTraceHeader"] == "Root=1-header"
+
+
+def test_attributes_can_fill_a_message(queue):
+    attributes = {
+        "headers": {"DataType": "String", "StringValue": "é" * 100_000},
+        "raw": {"DataType": "Binary", "BinaryValue": bytes(range(256)) * 3300},
+        "short": {"DataType": "Number", "StringValue": "1"},
+    }
+    queue.send_message(MessageBody="Zoë", MessageAttributes=attributes)
+    [message] = queue.receive(MessageAttributeNames=["All"])
+    assert (message["Body"], message["MessageAttributes"]) == ("Zoë", attributes)
+    assert message["MD5OfMessageAttributes"] == attribute_md5(attributes)
+    with fails("InvalidParameterValue", "MaximumMessageSize"):
+        queue.send_message(MessageBody="x" * 5000, MessageAttributes=attributes)
+
+
+def test_groups_of_a_standard_queue_take_turns(queue):
+    queue.send_message_batch(Entries=entries(*[{"MessageBody": "x", "MessageGroupId": name} for name in "aaaaab"]))
+    assert [message["Attributes"]["MessageGroupId"] for message in queue.receive()] == list("abaaaa")
+    with fails("InvalidParameterValue", "FIFO"):
+        queue.send_message(MessageBody="x", MessageDeduplicationId="1")
 
 
 def test_batches_succeed_entry_by_entry(queue):
@@ -241,7 +243,7 @@ def test_batches_succeed_entry_by_entry(queue):
     assert [message["Body"] for message in queue.receive()] == ["a"]
     deleted = queue.delete_message_batch(Entries=entries(*handles, handles[1], {"ReceiptHandle": "x"}))
     assert failures(deleted) == {"4": "ReceiptHandleIsInvalid"}
-    assert queue.counts() == [0, 1, 0]
+    assert queue.counts() == [0, 0, 0]
 
 
 def test_invalid_batches_are_rejected(queue):
@@ -276,8 +278,12 @@ def test_failing_message_moves_to_the_dead_letter_queue(sqs, queue):
     source = Queue(sqs, RedrivePolicy=json.dumps(policy | {"maxReceiveCount": "2"}), VisibilityTimeout="0")
     assert json.loads(source.attributes()["RedrivePolicy"]) == policy
     assert queue.list_dead_letter_source_queues()["queueUrls"] == [source.url]
-    source.send_message(MessageBody="poison")
-    assert [each.receive()[0]["Body"] for each in (source, source, queue)] == ["poison"] * 3
+    sent = source.send_message(MessageBody="poison")
+    assert bodies(source.receive() + source.receive()) == ["poison"] * 2
+    assert "Messages" not in source.receive_message(WaitTimeSeconds=1)
+    [moved] = queue.receive()
+    expected = {"ApproximateReceiveCount": "3", "DeadLetterQueueSourceArn": source.arn()}
+    assert moved["MessageId"] == sent["MessageId"] and moved["Attributes"].items() >= expected.items()
     assert source.counts() == [0, 0, 0]
     for invalid in ["{", json.dumps(policy), json.dumps({"deadLetterTargetArn": "arn:aws:sqs:r:1:missing"})]:
         with fails("InvalidParameterValue", "RedrivePolicy"):
@@ -286,11 +292,28 @@ def test_failing_message_moves_to_the_dead_letter_queue(sqs, queue):
     assert "RedrivePolicy" not in source.attributes()
 
 
+def test_a_late_delete_keeps_a_job_out_of_the_dead_letter_queue(sqs, queue):
+    source = Queue(sqs, RedrivePolicy=redrive_to(queue), VisibilityTimeout="1")
+    source.send_message(MessageBody="slow")
+    [message] = source.receive()
+    wait_until("the timeout", lambda: source.counts() == [1, 0, 0])
+    source.delete_message(ReceiptHandle=message["ReceiptHandle"])
+    assert "Messages" not in source.receive_message()
+    assert source.counts() == queue.counts() == [0, 0, 0]
+
+
+def test_a_redrive_policy_keeps_its_region_and_account(sqs, queue):
+    policy = {"deadLetterTargetArn": f"arn:aws:sqs:eu-west-1:000000000000:{queue.name}", "maxReceiveCount": 3}
+    assert json.loads(Queue(sqs, RedrivePolicy=json.dumps(policy)).attributes()["RedrivePolicy"]) == policy
+
+
 def test_dead_letters_outlive_the_retention_of_their_source(sqs, endpoint, queue):
     policy = json.dumps({"deadLetterTargetArn": queue.attributes()["QueueArn"], "maxReceiveCount": 1})
     source = Queue(sqs, RedrivePolicy=policy, VisibilityTimeout="0", MessageRetentionPeriod="600")
     source.send_message(MessageBody="poison")
-    assert [each.receive()[0]["Body"] for each in (source, queue)] == ["poison"] * 2
+    source.receive()
+    assert "Messages" not in source.receive_message(WaitTimeSeconds=1)
+    assert bodies(queue.receive()) == ["poison"]
     [original], [copy] = (endpoint[0].messages(each.name) for each in (source, queue))
     parse = datetime.datetime.fromisoformat
     assert parse(copy["expires"]) - parse(original["timestamp"]) == datetime.timedelta(days=4)

@@ -1,11 +1,15 @@
 """Unmodified SDKs and worker frameworks, configured as in docs/use/sqs.md, while the primary fails."""
 
+import time
+
 import pytest
-from aws import client
+from aws import access_key, client, fail_over
 from botocore.exceptions import ConnectionClosedError
-from harness import TIMEOUT, find_primary, kill, recipe, wait_until
+from harness import TANDEM, TIMEOUT, Node, kill, recipe, wait_for_http, wait_until
+from secured import Secret
 
 COUNT = 1000
+OUTAGE_SECONDS = 25
 TASK = """
 import pathlib
 
@@ -28,19 +32,26 @@ FRAMEWORKS = {
 }
 
 
-def fail_over(nodes, endpoint):
-    """Kills and restarts the primary. The endpoint stays up, as a load balancer would."""
-    if find_primary(nodes) is endpoint:
-        wait_until("a transfer", lambda: endpoint.request("POST", "/leader", json={}).ok)
-    primary = find_primary([node for node in nodes if node is not endpoint])
-    kill(primary.process)
-    find_primary([node for node in nodes if node is not primary])
-    primary.restart()
-
-
 def test_the_boto3_example_runs_successfully(sandbox, node):
     script = recipe("boto3", {"127.0.0.1:12345": node.address}, 1, name="sqs")
     assert sandbox.run("python", "-c", script) == "resize photo 17"
+
+
+def test_a_restore_keeps_the_message_ids_and_the_deduplication(sandbox, node):
+    sqs = client(node)
+    sqs.create_queue(QueueName="jobs")
+    sqs.create_queue(QueueName="jobs.fifo", Attributes={"FifoQueue": "true"})
+    sends = [{"QueueUrl": "jobs"}, {"QueueUrl": "jobs.fifo", "MessageGroupId": "g", "MessageDeduplicationId": "1"}]
+    ids = [sqs.send_message(MessageBody="x", **send)["MessageId"] for send in sends]
+    sandbox.run(TANDEM, "backup", "--url", node.url, "jobs.backup")
+    sandbox.run(TANDEM, "restore", "jobs.backup", "--data", "restored")
+    restored = Node(sandbox, TANDEM, f"127.0.0.1:{sandbox.port()}", "--data", "restored")
+    wait_for_http(f"{restored.url}/readyz")
+    sqs = client(restored)
+    assert sqs.send_message(MessageBody="x", **sends[1])["MessageId"] == ids[1]
+    for send, expected in zip(sends, ids, strict=True):
+        messages = sqs.receive_message(QueueUrl=send["QueueUrl"], MaxNumberOfMessages=10, WaitTimeSeconds=20)
+        assert [message["MessageId"] for message in messages["Messages"]] == [expected]
 
 
 @pytest.mark.parametrize("delay", [0, 900])
@@ -82,3 +93,38 @@ def test_no_task_is_lost_while_the_primary_is_killed_twice(sandbox, report, fram
     assert set(map(int, runs)) == set(range(COUNT))
     retried = len(list(sandbox.directory.glob("failed-*")))
     report(f"{framework}: {COUNT} tasks done, {retried} after a retry, {len(runs) - COUNT} repeated")
+
+
+def test_celery_over_tls_survives_a_restart_of_its_node_and_a_lost_quorum(sandbox, report):
+    secret = Secret(sandbox)
+    nodes = secret.cluster()
+    endpoint = nodes[2]
+    setup = recipe("Celery", {"300": "10", "127.0.0.1:12345": endpoint.address}, name="sqs")
+    setup += recipe("Celery over TLS", {}, name="sqs")
+    decorator, _, command = FRAMEWORKS["Celery"]
+    sandbox.write("tasks.py", setup + "import time\n" + TASK.format(decorator=decorator) + "    time.sleep(0.02)\n")
+    done = sandbox.write("done", "")
+    key = access_key(secret, "celery", "--scope", "send:sqs", "--scope", "receive")
+    environment = key | {"AWS_CA_BUNDLE": secret.ca, "AWS_ENDPOINT_URL": endpoint.url}
+    script = f"import tasks\nfor number in range({COUNT}): tasks.work.delay(number)"
+    assert sandbox.start("python", "-c", script, env=environment).wait(3 * TIMEOUT) == 0
+    worker = sandbox.start(*command.split(), env=environment)
+
+    def reach(goal):
+        wait_until(f"{goal} tasks", lambda: len(set(done.read_text().split())) >= goal or worker.poll() is not None)
+        assert worker.poll() is None
+
+    for goal, victims in [(100, [endpoint]), (400, nodes[:2])]:
+        reach(goal)
+        for node in victims:
+            kill(node.process)
+        # The outage must outlast a long poll and the retries of the SDK.
+        time.sleep(OUTAGE_SECONDS)
+        assert len(set(done.read_text().split())) < COUNT
+        for node in victims:
+            node.launch()
+    for goal in range(500, COUNT + 1, 100):
+        reach(goal)
+    runs = done.read_text().split()
+    assert set(map(int, runs)) == set(range(COUNT))
+    report(f"Celery over TLS: {COUNT} tasks done, {len(runs) - COUNT} repeated")

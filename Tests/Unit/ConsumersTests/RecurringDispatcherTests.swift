@@ -31,7 +31,7 @@ final class RecurringDispatcherTests: XCTestCase {
             )
             environment.recurring.zone = { [unowned self] _ in zone }
             environment.recurring.isRevoked = { [unowned self] in revoked.contains($0.subject) }
-            environment.recurring.exceedsQuota = { [unowned self] in
+            environment.exceedsQuota = { [unowned self] in
                 $0.count > quotas[Command.draft(ofOwn: $0[0]).recipient] ?? .max
             }
             let dispatcher = ConsumerDispatcher(state, environment: environment)

@@ -65,6 +65,55 @@ final class LaneTests: XCTestCase {
         XCTAssertEqual(try lease(from: queue), "a2")
     }
 
+    func testBatchFillsUpFromOneGroupAndLocksItUntilNoJobIsLeased() throws {
+        let queue = try ConsumerFixture { ($0.ordered, $0.maxBatchPerGroup) = (true, 3) }
+        try send("a1 b1 a2 b2 a3 a4 a5", to: queue)
+        XCTAssertEqual(try lease(4, from: queue), "a1 a2 a3 b1")
+        try queue.run(.ack(held("a1")))
+        try queue.run(.release(held("a2")))
+        XCTAssertEqual(try lease(from: queue), "")
+        try queue.run(.release(held("a3")))
+        XCTAssertEqual(try lease(from: queue), "a2 a3 a4")
+    }
+
+    func testBatchThatTimedOutCannotBeAcknowledgedAndReturnsInOrder() throws {
+        let queue = try ConsumerFixture { ($0.ordered, $0.maxBatchPerGroup, $0.backoff) = (true, 10, []) }
+        try send("a1 a2 a3", to: queue)
+        XCTAssertEqual(try lease(from: queue), "a1 a2 a3")
+        try queue.run(.nack(held("a2"), delay: .seconds(40)))
+        try queue.settle(after: .seconds(31))
+        XCTAssertEqual(try queue.run(.ack(held("a3"))), .failure(.leaseLost(held("a3"))))
+        XCTAssertEqual(try lease(from: queue), "a1")
+        try queue.run(.ack(held("a1")))
+        XCTAssertEqual(try lease(from: queue), "")
+        try queue.settle(after: .seconds(10))
+        XCTAssertEqual(try lease(from: queue), "a2 a3")
+    }
+
+    func testBatchDoesNotReorderAGroupWithSeveralPriorities() throws {
+        let queue = try ConsumerFixture { ($0.ordered, $0.maxBatchPerGroup) = (true, 10) }
+        try send("a1 a2! a3 a4", to: queue)
+        for expected in ["a1", "a2!", "a3 a4"] {
+            XCTAssertEqual(try lease(from: queue), expected)
+            try queue.run(.ack(held(expected)))
+        }
+    }
+
+    func testDelayHoldsEachJobAndWakesAWaitingLease() throws {
+        let queue = try ConsumerFixture { $0.delay = .seconds(5) }
+        try send("a1 -1", to: queue)
+        try queue.settle(after: .seconds(3))
+        try send("a2", to: queue)
+        let waiting = queue.start(.lease(max: 10, wait: .seconds(20)))
+        try queue.settle(after: .seconds(1))
+        XCTAssertNil(waiting.leased)
+        try queue.settle(after: .seconds(2))
+        XCTAssertEqual(waiting.leased?.map(\.message.content).sorted(), ["-1", "a1"])
+        XCTAssertEqual(try lease(from: queue), "")
+        try queue.run(.put(ConsumerSettings(recipient: "q")))
+        XCTAssertEqual(try lease(from: queue), "a2")
+    }
+
     func testGroupLimitAppliesToNewJobsRetriesAndResumedLeasesAndCanBeRaised() throws {
         let queue = try ConsumerFixture { ($0.maxLeasedPerGroup, $0.backoff) = (2, [.seconds(10)]) }
         try send("a1 a2 a3 a4 a5 b1", to: queue)

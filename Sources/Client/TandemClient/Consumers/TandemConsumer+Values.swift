@@ -21,6 +21,8 @@ extension TandemConsumer {
         public var maxLeasedPerGroup: Int?
         /// Delivers a message only after the previous one of its group is handled or dead.
         public var ordered = false
+        /// With `ordered`, lets one lease take this many consecutive messages of a group. The caller keeps their order.
+        public var maxBatchPerGroup: Int?
         /// Protects unhandled and dead messages from the retention limits on age and count.
         public var keep = false
         /// Stops leases and pushes.
@@ -33,6 +35,13 @@ extension TandemConsumer {
         public var push: Push?
         private var leaseText: String?
         private var backoffTexts: [String]?
+        private var delayText: String?
+
+        /// How long after it was stored a message can first be leased, up to 12 hours.
+        public var delay: Duration? {
+            get { delayText.flatMap(Duration.init(shortForm:)) }
+            set { delayText = newValue?.shortForm }
+        }
 
         /// The duration of a lease, up to 12 hours. The default is 30 seconds.
         public var lease: Duration? {
@@ -63,7 +72,8 @@ extension TandemConsumer {
 
         private enum CodingKeys: String, CodingKey {
             case recipient, sender, attempts, maxLeased, ordered, keep, paused, deadTo, labels, push
-            case recipients, recipientPrefix, match, maxLeasedPerGroup
+            case recipients, recipientPrefix, match, maxLeasedPerGroup, maxBatchPerGroup
+            case delayText = "delay"
             case leaseText = "lease"
             case backoffTexts = "backoff"
         }

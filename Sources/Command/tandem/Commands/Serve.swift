@@ -82,7 +82,7 @@ struct Serve: AsyncParsableCommand {
         let credentials = configuration.api.server.credentials
         if let mistake = node.addressMistake { logger.warning("\(credentials.showingScheme(in: mistake))") }
         configuration.replica.credentials = credentials
-        configuration.adapter = SQSAdapter(credentials: credentials)
+        configuration.adapter = SQSAdapter(credentials: credentials, storesAttributes: behaviour.sqsStoreAttributes)
         try await Server(configuration: configuration, providers: security.providers).run()
     }
 

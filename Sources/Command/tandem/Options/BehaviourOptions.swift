@@ -69,6 +69,14 @@ struct BehaviourOptions: ParsableArguments {
     )
     var minCopies = 1
 
+    @Flag(
+        help: """
+            Accept the SQS queue attributes for policies and encryption. Tandem stores and returns them, but does not \
+            enforce them.
+            """
+    )
+    var sqsStoreAttributes = false
+
     @Option(
         """
         Maximum clock offset from the majority of members. Above it, the node takes timestamps from its peers' \

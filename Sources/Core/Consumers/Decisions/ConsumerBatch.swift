@@ -14,6 +14,8 @@ package struct ConsumerBatch {
 
 /// Collects decisions until their log indexes are known.
 struct PendingBatch {
+    static let fullBytes: Int = 256 << 10
+
     private var messages: [[UInt8]] = []
     /// Each schedule is stored in a separate record.
     private var schedules: [(schedule: Schedule, isLogged: Bool, key: StoredKey?)] = []
@@ -23,13 +25,16 @@ struct PendingBatch {
     private var schedulers: [(call: UInt64, schedules: Range<Int>)] = []
     var replies: [ConsumerBatch.Reply] = []
     var changesProtection: Bool = false
+    /// The messages that move tasks have added.
+    var movedCopies: [[UInt8]] = []
 
     /// The size that the new schedules will add to the state.
     private(set) var scheduleBytes = 0
 
     var byteCount: Int { payloadBytes + body.count }
+    var messageCount: Int { messages.count }
     var isEmpty: Bool { byteCount == 0 && replies.isEmpty }
-    var isFull: Bool { byteCount >= 256 << 10 || messages.count + schedules.count >= ConsumerLimits.batchMax }
+    var isFull: Bool { byteCount >= Self.fullBytes || messages.count + schedules.count >= ConsumerLimits.batchMax }
 
     mutating func add(_ change: ConsumerChange) { ConsumerRecord.append(change, to: &body) }
 

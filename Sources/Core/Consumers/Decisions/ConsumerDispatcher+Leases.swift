@@ -15,9 +15,14 @@ extension ConsumerDispatcher {
 
     func serve(_ queue: DeliveryQueue) {
         guard var consumer = state[queue.name] else { return }
-        if let recipient = consumer.settings.deadTo { moveDead(of: queue, to: recipient) }
+        let isLeasing: Bool = queue.isMovingDead || !queue.waiters.isEmpty
+        if let recipient = consumer.settings.deadTo, isLeasing || !consumer.settings.movesDeadOnLease {
+            moveDead(of: queue, to: recipient)
+            queue.isMovingDead = hasDeadLetters(queue.name)
+        }
         guard restoreLanes(of: consumer, queue) else { return }
         if queue.checksHold { releaseHold(of: &consumer, queue) }
+        if let task = state.moveTasks.running(for: queue.name) { advance(task, of: &consumer, queue) }
         let hadWaiters = !queue.waiters.isEmpty
         while let (call, waiter) = queue.waiters.first {
             guard !batch.isFull else { return queues.wake(queue) }
@@ -44,7 +49,7 @@ extension ConsumerDispatcher {
         }
     }
 
-    private func lease(_ messages: [Message], to consumer: Consumer, for duration: Duration?) -> [LeasedMessage] {
+    func lease(_ messages: [Message], to consumer: Consumer, for duration: Duration?) -> [LeasedMessage] {
         let name = consumer.name
         let frontier = state.frontier(of: consumer)
         let stamp = environment.stamp()

@@ -118,25 +118,15 @@ extension ConsumerDispatcher {
             let queue = activate(consumer)
             queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: log.lastMessage))
             queue.prefetch = min(queue.prefetch + 2 * max, 2 * ConsumerLimits.batchMax)
+            queue.groupBatch = min(max, consumer.settings.maxBatchPerGroup ?? 1)
             if wait <= .zero { queue.overdue.append(call) }
             return nil
         case .ack(let leases, let payloads):
             // A repeated ack succeeds, unless it carries messages to send, which would be stored twice.
-            let closedThrough: UInt64 = payloads.isEmpty ? state.frontier(of: consumer) : 0
-            let messages = try holders(of: leases, consumer, closedThrough: closedThrough)
-            if !messages.isEmpty { write(.close(name, messages.map(\.id), isAck: true)) }
+            try acknowledge(leases, of: consumer, closedThrough: payloads.isEmpty ? state.frontier(of: consumer) : 0)
             return send(payloads, call)
         case .ackThrough(let through, let from, let payloads):
-            try requireAssigned(through, "through")
-            // Skip past removed messages to clear the gap, unless the client tracks its exact position with `from`.
-            let removed = log.contents.forgottenThrough(matching: consumer.settings.filter)
-            let id = from == nil && log.hasRetentionPolicy ? max(through, removed) : through
-            guard from == nil || from == consumer.after else { throw .positionDiffers(after: consumer.after) }
-            let closesAny = (state.open[name]?.firstID ?? .max) <= id
-            if id > consumer.after || closesAny || consumer.gap { write(.ackThrough(name, id)) }
-            if let queue = queues[name], queue.lanes.count > 0 || !queue.lanes.isRestored {
-                queue.restart(from: state.lanes[name])
-            }
+            try acknowledge(through: through, from: from, of: consumer)
             return send(payloads, call)
         case .scheduling(let drafts, let ack):
             // As with `send`, a repeated ack must fail, or the drafts would be scheduled twice.
@@ -162,8 +152,33 @@ extension ConsumerDispatcher {
         case .redrive(nil, let discard):
             redrives.append(Redrive(call: call, consumer: name, discard: discard))
             return nil
+        case .sendOnce(let messages): return .stored(try sendOnce(messages, to: name))
+        case .startMove(let definition): return .moveTask(try startMove(definition, of: consumer))
+        case .cancelMove(let id): return .moveTask(try cancelMove(id, of: name))
         }
         return .done
+    }
+
+    private func acknowledge(_ leases: [Lease], of consumer: Consumer, closedThrough: UInt64) throws(ConsumerError) {
+        // A batch that has timed out is delivered again as a whole, so its leases are over.
+        let messages = try holders(of: leases, consumer, closedThrough: closedThrough) {
+            $0.state == .leased || consumer.settings.maxBatchPerGroup == nil
+        }
+        if !messages.isEmpty { write(.close(consumer.name, messages.map(\.id), isAck: true)) }
+    }
+
+    private func acknowledge(through: UInt64, from: UInt64?, of consumer: Consumer) throws(ConsumerError) {
+        let name: ExactText = consumer.name
+        try requireAssigned(through, "through")
+        // Skip past removed messages to clear the gap, unless the client tracks its exact position with `from`.
+        let removed = log.contents.forgottenThrough(matching: consumer.settings.filter)
+        let id = from == nil && log.hasRetentionPolicy ? max(through, removed) : through
+        guard from == nil || from == consumer.after else { throw .positionDiffers(after: consumer.after) }
+        let closesAny = (state.open[name]?.firstID ?? .max) <= id
+        if id > consumer.after || closesAny || consumer.gap { write(.ackThrough(name, id)) }
+        if let queue = queues[name], queue.lanes.count > 0 || !queue.lanes.isRestored {
+            queue.restart(from: state.lanes[name])
+        }
     }
 
     private func extend(_ leases: [Lease], of consumer: Consumer, by duration: Duration?) throws(ConsumerError)
@@ -174,7 +189,9 @@ extension ConsumerDispatcher {
         var slots = consumer.settings.maxLeased - consumer.counts.leased
         var resumed: [ExactText: Int] = [:]
         let messages = try holders(of: leases, consumer) { message in
-            guard isResumable(message) else { return message.state == .leased }
+            guard isResumable(message), consumer.settings.maxBatchPerGroup == nil else {
+                return message.state == .leased
+            }
             let group: ExactText = message.lane.group
             defer { resumed[group, default: 0] += 1 }
             slots -= 1
@@ -209,7 +226,8 @@ extension ConsumerDispatcher {
             if previous.map({ settings.variableBytes > $0.variableBytes }) ?? true { try requireStateSpace() }
             write(.define(consumer))
         }
-        if let previous, (previous.ordered, previous.groupLimit) != (settings.ordered, settings.groupLimit) {
+        let blocking = { (settings: ConsumerSettings) in (settings.ordered, settings.groupLimit, settings.delay) }
+        if let previous, blocking(previous) != blocking(settings) {
             index.unblockAll(of: consumer.name)
             queues[consumer.name]?.restart(from: state.lanes[consumer.name])
         }

@@ -2,7 +2,8 @@ import DequeModule
 import Messaging
 
 // Chooses the messages for a lease request. Higher priorities come first. Within a priority, retries come first in id
-// order, and then the lanes take turns with one message each.
+// order, and then the lanes take turns with one message each, or with one batch if the consumer has
+// `maxBatchPerGroup`.
 extension ConsumerDispatcher {
     private enum Step {
         case proceed
@@ -17,7 +18,8 @@ extension ConsumerDispatcher {
     /// Takes the messages for a request from the queue. Returns nil if the request must wait.
     func select(for waiter: DeliveryQueue.Waiter, _ consumer: Consumer, _ queue: DeliveryQueue) -> LeasePlan? {
         let wanted: Int = min(waiter.max, consumer.settings.maxLeased - consumer.counts.leased)
-        var plan = LeasePlan(for: consumer, wanted: wanted, newAllowed: newMessagesAllowed(for: consumer))
+        let newAllowed: Int = newMessagesAllowed(for: consumer)
+        var plan = LeasePlan(for: consumer, wanted: wanted, newAllowed: newAllowed, lastID: waiter.lastID)
         guard !consumer.settings.paused, wanted > 0 else { return plan }
         let isDiscovering: Bool = discoverLanes(of: queue)
         guard !isDiscovering || queue.lanes.discovered >= waiter.horizon else { return nil }
@@ -50,6 +52,12 @@ extension ConsumerDispatcher {
         consumer.settings.ordered ? state.open[consumer.name]?.packed.redriven.firstID : nil
     }
 
+    /// How many consecutive messages of a group an ordered consumer's lease request may take.
+    private func batchSize(of consumer: Consumer) -> Int {
+        guard let size = consumer.settings.maxBatchPerGroup, orderBarrier(of: consumer) == nil else { return 1 }
+        return size
+    }
+
     /// Whether the group's limit or order forbids leasing a message.
     ///
     /// - Parameters:
@@ -58,8 +66,10 @@ extension ConsumerDispatcher {
     func isBlocked(_ group: ExactText, of consumer: Consumer, before id: UInt64 = .max, planned: Int = 0) -> Bool {
         guard let limit = consumer.settings.groupLimit else { return false }
         let activity: GroupActivity = state.open[consumer.name]?.activity(of: group) ?? GroupActivity()
-        let followsRetry: Bool = activity.waiting.first.map { $0 < id } ?? false
-        return activity.leased + planned >= limit || (consumer.settings.ordered && followsRetry)
+        guard consumer.settings.ordered else { return activity.leased + planned >= limit }
+        // A batch is a prefix of its group: first the retries in id order, then the unread messages.
+        let followsRetry: Bool = activity.waiting.ids().dropFirst(planned).prefix(1).contains { $0 < id }
+        return activity.leased > 0 || planned >= batchSize(of: consumer) || followsRetry
     }
 
     /// Ends a plan that has skipped too many lanes or retries. An empty one continues in the next turn.
@@ -79,12 +89,13 @@ extension ConsumerDispatcher {
         let floor: UInt64 = unreadFloor(of: plan.consumer)
         // The lanes that have had a turn in this plan, and get another one if messages are still wanted.
         var again: Deque<Lane> = []
+        let takesBatches: Bool = batchSize(of: plan.consumer) > 1
         while plan.takesNew {
             guard plan.skipsLeft > 0 else { return pause(plan, queue) }
-            let isFirstTurn: Bool = !lanes.turns[level].isEmpty
-            guard let lane = lanes.turns[level].popFirst() ?? again.popFirst() else { break }
+            let isFirstTurn: Bool = !lanes.turns[level].isEmpty && (again.isEmpty || !takesBatches)
+            guard let lane = isFirstTurn ? lanes.turns[level].popFirst() : again.popFirst() else { break }
             if isFirstTurn {
-                guard staysInTurn(lane, of: plan.consumer, queue, floor: floor) else {
+                guard staysInTurn(lane, of: plan, queue, floor: floor) else {
                     plan.skipsLeft -= 1
                     continue
                 }
@@ -92,6 +103,8 @@ extension ConsumerDispatcher {
             }
             let group: ExactText = lane.key.group
             guard !isBlocked(group, of: plan.consumer, planned: plan.count(of: group)) else { continue }
+            // `earliest` does not see what the plan has taken, so a batch can't span the priorities of a group.
+            if takesBatches, plan.count(of: group) > 0, lanes.lanes(of: group).count > 1 { continue }
             // In an ordered consumer, a message of high priority lends its turn to the earlier ones of its group.
             let source: Lane = plan.consumer.settings.ordered ? earliest(lanes.lanes(of: group), floor) ?? lane : lane
             while let message = source.firstUnplanned, isUnavailable(message) { plan.pass(firstOf: source) }
@@ -103,7 +116,8 @@ extension ConsumerDispatcher {
                 return plan.messages.isEmpty || missesEarlierMessages ? .read(source) : .stop
             }
             guard !isExpiryInDoubt(message) else { return .stop }
-            guard message.id <= lanes.frontier else { continue }
+            guard message.id <= min(lanes.frontier, plan.lastID) else { continue }
+            guard endOfDelay(of: message, for: plan.consumer) == nil else { continue }
             plan.add(message, from: source)
             again.append(lane)
         }
@@ -111,7 +125,8 @@ extension ConsumerDispatcher {
     }
 
     /// Sets aside a lane that is finished or blocked, and returns false in that case.
-    private func staysInTurn(_ lane: Lane, of consumer: Consumer, _ queue: DeliveryQueue, floor: UInt64) -> Bool {
+    private func staysInTurn(_ lane: Lane, of plan: LeasePlan, _ queue: DeliveryQueue, floor: UInt64) -> Bool {
+        let (consumer, group): (Consumer, ExactText) = (plan.consumer, lane.key.group)
         // Don't remove messages that the plan has already taken, through another lane of the group.
         if lane.planned == 0 { refresh(lane, floor: floor) }
         if lane.isFinished {
@@ -119,7 +134,14 @@ extension ConsumerDispatcher {
             queue.lanes.markChanged(lane)
             return false
         }
-        guard isBlocked(lane.key.group, of: consumer) else { return true }
+        // Count the retries that start a batch, but don't set a lane aside because the plan has filled that batch.
+        let planned: Int = min(plan.count(of: group), batchSize(of: consumer) - 1)
+        if consumer.settings.delay != nil, let first = lane.unread.first, let end = endOfDelay(of: first, for: consumer)
+        {
+            delayedGroups.set(Deadline(end, first.id, consumer.name), group)
+        } else if !isBlocked(group, of: consumer, planned: planned) {
+            return true
+        }
         queue.lanes.block(lane)
         // A failing group may stay blocked for hours, and must not keep the others from using the cache.
         if !queue.mayPrefetch, queue.lanes.count > 1 { lane.clearCache() }
@@ -138,7 +160,7 @@ extension ConsumerDispatcher {
         let consumer: Consumer = plan.consumer
         guard plan.remaining > 0 else { return .stop }
         let ids: [UInt64] = retries(priority, of: consumer, limit: plan.remaining, skipsLeft: &plan.skipsLeft)
-        for id in ids where plan.remaining > 0 {
+        for id in ids where plan.remaining > 0 && id <= plan.lastID {
             guard let message = queue.loaded[id] else {
                 // If the cache is full, return fewer messages instead of reading more.
                 if !plan.messages.isEmpty, queues.isCacheFull { return .stop }
@@ -166,7 +188,7 @@ extension ConsumerDispatcher {
         let limit: Int = queue.mayPrefetch ? max(plan.remaining, queue.prefetch) : plan.remaining
         var skipsLeft: Int = Self.stepsPerTurn
         let ids: [UInt64] = retries(priority, of: plan.consumer, limit: limit, skipsLeft: &skipsLeft)
-        read(.ids(ids.filter { queue.loaded[$0] == nil }), for: queue)
+        read(.ids(ids.filter { queue.loaded[$0] == nil }.sorted()), for: queue)
     }
 
     /// The first waiting messages of one priority whose delay is over. Those of blocked groups are set aside.
@@ -180,6 +202,10 @@ extension ConsumerDispatcher {
             let message: OpenMessage? = consumer.settings.groupLimit == nil ? nil : open.detailed[id]
             if let message, isBlocked(message.lane.group, of: consumer, before: id) {
                 blocked.append(message)
+            } else if let message, case let size = batchSize(of: consumer), size > 1 {
+                // The others of the batch are blocked by its first message, so they are not listed twice.
+                let batch = open.activity(of: message.lane.group).waiting.ids().prefix(min(size, limit - ids.count))
+                ids += batch.prefix { $0 == id || open.detailed[$0].map { $0.until <= now } == true }
             } else {
                 ids.append(id)
             }

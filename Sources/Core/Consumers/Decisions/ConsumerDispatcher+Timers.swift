@@ -84,12 +84,33 @@ extension ConsumerDispatcher {
         }
     }
 
+    /// When a message has waited for the consumer's `delay`; nil if that time has come.
+    func endOfDelay(of message: Message, for consumer: Consumer) -> Timestamp? {
+        guard let delay = consumer.settings.delay else { return nil }
+        let end: Timestamp = message.timestamp.adding(delay)
+        // A clock that was a day ahead must not block a group for a day.
+        let isFromTheFuture: Bool = message.timestamp > latestNow.adding(Self.clockTolerance)
+        return end <= now || isFromTheFuture ? nil : end
+    }
+
+    func endDelays(through time: Timestamp, limit: Int) {
+        for _ in 0..<limit {
+            guard let group = delayedGroups.first?.value, let end = delayedGroups.popFirst(through: time) else {
+                return
+            }
+            queues[end.consumer]?.lanes.unblock(group)
+            queues.wake(queues[end.consumer])
+        }
+    }
+
     /// Periodic maintenance: drops idle queues, retries failed work, and advances the retention holds of idle `keep`
     /// consumers.
     package func sweep() {
         lacksSpace = false
         sweepSchedules()
         sweepRecurring()
+        resumeMoveTasks()
+        checksKeys = !state.sentKeys.byConsumer.isEmpty
         checksHolds = log.keepHoldsLog && state.hasKeepingConsumer
         // Keep a queue that has cursors. Otherwise the same lane would get the first turn for each slow worker.
         queues.remove { $0.isUnused && state.lanes[$0.name] == nil }

@@ -19,6 +19,8 @@ package final class ConsumerDispatcher {
         let sweepInterval: Duration
         let detailedDeadLetters: Int
         let lanesMax: Int
+        /// Whether these messages would exceed a recipient's quota. A batch counts only once it is proposed.
+        package var exceedsQuota: (_ payloads: [[UInt8]]) -> Bool = { _ in false }
         package var recurring = RecurringEnvironment()
 
         package init(
@@ -69,6 +71,10 @@ package final class ConsumerDispatcher {
     var lacksSpace = false
     /// Whether the next `advance` releases the holds of `keep` consumers.
     var checksHolds = false
+    /// Whether the next `advance` looks for sent keys to forget.
+    var checksKeys: Bool = false
+    /// The groups whose first unread message waits for the consumer's `delay`, by the end of that wait.
+    var delayedGroups = SortedMap<Deadline, ExactText>()
     /// The id to which the retention holds of all idle `keep` consumers were last advanced.
     var sharedHold: UInt64?
     /// Nil once `index` and `dueSchedules` cover the whole state.
@@ -97,10 +103,11 @@ package final class ConsumerDispatcher {
     /// How long until `advance` has work; nil if it has none.
     package var idleTime: Duration? {
         let hasRequests = queues.hasPending || !redrives.isEmpty || !batch.isEmpty
-        let hasMaintenance = indexing != nil || checksHolds || forgotten < log.keptAfter
+        let hasMaintenance = indexing != nil || checksHolds || checksKeys || forgotten < log.keptAfter
         guard !hasRequests, !hasMaintenance, packable.isEmpty || !writesFourthFormat else { return .zero }
         let trusted = lesser(index.expiries.timeUntilFirst(from: trustedNow), timeUntilOccurrence)
-        return lesser(index.deadlines.timeUntilFirst(from: now), lesser(timeUntilSchedule, trusted))
+        let local = lesser(index.deadlines.timeUntilFirst(from: now), delayedGroups.timeUntilFirst(from: now))
+        return lesser(local, lesser(timeUntilSchedule, trusted))
     }
 
     /// Sets the clocks for a turn.
@@ -110,6 +117,7 @@ package final class ConsumerDispatcher {
         if time.adding(Self.clockTolerance) < now {
             indexing = IndexingCursor()
             outages.clockWasSetBack()
+            endDelays(through: .latest, limit: .max)
         }
         // The time is trusted again, so wake the requests that waited to learn whether a message has expired.
         if trustedNow == nil, trusted != nil { for queue in queues.all { queues.wake(queue) } }
@@ -130,6 +138,8 @@ package final class ConsumerDispatcher {
         closeRemoved()
         guard continueIndexing() else { return }
         handleDeadlines()
+        endDelays(through: now, limit: Self.stepsPerTurn)
+        if checksKeys { forgetKeys() }
         storeOccurrences()
         continueRedrive()
         packDeadLetters()
@@ -189,6 +199,7 @@ package final class ConsumerDispatcher {
         case .advance, .advanceLanes, .releaseHold, .releaseHolds, .moved, .schedule, .deleteMessage, .recurring,
             .defineHook, .removeHook:
             break
+        case .rememberKeys, .forgetKeys, .moveTask: break
         }
         state.apply(change, at: 0)
         batch.add(change)

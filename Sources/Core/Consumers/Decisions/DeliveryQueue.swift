@@ -8,6 +8,8 @@ final class DeliveryQueue {
         var duration: Duration?
         /// The id of the newest message when the request arrived. The reply must consider all messages up to it.
         var horizon: UInt64
+        /// The request takes no message after this id.
+        var lastID: UInt64 = .max
     }
 
     let name: ExactText
@@ -20,6 +22,12 @@ final class DeliveryQueue {
     private(set) var loaded: [UInt64: Message] = [:]
     /// How many unread messages to prefetch. It grows with demand.
     var prefetch = 1
+    /// How many messages the latest lease request could take from one group as a batch.
+    var groupBatch: Int = 1
+    /// Whether a lease request has started to move dead letters, in a consumer with `movesDeadOnLease`.
+    var isMovingDead: Bool = false
+    /// How many messages the move task has moved in one second.
+    var moveRate: (second: UInt32, count: Int) = (0, 0)
     /// Whether a `CandidateRead` is running. A queue has at most one.
     var isReading = false
     /// True exactly while the queue is in the list that `DeliveryQueues.nextPending` returns.
@@ -45,7 +53,7 @@ final class DeliveryQueue {
     /// Whether a lease request may wait for more messages to be read.
     var hasCacheSpace: Bool { byteCount < ConsumerLimits.leaseBytesMax && !queues.isCacheFull }
     /// Each lane's share of `prefetch`.
-    var lanePrefetch: Int { max(prefetch / max(lanes.count, 1), 1) }
+    var lanePrefetch: Int { max(prefetch / max(lanes.count, 1), groupBatch) }
 
     func load(_ message: Message) {
         usage.bytes += message.cachedBytes - (loaded.updateValue(message, forKey: message.id)?.cachedBytes ?? 0)

@@ -21,7 +21,8 @@ final class Lane {
         case idle
         /// The lane is in the list of turns for its priority.
         case inTurn
-        /// The lane's group is at its limit. The lane returns to the turns when an open message of the group changes.
+        /// The lane's group is at its limit, or its first message is delayed. The lane returns to the turns when an
+        /// open message of the group changes, or the delay ends.
         case blocked
     }
 

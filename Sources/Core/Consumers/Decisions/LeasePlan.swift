@@ -5,6 +5,8 @@ import Messaging
 /// read.
 struct LeasePlan {
     let consumer: Consumer
+    /// The plan takes no message after this id.
+    let lastID: UInt64
     private let wanted: Int
     private var newAllowed: Int
     private(set) var messages: [Message] = []
@@ -20,8 +22,9 @@ struct LeasePlan {
     /// How many more lanes and retries the plan may skip, so that it does not delay heartbeats.
     var skipsLeft: Int = ConsumerDispatcher.stepsPerTurn
 
-    init(for consumer: Consumer, wanted: Int, newAllowed: Int) {
+    init(for consumer: Consumer, wanted: Int, newAllowed: Int, lastID: UInt64) {
         self.consumer = consumer
+        self.lastID = lastID
         self.wanted = wanted
         self.newAllowed = newAllowed
     }

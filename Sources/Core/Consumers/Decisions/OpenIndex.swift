@@ -104,7 +104,7 @@ struct OpenIndex {
     }
 }
 
-extension SortedMap<Deadline, Void> {
+extension SortedMap where Key == Deadline {
     /// How long until the first deadline; nil if there is none, or if the time is unknown.
     func timeUntilFirst(from now: Timestamp?) -> Duration? {
         guard let now, let next = first?.key.time else { return nil }

@@ -35,6 +35,10 @@ package enum ConsumerLimits {
     static let reservedDeletions = 1_000_000
     /// How many recent moves to `deadTo` a consumer remembers, so that it can reject a late ack.
     static let rememberedMoves = 1000
+    /// How long a consumer remembers the key of a message that was sent with `sendOnce`.
+    package static let deduplicationWindow: Duration = .seconds(300)
+    /// How many of its latest move tasks a consumer remembers.
+    package static let rememberedMoveTasks: Int = 10
     /// A lease response ends once its messages have this many bytes.
     package static let leaseBytesMax = 4 << 20
 

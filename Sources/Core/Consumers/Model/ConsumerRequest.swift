@@ -67,6 +67,13 @@ package enum ConsumerOperation: Sendable {
     /// recipient again. Skips other messages. Returns `.count`.
     /// - Parameter readAt: an index that was applied before the copies were read.
     case redriveMoved([Message], discard: Bool = false, readAt: UInt64 = .max)
+    /// Stores each message, unless the consumer has seen its key within `ConsumerLimits.deduplicationWindow`. Returns
+    /// `.stored`. The payloads are from `Command.unstampedPayload(of:)`.
+    case sendOnce([(key: UInt128, payload: [UInt8])])
+    /// Returns `.moveTask`.
+    case startMove(MoveTask.Definition)
+    /// Stops the running task with this id, and returns `.moveTask`.
+    case cancelMove(HybridTimestamp)
 
     /// Creates the consumer or replaces its settings.
     package static func put(_ settings: ConsumerSettings, start: Position = .after(0)) -> Self {
@@ -77,7 +84,11 @@ package enum ConsumerOperation: Sendable {
         typealias Limits = ConsumerLimits
         let batch = 1...Limits.batchMax
         switch self {
-        case .set, .remove, .seek, .purge, .redriveMoved: break
+        case .set, .remove, .seek, .purge, .redriveMoved, .cancelMove: break
+        case .sendOnce(let messages): try Limits.require(messages.count, in: batch, "messages", of: "items")
+        case .startMove(let definition):
+            try Limits.requireName(definition.destination, "destination")
+            try Limits.require(definition.rate ?? 1, in: 1...Int(UInt32.max), "rate")
         case .lease(let max, let duration, _):
             try Limits.require(max, in: batch, "max")
             try Limits.require(duration, atMost: Limits.leaseMax, "for")
@@ -108,6 +119,9 @@ package enum ConsumerResult: Hashable, Sendable {
     case extended(until: Timestamp)
     case count(Int)
     case sent(ids: ClosedRange<UInt64>, stamps: [HybridTimestamp])
+    /// The id of each message. A duplicate has the id of its original.
+    case stored([UInt64])
+    case moveTask(MoveTask)
     case scheduled([ScheduledDraft])
     indirect case recurring(Recurring, isNew: Bool)
     indirect case hook(Hook, isNew: Bool)
@@ -124,7 +138,7 @@ package enum ConsumerError: Error, Hashable, Sendable {
     indirect case consumerDiffers(ConsumerSettings)
     case positionDiffers(after: UInt64)
     case leaseLost([Lease])
-    /// The scheduled message was delivered or cancelled, or the id was never assigned.
+    /// The scheduled message or move task has ended, or the id was never assigned.
     case noSuchMessage
     case stateFull
     /// Compaction may have removed one of the request's messages since the caller read it. The caller should read
@@ -132,6 +146,8 @@ package enum ConsumerError: Error, Hashable, Sendable {
     case outdatedRead
     /// The scheduled messages of this recipient have used up their share of the state.
     case schedulesFull(recipient: String)
+    /// The keys of `sendOnce` have used up the consumer's share of the state.
+    case tooManyKeys
     case noSuchRecurring
     case recurringFull(RecurringLimits.Share)
     /// The closure of a `set` operation rejected the change.

@@ -16,6 +16,7 @@ package struct ConsumerSetting: Sendable {
         case number(Property<Int>, ClosedRange<Int>)
         case optionalNumber(Property<Int?>, ClosedRange<Int>)
         case duration(Property<Duration>, ClosedRange<Duration>)
+        case optionalDuration(Property<Duration?>, ClosedRange<Duration>)
         case durations(Property<[Duration]>, ClosedRange<Duration>, count: ClosedRange<Int>)
         case labels
         case push
@@ -42,6 +43,8 @@ package struct ConsumerSetting: Sendable {
             if let number = settings[keyPath: property] { try Limits.require(number, in: range, name) }
         case .number(let property, let range): try Limits.require(settings[keyPath: property], in: range, name)
         case .duration(let property, let range): try require(settings[keyPath: property], in: range)
+        case .optionalDuration(let property, let range):
+            if let duration = settings[keyPath: property] { try require(duration, in: range) }
         case .durations(let property, let range, let count):
             try Limits.require(settings[keyPath: property].count, in: count, name, of: "items")
             for duration in settings[keyPath: property] { try require(duration, in: range) }

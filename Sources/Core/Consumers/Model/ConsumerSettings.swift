@@ -41,6 +41,10 @@ package struct ConsumerSettings: Hashable, Sendable {
     package var maxLeasedPerGroup: Int?
     /// Whether a message must be acknowledged or dead before the next one of its group is leased.
     package var ordered = false
+    /// With `ordered`: how many consecutive messages of a group one lease request may take. Nil means one.
+    package var maxBatchPerGroup: Int?
+    /// How long after it was stored a message can first be leased.
+    package var delay: Duration?
     /// Whether unhandled messages are exempt from `maxAge` and `maxMessages`.
     package var keep = false
     package var paused = false
@@ -78,12 +82,16 @@ package struct ConsumerSettings: Hashable, Sendable {
     /// The minimum time to keep dead letters that are moved to this consumer's queue.
     var retentionPeriod: Duration? { labels[Self.retentionPeriodLabel].flatMap { UInt32($0) }.map { .seconds($0) } }
 
+    /// Whether dead letters wait for the next lease request before they move, as in SQS. A slow worker can acknowledge
+    /// them until then.
+    var movesDeadOnLease: Bool { push == nil && retentionPeriod != nil }
+
     /// The total size of the variable-length settings: the labels, and the push URL and headers.
     var variableBytes: Int { labelBytes + (push.map { $0.url.utf8.count + $0.headerBytes } ?? 0) }
 
     var labelBytes: Int { labels.reduce(0) { $0 + $1.key.utf8.count + $1.value.utf8.count } }
 
-    /// How many messages of one group may be leased at a time; nil if only `maxLeased` applies.
+    /// How many messages of one group may be leased at a time, apart from batches; nil if only `maxLeased` applies.
     var groupLimit: Int? { ordered ? 1 : maxLeasedPerGroup }
 
     /// The first setting in use that older nodes can't read.
@@ -91,6 +99,8 @@ package struct ConsumerSettings: Hashable, Sendable {
         if filter.recipientPrefix != nil { return "recipientPrefix" }
         if !filter.recipients.isEmpty { return "recipients" }
         if !filter.match.isEmpty { return "match" }
+        if maxBatchPerGroup != nil { return "maxBatchPerGroup" }
+        if delay != nil { return "delay" }
         return maxLeasedPerGroup == nil ? push?.firstOption : "maxLeasedPerGroup"
     }
 
@@ -105,6 +115,9 @@ package struct ConsumerSettings: Hashable, Sendable {
             )
         }
         if push != nil, lease == .zero { throw .invalid(field: "lease", rule: "must be longer than 0s with push") }
+        if maxBatchPerGroup != nil, !ordered || push != nil {
+            throw .invalid(field: "maxBatchPerGroup", rule: "requires ordered, and can't be used with push")
+        }
     }
 }
 
@@ -127,6 +140,8 @@ extension ConsumerSettings {
         .init("maxLeased", tag: 7, .number(\.maxLeased, 1...ConsumerLimits.openMax)),
         .init("maxLeasedPerGroup", tag: 17, .optionalNumber(\.maxLeasedPerGroup, 1...ConsumerLimits.openMax)),
         .init("ordered", tag: 8, .flag(\.ordered)),
+        .init("maxBatchPerGroup", tag: 30, .optionalNumber(\.maxBatchPerGroup, 2...ConsumerLimits.batchMax)),
+        .init("delay", tag: 31, .optionalDuration(\.delay, .zero...ConsumerLimits.leaseMax)),
         .init("keep", tag: 9, .flag(\.keep)),
         .init("paused", tag: 10, .flag(\.paused)),
         .init("deadTo", tag: 12, .name(\.deadTo)),

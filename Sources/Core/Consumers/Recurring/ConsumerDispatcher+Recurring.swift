@@ -4,8 +4,6 @@ import Messaging
 package struct RecurringEnvironment {
     package var zone: (_ name: String) -> ZoneRules.Lookup = { _ in .missing }
     package var isRevoked: (Recurring.Creator) -> Bool = { _ in false }
-    /// Whether these messages for one recipient would exceed its quota.
-    package var exceedsQuota: (_ payloads: [[UInt8]]) -> Bool = { _ in false }
 
     package init() {}
 }
@@ -130,7 +128,7 @@ extension ConsumerDispatcher {
         guard environment.hasSpace(batch.byteCount + payload.count + Self.changeBytesMax, false) else {
             return postpone(recurring, because: .diskFull, at: time)
         }
-        guard !environment.recurring.exceedsQuota(uncounted + [payload]) else {
+        guard !environment.exceedsQuota(uncounted + [payload]) else {
             return postpone(recurring, because: .recipientFull, at: time)
         }
         uncounted.append(payload)

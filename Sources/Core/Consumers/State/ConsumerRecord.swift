@@ -34,6 +34,12 @@ package enum ConsumerChange: Hashable, Sendable {
     case pack(ExactText, [UInt64])
     /// Replaces `advance` if groups or priorities are in use: moves the frontier and these cursors of `LaneCursors`.
     case advanceLanes(ExactText, frontier: UInt64, [LaneCursor], gap: Bool)
+    /// These messages of the same batch were sent to the consumer under a key.
+    case rememberKeys(ExactText, [SentKey])
+    /// Drops the keys of the messages up to this id.
+    case forgetKeys(ExactText, through: UInt64)
+    /// Starts a move task, or stores the progress of the newest one.
+    case moveTask(ExactText, MoveTask)
 }
 
 /// A scheduled draft in its stored form.
@@ -96,6 +102,9 @@ package struct ConsumerRecord: Hashable, Sendable {
         case recurring = 20
         case defineHook = 30
         case removeHook = 31
+        case rememberKeys = 40
+        case forgetKeys = 41
+        case moveTask = 42
     }
 
     package var changes: [ConsumerChange]
@@ -129,6 +138,9 @@ package struct ConsumerRecord: Hashable, Sendable {
         case .releaseHolds: try .releaseHolds(from: reader.id(), through: reader.id())
         case .moved: try .moved(reader.name(), reader.ids())
         case .loggedSchedule: try .schedule(reader.schedule(), isLogged: true)
+        case .rememberKeys: try .rememberKeys(reader.name(), reader.sentKeys())
+        case .forgetKeys: try .forgetKeys(reader.name(), through: reader.id())
+        case .moveTask: try .moveTask(reader.name(), reader.moveTask())
         case .pack: try .pack(reader.name(), reader.ids())
         case .advanceLanes:
             try .advanceLanes(reader.name(), frontier: reader.id(), reader.cursors(), gap: reader.flag())
@@ -183,6 +195,13 @@ package struct ConsumerRecord: Hashable, Sendable {
         case .moved(let name, let ids):
             begin(.moved, name)
             bytes.append(ids: ids)
+        case .rememberKeys(let name, let sent):
+            begin(.rememberKeys, name)
+            bytes.append(sent: sent)
+        case .forgetKeys(let name, let id): begin(.forgetKeys, name, id)
+        case .moveTask(let name, let task):
+            begin(.moveTask, name)
+            bytes.append(task: task)
         case .pack(let name, let ids):
             begin(.pack, name)
             bytes.append(ids: ids)

@@ -22,6 +22,12 @@ extension ConsumerState {
         return 4 * bytes < freeBytes(forQueueOf: bytes)
     }
 
+    /// Whether the consumer may remember the keys of more messages.
+    func hasSpaceForKeys(of name: ExactText) -> Bool {
+        let bytes: Int = sentKeys.byConsumer[name]?.encodedSize ?? 0
+        return bytes < freeBytes(forQueueOf: bytes)
+    }
+
     /// Whether failure reasons may be stored. The limit is higher than in `isHeldBack`, so that a held-back consumer
     /// can still store reasons.
     func hasSpaceForReasons(of name: ExactText) -> Bool {

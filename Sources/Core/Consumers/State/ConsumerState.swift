@@ -15,6 +15,8 @@ package struct ConsumerState: Sendable {
     private(set) var monitored = SortedMap<ExactText, Void>()
     /// The messages that each consumer has most recently moved to `deadTo`, oldest first.
     private(set) var moved = SortedMap<ExactText, [UInt64]>()
+    private(set) var sentKeys = SentKeyTable()
+    private(set) var moveTasks = MoveTaskTable()
     private(set) var schedules = ScheduleTable()
     package private(set) var recurring = RecurringTable()
     package private(set) var hooks = HookTable()
@@ -33,8 +35,8 @@ package struct ConsumerState: Sendable {
 
     /// An upper bound of the length of `encoded`, in constant time.
     package var encodedSize: Int {
-        45 + table.encodedSizeMax + variableBytes + schedules.encodedSize + 8 * deleted.count
-            + recurring.encodedSize + hooks.encodedSize
+        53 + table.encodedSizeMax + variableBytes + schedules.encodedSize + 8 * deleted.count
+            + recurring.encodedSize + hooks.encodedSize + sentKeys.encodedSize + moveTasks.encodedSize
     }
 
     subscript(name: ExactText) -> Consumer? { table[name].map(withCounts) }
@@ -96,6 +98,8 @@ package struct ConsumerState: Sendable {
             table.set(name, nil)
             setMoved([], of: name)
             monitor(name, nil)
+            sentKeys.remove(name)
+            moveTasks.remove(name)
         case .seek(let name, let id):
             updateOpen(name) { $0 = OpenMessages() }
             updateLanes(name) { $0 = LaneCursors() }
@@ -129,6 +133,9 @@ package struct ConsumerState: Sendable {
         case .schedule(let schedule, let isLogged): schedules.insert(schedule, number: index, isLogged: isLogged)
         case .unschedule(let numbers): for number in numbers { schedules.remove(number) }
         case .deleteMessage(let id): deleted.insert(id)
+        case .rememberKeys(let name, let sent): if table.contains(name) { sentKeys.add(sent, to: name) }
+        case .forgetKeys(let name, let id): sentKeys.forget(through: id, of: name)
+        case .moveTask(let name, let task): if table.contains(name) { moveTasks.set(task, of: name) }
         case .recurring(let change): recurring.apply(change)
         case .defineHook(let hook): hooks.define(hook)
         case .removeHook(let name): hooks.remove(name)
@@ -216,12 +223,13 @@ package struct ConsumerState: Sendable {
     /// The oldest encoding version that can hold this state, so that a cluster in format 3 never writes version 2.
     private var version: UInt8 {
         guard recurring.isEmpty, hooks.isEmpty, lanes.isEmpty else { return 2 }
+        guard sentKeys.byConsumer.isEmpty, moveTasks.byConsumer.isEmpty else { return 2 }
         return moved.isEmpty && schedules.logged.isEmpty && open.allSatisfy { $0.value.packed.isEmpty } ? 1 : 2
     }
 
     /// A version byte and five lists: consumers, monitored consumers, open messages, schedules and deleted ids.
-    /// Version 2 adds moved messages, packed messages, logged schedules, lanes, recurring messages and hooks. Equal
-    /// states have equal bytes.
+    /// Version 2 adds moved messages, packed messages, logged schedules, lanes, recurring messages, hooks, sent keys
+    /// and move tasks. Equal states have equal bytes.
     package var encoded: [UInt8] {
         var bytes: [UInt8] = []
         encode(into: &bytes)
@@ -262,6 +270,8 @@ package struct ConsumerState: Sendable {
         }
         bytes.append(list: recurring.all()) { $0.append(recurring: $1) }
         bytes.append(list: hooks.all()) { $0.append(hook: $1) }
+        sentKeys.encode(into: &bytes)
+        moveTasks.encode(into: &bytes)
     }
 
     package init(decoding bytes: ArraySlice<UInt8>) throws(ByteCodingError) {
@@ -295,6 +305,8 @@ package struct ConsumerState: Sendable {
             }
             for _ in try reader.items() { recurring.apply(.define(try reader.recurring())) }
             for _ in try reader.items() { hooks.define(try reader.hook()) }
+            for _ in try reader.items() { apply(try .rememberKeys(reader.name(), reader.sentKeys()), at: 0) }
+            for _ in try reader.items() { apply(try .moveTask(reader.name(), reader.moveTask()), at: 0) }
         }
         guard reader.isAtEnd else { throw ByteCodingError("the consumer state has trailing bytes") }
     }

@@ -108,6 +108,8 @@ extension [UInt8] {
             if let number = field(property) { append(littleEndian: UInt32(number)) }
         case .duration(let property, _):
             if let duration = field(property) { append(duration: duration) }
+        case .optionalDuration(let property, _):
+            if case let duration?? = field(property) { append(duration: duration) }
         case .durations(let property, _, _):
             if let durations = field(property) { append(list: durations) { $0.append(duration: $1) } }
         case .push:
@@ -234,6 +236,7 @@ extension ByteReader {
         case .flag(let property): settings[keyPath: property] = true
         case .number(let property, _): settings[keyPath: property] = Int(try number(bytes: 4))
         case .duration(let property, _): settings[keyPath: property] = try duration()
+        case .optionalDuration(let property, _): settings[keyPath: property] = try duration()
         case .durations(let property, _, _):
             var durations: [Duration] = []
             for _ in try items() { durations.append(try duration()) }

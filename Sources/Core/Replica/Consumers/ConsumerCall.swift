@@ -62,6 +62,7 @@ package struct ConsumerCall: Sendable {
         case .consumer(_, .ack(_, let send), _), .consumer(_, .ackThrough(_, _, let send), _): sizes = send.map(\.count)
         case .consumer(_, .redriveMoved(let copies, discard: false, _), _):
             sizes = copies.map { $0.contentBytes + 2 * Draft.partyBytesMax }
+        case .consumer(_, .sendOnce(let messages), _): sizes = messages.map(\.payload.count)
         case .consumer(let name, .lease(_, _, let wait), _): lease = (name, now + wait)
         case .recurring(let request): sizes = request.messageBytes.map { [$0] } ?? []
         case .consumer, .hook, .cancelScheduled, .cancelSchedules, .deleteMessage: break
@@ -80,7 +81,7 @@ package struct ConsumerCall: Sendable {
     /// Whether the request adds work instead of draining a queue. If so, it can't use the disk space reserved for acks.
     var addsWork: Bool {
         switch request {
-        case .schedule, .consumer(_, .redriveMoved(_, discard: false, _), _): true
+        case .schedule, .consumer(_, .redriveMoved(_, discard: false, _), _), .consumer(_, .sendOnce, _): true
         case .recurring(let request): if case .set(_, isPaused: false, _) = request.action { true } else { false }
         default: false
         }
@@ -94,6 +95,17 @@ package struct ConsumerCall: Sendable {
         case .consumer(_, .ack(_, let send), _), .consumer(_, .ackThrough(_, _, let send), _):
             send.contains { (try? Command.requiresFourthFormat($0)) == true }
         default: false
+        }
+    }
+
+    /// The name of the request, if older nodes can't read its record.
+    var featureOfFourthFormat: String? {
+        switch request {
+        case .recurring: "A recurring message"
+        case .hook: "A hook"
+        case .consumer(_, .sendOnce, _): "Deduplication"
+        case .consumer(_, .startMove, _): "A move task"
+        default: nil
         }
     }
 

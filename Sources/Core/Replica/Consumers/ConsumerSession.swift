@@ -79,7 +79,7 @@ final class ConsumerSession: ReplicaComponent {
         )
         environment.recurring.zone = requests.context.settings.timeZone
         environment.recurring.isRevoked = { $0.isRevoked(by: applier.broker.revocations) }
-        environment.recurring.exceedsQuota = { [cleaner = requests.retention.cleaner] in
+        environment.exceedsQuota = { [cleaner = requests.retention.cleaner] in
             cleaner.fullRecipient(of: $0, applier) != nil
         }
         dispatcher = ConsumerDispatcher(applier.consumers, environment: environment)
@@ -201,10 +201,12 @@ final class ConsumerSession: ReplicaComponent {
         let hasTooManyLeases = call.lease != nil && calls.count >= Self.waitingMax
         if hasTooManyLeases || replies.count >= Self.waitingMax { return .overloaded }
         if !dispatcher.writesFourthFormat, call.requiresFourthFormat { return .groupsNotKnownToAll }
-        if case .recurring = call.request, !dispatcher.writesFourthFormat {
-            return .notKnownToAll("A recurring message")
+        if !dispatcher.writesFourthFormat, let feature = call.featureOfFourthFormat { return .notKnownToAll(feature) }
+        if case .consumer(_, .sendOnce(let messages), _) = call.request,
+            let full = requests.retention.cleaner.fullRecipient(of: messages.map(\.payload), applier)
+        {
+            return .recipientFull(full.text)
         }
-        if case .hook = call.request, !dispatcher.writesFourthFormat { return .notKnownToAll("A hook") }
         if call.addsWork, !requests.disk.hasSpace(forMessages: call.messageBytes) { return .diskFull }
         return obstacle(bytes: call.messageBytes, copies: call.copies)
     }

@@ -21,7 +21,7 @@ extension Authorizer {
     }
 
     /// An estimate of what a message occupies in the log and the index, besides its own bytes.
-    private static let messageOverheadBytes = 64
+    package static let messageOverheadBytes = 64
 
     /// Takes messages and their idempotency key from the daily allowances.
     package func charge(_ call: RoutedRequest, storedBytes: Int, messages: Int) throws(Problem) {

@@ -3,7 +3,7 @@ import HTTPTypes
 package import Messaging
 import Security
 
-/// Serves another protocol on the same port. An adapter sees only requests that match no route.
+/// Serves another protocol on the same port. An adapter sees only requests that match no route, or the home page.
 package protocol ProtocolAdapter: Sendable {
     associatedtype Failure: ResponseError
 
@@ -26,6 +26,10 @@ package protocol ProtocolAdapter: Sendable {
 }
 
 extension ProtocolAdapter {
+    func claims(_ request: Request, routedTo route: Route?) -> Bool {
+        (route == nil || request.path == "/") && recognizes(request)
+    }
+
     /// The exchange with its request normalized; nil if the request was rejected.
     func adapt(_ exchange: any Responder, now: Timestamp, audit: AuditLog?) -> (any Responder)? {
         // The forwarding node has already normalized the request, and will translate the response.

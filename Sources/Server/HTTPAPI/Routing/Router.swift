@@ -62,7 +62,7 @@ package struct Router: Sendable {
         let found = find(request)
         let method = request.routedMethod
         let route = found?.routes.first { $0.method == method }
-        guard route == nil, let (adapter, adapterRoute, now) = adapted, adapter.recognizes(request) else {
+        guard let (adapter, adapterRoute, now) = adapted, adapter.claims(request, routedTo: route) else {
             return try dispatch(exchange, to: route, found, received: request)
         }
         guard let exchange = adapter.adapt(exchange, now: now(), audit: audit) else { return }
@@ -167,7 +167,7 @@ package struct Router: Sendable {
         let method = head.routedMethod
         let found = find(head)
         let route = found?.routes.first { $0.method == method }
-        if route == nil, let adapter = adapted?.adapter, adapter.recognizes(head) {
+        if let adapter = adapted?.adapter, adapter.claims(head, routedTo: route) {
             return adapter.admit(head, by: authorizer, audit: audit)
         }
         do throws(Problem) {

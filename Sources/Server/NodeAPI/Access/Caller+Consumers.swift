@@ -1,5 +1,5 @@
 import Consumers
-import HTTPAPI
+package import HTTPAPI
 package import Messaging
 import Security
 
@@ -54,9 +54,12 @@ extension Caller {
             throw .scopeMissing(.receive(nil), hint: " It is required to change keep.")
         }
         if new.push != nil || old?.push != nil { try require(.admin) }
-        guard new.deadTo != old?.deadTo else { return }
-        // Dead letters keep their original senders, so the caller must be allowed to send as any sender.
-        guard hasWithinPrefix(.send(nil)), new.deadTo.map({ maySend(from: prefix?.text ?? "", to: $0) }) != false else {
+        if new.deadTo != old?.deadTo { try requireRedirect(to: new.deadTo) }
+    }
+
+    /// Dead letters keep their original senders, so the caller must be allowed to send as any sender.
+    package func requireRedirect(to recipient: ExactText?) throws(Problem) {
+        guard hasWithinPrefix(.send(nil)), recipient.map({ maySend(from: prefix?.text ?? "", to: $0) }) != false else {
             throw .scopeMissing(.send(nil), hint: " It must cover the recipient of dead letters.")
         }
     }

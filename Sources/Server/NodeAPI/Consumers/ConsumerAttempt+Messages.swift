@@ -54,7 +54,7 @@ extension ConsumerAttempt {
         }
     }
 
-    private func deliver(
+    func deliver(
         _ deliveries: [LeasedMessage],
         granted: MemoryReservation? = nil,
         render: @escaping @Sendable ([LeasedMessage]) -> Response
@@ -101,6 +101,24 @@ extension ConsumerAttempt {
                 case .committed(let ids, _, _), .repeated(let ids, _): run { try next(Array(ids)) }
                 case .notAccepted(let reason): handler.relay.settle(pending, after: reason)
                 }
+            }
+        }
+    }
+
+    /// Stores the messages whose keys the consumer has not seen recently. A duplicate gets its original's id.
+    package func storeOnce(
+        _ drafts: [(key: UInt128, draft: Draft)],
+        for name: ExactText,
+        then next: @escaping @Sendable ([UInt64]) throws -> Void
+    ) throws(Problem) {
+        if let problem = drafts.lazy.compactMap({ caller.denial(of: $0.draft) }).first { throw problem }
+        if caller.isTenant { try caller.requireUnreservedSpace(in: replica.recentConsumers) }
+        admit(bytes: drafts.reduce(0) { $0 + $1.draft.contentBytes }) { admission in
+            let payloads = drafts.map { (key: $0.key, payload: Command.unstampedPayload(of: $0.draft)) }
+            perform(.consumer(name, .sendOnce(payloads))) { result, _ in
+                admission?.correct(to: 0)
+                guard case .stored(let ids) = result else { preconditionFailure("a send returns ids") }
+                try next(ids)
             }
         }
     }

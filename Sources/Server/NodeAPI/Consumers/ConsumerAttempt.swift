@@ -116,6 +116,22 @@ package struct ConsumerAttempt: Sendable {
         reader.countUnread(of: consumer) { result in run { next(try result.get()) } }
     }
 
+    /// Counts a consumer's messages that were stored at or after `moment`.
+    package func countMessages(
+        of consumer: Consumer,
+        since moment: Timestamp,
+        in snapshot: ConsumerSnapshot,
+        _ next: @escaping @Sendable (Int) -> Void
+    ) {
+        let reader = BacklogReader(replica: replica, snapshot: snapshot)
+        replica.place(before: moment, through: snapshot.log.applied) { place in
+            run {
+                let query: MessageQuery = reader.query(for: consumer, after: max(try place.get(), consumer.after))
+                replica.count(query) { result in run { next(try result.get()) } }
+            }
+        }
+    }
+
     /// Runs a query of a `ConsumerSnapshot` that reads the records of schedules.
     package func readSchedules<Value: Sendable>(
         _ query: @escaping @Sendable (RecordLookup) throws -> Value,
@@ -184,7 +200,9 @@ package struct ConsumerAttempt: Sendable {
     /// Checks the scopes that depend on the consumer's settings. The replica checks the recipient itself.
     private func authorize(_ change: ConsumerRequest, alsoLeases: Bool, then next: @escaping @Sendable () -> Void) {
         guard case .consumer(let name, let operation, _) = change, !caller.has(.admin) else { return next() }
+        // These two are checked by `update` and `storeOnce`.
         if case .set = operation { return next() }
+        if case .sendOnce = operation { return next() }
         settings(of: name) { settings in
             guard let settings, caller.mayConsume(settings.filter) else { return next() }
             try caller.require(operation, on: settings)

@@ -56,6 +56,9 @@ struct SettingsPatch: Sendable {
         case .flag(let property): return set(property, to: try fields.flag(name))
         case .number(let property, let range): return set(property, to: try fields.number(name, in: range))
         case .duration(let property, let range): return set(property, to: try fields.duration(name, in: range))
+        case .optionalDuration(let property, let range):
+            let duration: Duration? = try fields.duration(name, in: range)
+            return { $0[keyPath: property] = duration }
         case .durations(let property, let range, let count):
             return set(property, to: try fields.durations(name, in: range, count: count))
         case .labels: return try labelsEdit(fields.object(name, limit: ConsumerLimits.labelsMax))

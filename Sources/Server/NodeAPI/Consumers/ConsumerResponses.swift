@@ -17,7 +17,7 @@ extension ConsumerAttempt {
                 case .extended(let until): .json(text: .object { $0.add("until", until.description) })
                 case .count(let count): .json(text: .object { $0.add("count", count) })
                 case .done: Response(status: .noContent)
-                case .leased, .sent, .scheduled, .recurring, .hook, .repeated:
+                case .leased, .sent, .stored, .scheduled, .recurring, .hook, .repeated, .moveTask:
                     preconditionFailure("the result has its own response")
                 }
             return response.stored(copies: copies)
@@ -53,6 +53,7 @@ extension [UInt8] {
         case .flag(let property): add(name, settings[keyPath: property])
         case .number(let property, _): add(name, settings[keyPath: property])
         case .duration(let property, _): add(name, settings[keyPath: property].shortForm)
+        case .optionalDuration(let property, _): add(name, settings[keyPath: property]?.shortForm)
         case .durations(let property, _, _): add(name, settings[keyPath: property].map(\.shortForm))
         case .labels: add(name, settings.labels)
         // It depends on the caller, and comes last.
@@ -148,6 +149,8 @@ extension Problem {
                 .stateFull,
                 "The scheduled messages for \(recipient) have no space left. Cancel some, or wait until they are due."
             )
+        case .tooManyKeys:
+            self.init(.stateFull, "The queue has too many deduplication IDs from the last 5 minutes. Send more slowly.")
         case .noSuchRecurring:
             self.init(.noSuchRecurring, "The recurring message does not exist. GET /recurring lists the existing ones.")
         case .recurringFull(let share): self.init(.stateFull, share.explanation)

@@ -108,7 +108,9 @@ struct Forwarder: Sendable {
         var headers: HTTPFields = [.forwardedBy: node.rawValue]
         headers[.authorization] = request.authorization
         if request.path == "/" {
-            for name in [HTTPField.Name.adapterOperation, .adapterOrigin] { headers[name] = request.header(name) }
+            for name in [HTTPField.Name.adapterOperation, .adapterOrigin, .adapterTrace] {
+                headers[name] = request.header(name)
+            }
         }
         let mayLease = request.path == "/" || request.path.hasSuffix("/lease") || request.path.hasSuffix("/ack")
         if mayLease { headers[.leases] = "1" }

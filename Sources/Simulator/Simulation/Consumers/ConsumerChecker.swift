@@ -37,6 +37,10 @@ struct ConsumerChecker {
     private var deleted: Set<UInt64> = []
     private var removedThrough: UInt64 = 0
     private var policy = RetentionPolicy()
+    /// The keys that each consumer remembers.
+    private var sentKeys: [ExactText: [SentKey]] = [:]
+    /// The number of messages that the running move task of each consumer has moved.
+    private var moveCounts: [ExactText: Int] = [:]
     private var granted: Set<Lease> = []
     private var schedules: [UInt64: ScheduledDraft] = [:]
     /// The schedule numbers, by message content.
@@ -118,7 +122,11 @@ struct ConsumerChecker {
         switch change {
         case .define(let new):
             consumers[new.name, default: Model(settings: new.settings, after: new.after)].settings = new.settings
-        case .remove(let name): consumers[name] = nil
+        case .remove(let name): (consumers[name], sentKeys[name], moveCounts[name]) = (nil, nil, nil)
+        case .rememberKeys(let name, let sent):
+            requireFourthFormat(change)
+            for entry in sent { remember(entry, of: name) }
+        case .forgetKeys(let name, let id): forgetKeys(through: id, of: name)
         case .seek(let name, let id): consumers[name] = consumers[name].map { Model(settings: $0.settings, after: id) }
         case .ackThrough(let name, let id):
             let from = consumers[name]?.after ?? 0
@@ -144,6 +152,10 @@ struct ConsumerChecker {
             for id in ids { pack(id, of: name) }
         case .recurring, .defineHook, .removeHook: break
         case .moved: requireFourthFormat(change)
+        case .moveTask(let name, let task):
+            requireFourthFormat(change)
+            require(task.moved == moveCounts[name] ?? 0, .notStoredOnce, "\(name) miscounts in \(task)")
+            moveCounts[name] = task.status == .running ? task.moved : nil
         case .schedule(let schedule, let isLogged):
             if isLogged { requireFourthFormat(change) }
             add(schedule.decoded(number: index), isLogged: isLogged)
@@ -157,6 +169,21 @@ struct ConsumerChecker {
 
     private func requireFourthFormat(_ change: ConsumerChange) {
         require(format >= .fourth, .formatTooNew, "\(change) is written in format \(format.rawValue)")
+    }
+
+    private mutating func remember(_ sent: SentKey, of name: ExactText) {
+        let isStored: Bool = justify { $0.id == sent.id && $0.content == ConsumerHistory.content(sentOnce: sent.key) }
+        let isNew: Bool = sentKeys[name]?.contains { $0.key == sent.key } != true
+        require(isStored && isNew, .notStoredOnce, "\(name) remembers \(sent)")
+        sentKeys[name, default: []].append(sent)
+    }
+
+    private mutating func forgetKeys(through id: UInt64, of name: ExactText) {
+        for sent in sentKeys[name] ?? [] where sent.id <= id && hasExactClocks {
+            let end: Timestamp = Expiry.after(ConsumerLimits.deduplicationWindow).moment(since: sent.since)
+            require(end <= latestTime, .expiredEarly, "\(name) forgets \(sent)")
+        }
+        sentKeys[name]?.removeAll { $0.id <= id }
     }
 
     private mutating func advanceLanes(of name: ExactText, to frontier: UInt64, _ moved: [LaneCursor]) {
@@ -222,15 +249,23 @@ struct ConsumerChecker {
         let others = consumer.open.values.filter { $0.id != id && !isRemoved($0.id) }
         let group: ExactText? = messages[id]?.lane.group
         let inGroup: [OpenMessage] = others.filter { messages[$0.id]?.lane.group == group }
+        let leasedInGroup: [OpenMessage] = inGroup.filter { $0.state == .leased }
+        let groupLimit: Int = settings.ordered ? settings.maxBatchPerGroup ?? 1 : settings.maxLeasedPerGroup ?? .max
         let isAllowed =
             matches(id, settings) && !deleted.contains(id) && previous?.state != .dead
             && message.attempt == (previous?.attempt ?? 0) + 1
             && (settings.attempts == 0 || message.attempt <= settings.attempts)
             && message.lane == messages[id]?.lane && others.count { $0.state == .leased } < settings.maxLeased
-            && inGroup.count { $0.state == .leased } < (settings.ordered ? 1 : settings.maxLeasedPerGroup ?? .max)
-            && !(settings.ordered && inGroup.contains { $0.state == .waiting && $0.id < id })
+            && leasedInGroup.count < groupLimit
         require(isAllowed, .leaseNotAllowed, "\(message) breaks \(settings)")
+        if let delay = settings.delay, let stored = messages[id]?.timestamp, hasExactClocks {
+            require(Expiry.after(delay).moment(since: stored) <= latestTime, .deliveredEarly, "\(id) is still delayed")
+        }
         guard settings.ordered else { return }
+        // Only earlier messages of the same lease request may be leased, and no earlier one may be left behind.
+        let continuesBatch: Bool = leasedInGroup.allSatisfy { $0.stamp == message.stamp && $0.id < id }
+        let overtakesRetry: Bool = inGroup.contains { $0.state == .waiting && $0.id < id }
+        require(continuesBatch && !overtakesRetry, .leaseNotAllowed, "\(message) is out of order in \(name)")
         for earlier in undelivered(by: consumer, through: id - 1) where earlier.lane.group == group {
             requireGone(earlier.id, "\(id) overtakes \(earlier.id) in a group of \(name)")
         }
@@ -249,6 +284,15 @@ struct ConsumerChecker {
     private mutating func close(_ id: UInt64, of name: ExactText, isAck: Bool) {
         guard let message = consumers[name]?.open.removeValue(forKey: id) else { return }
         let lease = Lease(id: id, stamp: message.stamp)
+        if isAck, !history.acks.contains(lease), let count = moveCounts[name] {
+            let content: String? = messages[id]?.content
+            let isCopied: Bool = justify {
+                $0.recipient == ConsumerHistory.deadRecipient && $0.dead == nil && $0.content == content
+            }
+            require(isCopied, .notStoredOnce, "the move task of \(name) closes \(id) without a copy")
+            moveCounts[name] = count + 1
+            return
+        }
         if isAck {
             require(history.acks.contains(lease), .leasedTwice, "\(id) is acknowledged with an outdated lease")
             justify { $0.content == ConsumerHistory.result(of: lease) }
@@ -330,6 +374,8 @@ struct ConsumerChecker {
         case (_, .success(.leased(let leased), _)):
             isTrue = leased.allSatisfy { granted.contains($0.lease) && messages[$0.lease.id] == $0.message }
         case (_, .success(.sent(let ids, let stamps), _)): isTrue = ids.map { messages[$0]?.hlc } == stamps
+        case (.consumer(_, .sendOnce(let sent), _), .success(.stored(let ids), _)):
+            isTrue = ids.map { messages[$0]?.content } == sent.map { ConsumerHistory.content(sentOnce: $0.key) }
         case (_, .success(.scheduled(let drafts), _)):
             isTrue =
                 !drafts.isEmpty

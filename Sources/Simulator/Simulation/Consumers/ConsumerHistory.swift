@@ -47,5 +47,6 @@ struct ConsumerHistory {
 
     // The content of a lease's result. It names the lease, so that the checker can find the ack in the same batch.
     static func result(of lease: Lease) -> String { "lease \(lease)" }
+    static func content(sentOnce key: UInt128) -> String { "once \(key)" }
     static func result(from: UInt64, through: UInt64) -> String { "position \(from) to \(through)" }
 }

@@ -34,7 +34,9 @@ final class ConsumerWorkload {
     private(set) var history = ConsumerHistory()
 
     private static let mailbox: ExactText = "mailbox"
-    private static let busyQueues: [ExactText] = ["jobs", "jobs", "some", "routed"]
+    private static let busyQueues: [ExactText] = ["jobs", "jobs", "some", "routed", fifoQueue]
+    /// An ordered queue with batches, whose messages are sent with `sendOnce`.
+    private static let fifoQueue: ExactText = "fifo"
     /// A queue that workers rarely lease from, so that its jobs are still waiting when faults occur.
     private static let slowQueue: ExactText = "slow"
     /// Queues with `keep` that rarely get a message, so that their retention holds advance together.
@@ -55,6 +57,7 @@ final class ConsumerWorkload {
             (Self.slowQueue, drawSettings(recipient: Self.slowQueue)), (Self.mailbox, ConsumerSettings(sender: "c0")),
         ]
         definitions.append(("routed", drawRoutedSettings()))
+        definitions.append((Self.fifoQueue, drawFIFOSettings()))
         for name in Self.idleQueues {
             var settings: ConsumerSettings = drawSettings(recipient: name)
             settings.keep = true
@@ -89,6 +92,15 @@ final class ConsumerWorkload {
         case 1: (settings.recipient, settings.filter.recipientPrefix) = (nil, "r")
         default: break
         }
+        return settings
+    }
+
+    private func drawFIFOSettings() -> ConsumerSettings {
+        var settings: ConsumerSettings = drawSettings(recipient: Self.fifoQueue)
+        settings.push = nil
+        settings.ordered = true
+        settings.maxBatchPerGroup = random.pick([2, 10])
+        settings.delay = random.pick([nil, nil, .milliseconds(80)])
         return settings
     }
 
@@ -135,10 +147,32 @@ final class ConsumerWorkload {
         case 22..<25:
             let definition = random.pick(definitions)
             return Attempt(request: .consumer(definition.name, .put(definition.settings)))
+        case 25..<28: return Attempt(request: .consumer(Self.fifoQueue, .sendOnce((0..<6).map { _ in keyedMessage() })))
+        case 28: return moveTask(from: name)
         default:
             let wait = Duration.milliseconds(random.pick([0, 0, 50, 300]))
             return Attempt(request: .consumer(name, .lease(max: random.pick([1, 3, 10]), wait: wait)))
         }
+    }
+
+    /// A task needs a consumer with the name of its destination. That one has no messages, so it needs no worker.
+    private func moveTask(from name: ExactText) -> Attempt {
+        let destination = ExactText(ConsumerHistory.deadRecipient)
+        guard random.hits(permille: 600) else {
+            return Attempt(request: .consumer(destination, .put(ConsumerSettings(recipient: "nobody"))))
+        }
+        let definition = MoveTask.Definition(destination: destination, rate: random.pick([nil, 3]))
+        return Attempt(request: .consumer(name, .startMove(definition)))
+    }
+
+    /// There are few keys, so that many messages are duplicates.
+    private func keyedMessage() -> (key: UInt128, payload: [UInt8]) {
+        let key = UInt128(random.next(below: 200))
+        let content: String = ConsumerHistory.content(sentOnce: key)
+        var draft = Draft(sender: ConsumerHistory.scheduler, recipient: Self.fifoQueue.text, content: content)
+        draft.group = random.pick(["a", "a", "b", nil])
+        if random.hits(permille: 50) { draft.priority = 9 }
+        return (key, Command.unstampedPayload(of: draft))
     }
 
     private func newSchedule() -> Attempt {

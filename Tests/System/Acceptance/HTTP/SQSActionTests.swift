@@ -20,7 +20,7 @@ final class SQSActionTests: AcceptanceTestCase {
     private func sqs(_ action: String, _ fields: [String: Any] = [:], error: String? = nil, line: UInt = #line)
         async throws -> JSONValue
     {
-        let namesQueue = fields.keys.contains { $0.hasPrefix("Queue") }
+        let namesQueue = fields.keys.contains { $0.hasPrefix("Queue") || $0 == "SourceArn" }
         let response = try await post(action, namesQueue ? fields : fields.merging(["QueueUrl": party]) { $1 })
         let value = try JSONValue(response.body)
         let text = String(decoding: response.body, as: UTF8.self)
@@ -131,9 +131,10 @@ final class SQSActionTests: AcceptanceTestCase {
         try await sqs("ChangeMessageVisibility", ["ReceiptHandle": handle, "VisibilityTimeout": 1])
         let second = try await receive(wait: 20)
         assertText(second.map(\.Attributes.ApproximateReceiveCount), "[2]")
-        let late: [String: Any] = ["ReceiptHandle": handle, "VisibilityTimeout": 5]
-        try await sqs("ChangeMessageVisibility", late, error: "MessageNotInflight")
-        try await sqs("DeleteMessage", ["ReceiptHandle": "\(try XCTUnwrap(second.first).ReceiptHandle)"])
+        let late: [String: Any] = ["ReceiptHandle": handle, "VisibilityTimeout": 500]
+        try await sqs("ChangeMessageVisibility", late)
+        try await sqs("DeleteMessage", ["ReceiptHandle": handle])
+        try await sqs("ChangeMessageVisibility", late, error: "InvalidParameterValue")
         assertText(try await counts(), "0 0 0")
     }
 
@@ -148,17 +149,45 @@ final class SQSActionTests: AcceptanceTestCase {
         assertText(try await counts(), "0 0 0")
     }
 
-    func testAMessageMovesToTheDeadLetterQueueAfterMaxReceiveCount() async throws {
+    func testDeadLetterMovesAtTheNextReceiveAndAMoveTaskReturnsIt() async throws {
         let dead = "\(party)-dead"
         let policy = #"{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:123456789012:\#(dead)","maxReceiveCount":1}"#
         try await sqs("CreateQueue", ["QueueName": dead])
-        try await createQueue(["RedrivePolicy": policy, "VisibilityTimeout": "1"])
+        try await createQueue(["RedrivePolicy": policy, "VisibilityTimeout": "0"])
         let sources = try await sqs("ListDeadLetterSourceQueues", ["QueueUrl": dead]).queueUrls
         assertText(sources.items, "[\(node.url)/123456789012/\(party)]")
         try await sqs("SendMessage", ["MessageBody": "poison"])
         assertText(try await receive().map(\.Body), "[poison]")
-        assertText(try await receive(from: dead, wait: 20).map(\.Body), "[poison]")
+        assertText(try await receive(wait: 1), "[]")
         assertText(try await counts(), "0 0 0")
+        let moved: [JSONValue] = try await receive(from: dead, wait: 20)
+        assertText(moved.map { [$0.Body, $0.Attributes.ApproximateReceiveCount] }, "[[poison, 2]]")
+
+        let handle = "\(try XCTUnwrap(moved.first).ReceiptHandle)"
+        try await sqs("ChangeMessageVisibility", ["QueueUrl": dead, "ReceiptHandle": handle, "VisibilityTimeout": 0])
+        let source: [String: Any] = ["SourceArn": "arn:aws:sqs:us-east-1:123456789012:\(dead)"]
+        try await sqs("StartMessageMoveTask", source)
+        assertText(try await receive(wait: 20).map(\.Body), "[poison]")
+        assertText(try await sqs("ListMessageMoveTasks", source).Results[0].ApproximateNumberOfMessagesMoved, "1")
+    }
+
+    func testFIFOQueueDropsDuplicatesAndLocksAGroupWhileItIsInFlight() async throws {
+        let name = "\(party).fifo"
+        try await sqs("CreateQueue", ["QueueName": name, "Attributes": ["FifoQueue": "true"]])
+        func send(_ body: String, id: String) async throws {
+            let fields = ["QueueUrl": name, "MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": id]
+            try await sqs("SendMessage", fields)
+        }
+        for (body, id) in [("one", "1"), ("again", "1"), ("two", "2")] { try await send(body, id: id) }
+        let messages: [JSONValue] = try await receive(from: name)
+        assertText(messages.map(\.Body), "[one, two]")
+        try await send("three", id: "3")
+        for message in messages {
+            assertText(try await receive(from: name), "[]")
+            try await sqs("DeleteMessage", ["QueueUrl": name, "ReceiptHandle": "\(message.ReceiptHandle)"])
+        }
+        try await send("one", id: "1")
+        assertText(try await receive(from: name).map(\.Body), "[three]")
     }
 
     func testInvalidRequestsGetSQSErrorCodes() async throws {

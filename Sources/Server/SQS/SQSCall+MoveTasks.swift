@@ -1,0 +1,115 @@
+import Coding
+import Consumers
+import HTTPAPI
+import Messaging
+import NodeAPI
+import Security
+
+/// The actions on the tasks that redrive a dead-letter queue.
+extension SQSCall {
+    func startMoveTask() throws {
+        let fields = try fields("SourceArn", "DestinationArn", "MaxNumberOfMessagesPerSecond")
+        let name: ExactText = try fields.queueName(inARN: "SourceArn")
+        let hasDestination: Bool = try fields.string("DestinationArn")?.isEmpty == false
+        let destination: ExactText? = hasDestination ? try fields.queueName(inARN: "DestinationArn") : nil
+        let rate: Int? = try fields.number("MaxNumberOfMessagesPerSecond", in: 1...500)
+        // The messages may return to any queue that the caller can use.
+        try requireOwnership(of: name)
+        if let destination { try call.caller.requireRedirect(to: destination) }
+        call.read { snapshot in
+            let source: Consumer = try consumer(name, in: snapshot)
+            guard snapshot.monitored.contains(where: { $0.settings.deadTo == name }) else {
+                throw SQSError(.invalidParameterValue, "The source must be the dead-letter queue of a RedrivePolicy.")
+            }
+            if let destination {
+                _ = try consumer(destination, in: snapshot)
+                guard destination != name, destination.text.isFIFOName == name.text.isFIFOName else {
+                    throw SQSError(.invalidParameterValue, "The destination must be another queue of the same type.")
+                }
+            }
+            countMessages(of: source, in: snapshot) { count, _ in
+                let definition = MoveTask.Definition(destination: destination, rate: rate, expected: count)
+                call.startMove(definition, of: source, in: snapshot) { result in
+                    respond { $0.add("TaskHandle", result.moveTask.handle(in: name)) }
+                }
+            }
+        }
+    }
+
+    func cancelMoveTask() throws {
+        let (source, id) = try fields("TaskHandle").taskHandle()
+        call.perform(try request(.cancelMove(id), on: source)) { result, _ in
+            respond { $0.add("ApproximateNumberOfMessagesMoved", result.moveTask.moved) }
+        } otherwise: { _ in
+            throw SQSError(.resourceNotFoundException, "No task with this handle is running.")
+        }
+    }
+
+    func listMoveTasks() throws {
+        let fields = try fields("SourceArn", "MaxResults")
+        let name: ExactText = try fields.queueName(inARN: "SourceArn")
+        let limit: Int = try fields.number("MaxResults", in: 1...ConsumerLimits.rememberedMoveTasks) ?? 1
+        try call.caller.require(.receive(name))
+        call.read { snapshot in
+            _ = try consumer(name, in: snapshot)
+            let tasks = Array(snapshot.moveTasks(of: name).prefix(limit))
+            respond { $0.add("Results", objects: tasks) { $1.write(of: name, to: &$0) } }
+        }
+    }
+
+    private func consumer(_ name: ExactText, in snapshot: ConsumerSnapshot) throws(SQSError) -> Consumer {
+        guard let consumer = snapshot[name], visibleQueue(name, consumer.settings) != nil else {
+            throw SQSError(.resourceNotFoundException, "The queue \(name.text.excerpt) does not exist.")
+        }
+        return consumer
+    }
+}
+
+extension JSONFields {
+    func taskHandle() throws -> (source: ExactText, id: HybridTimestamp) {
+        let parts: [Substring] = try required("TaskHandle").split(separator: ":")
+        guard parts.count == 2, String(parts[0]).isQueueName, let id = UInt64(parts[1], radix: 16) else {
+            throw SQSError(.invalidParameterValue, "TaskHandle is not from StartMessageMoveTask.")
+        }
+        return (ExactText(String(parts[0])), HybridTimestamp(rawValue: id))
+    }
+
+    func queueName(inARN field: String) throws -> ExactText {
+        guard let name = Queue.name(inARN: try required(field)) else {
+            throw SQSError(.invalidParameterValue, "\(field) must look like \(Queue.arnPrefix)QUEUE.")
+        }
+        return name
+    }
+}
+
+extension ConsumerResult {
+    fileprivate var moveTask: MoveTask {
+        guard case .moveTask(let task) = self else { preconditionFailure("an operation on a move task returns it") }
+        return task
+    }
+}
+
+extension MoveTask {
+    fileprivate func handle(in source: ExactText) -> String { "\(source.text):\(String(id.rawValue, radix: 16))" }
+
+    fileprivate func write(of source: ExactText, to json: inout [UInt8]) {
+        let (name, reason): (String, String?) =
+            switch status {
+            case .running: ("RUNNING", nil)
+            case .completed: ("COMPLETED", nil)
+            case .cancelled: ("CANCELLED", nil)
+            case .originUnknown: ("FAILED", "CouldNotDetermineMessageSource")
+            case .destinationMissing: ("FAILED", SQSError.Code.queueDoesNotExist.queryName)
+            case .destinationFull: ("FAILED", SQSError.Code.overLimit.queryName)
+            }
+        json.add("TaskHandle", status == .running ? handle(in: source) : nil)
+        json.add("Status", name)
+        json.add("FailureReason", reason)
+        json.add("SourceArn", Queue.arnPrefix + source.text)
+        json.add("DestinationArn", definition.destination.map { Queue.arnPrefix + $0.text })
+        if let rate = definition.rate { json.add("MaxNumberOfMessagesPerSecond", rate) }
+        json.add("ApproximateNumberOfMessagesMoved", moved)
+        json.add("ApproximateNumberOfMessagesToMove", definition.expected)
+        json.add("StartedTimestamp", id.timestamp.millisecondsSinceEpoch)
+    }
+}
