@@ -59,10 +59,37 @@ class TracedApplication(TracedSecured):
         super().start()
         command = [str(self.binary), "token", "key", "shop", f"--secret={self.secret}"]
         key = subprocess.check_output(command, timeout=60).strip()
-        now = int(time.time())
-        claims = {"iss": "shop", "sub": "server", "iat": now, "exp": now + 3600, "scope": ["send"], "rate": 10**6}
-        content = b".".join(base64url(json.dumps(part).encode()) for part in ({"alg": "HS256"}, claims))
-        self.token = (content + b"." + base64url(hmac.digest(key, content, "sha256"))).decode()
+        claims = {"iss": "shop", "scope": ["send"], "rate": 10**6}
+        self.token = signed_token("HS256", claims, lambda content: hmac.digest(key, content, "sha256"))
+
+
+class TracedProvider(TracedSecured):
+    """Uses the RS256 token of an identity provider, which has the same limits."""
+
+    def start(self) -> None:
+        key = self.folder / "key.pem"
+        openssl("genrsa", "-out", key, "2048")
+        modulus = bytes.fromhex(openssl("rsa", "-in", key, "-noout", "-modulus").decode().split("=")[1])
+        public = {"kty": "RSA", "n": base64url(modulus).decode(), "e": "AQAB"}
+        (self.folder / "keys.json").write_text(json.dumps({"keys": [public]}))
+        super().start()
+        claims = {"iss": "https://login.test", "aud": "tandem"}
+        self.token = signed_token("RS256", claims, functools.partial(openssl, "dgst", "-sha256", "-sign", key))
+
+    def launch(self, name, *flags):
+        provider = ["--issuer=staff=https://login.test", f"--issuer-keys=staff={self.folder}/keys.json"]
+        super().launch(name, *provider, "--audience=tandem", "--grant=staff=send", "--rate=1000000", *flags)
+
+
+def openssl(*arguments, content=None):
+    return subprocess.run(["openssl", *arguments], input=content, capture_output=True, check=True, timeout=60).stdout
+
+
+def signed_token(algorithm, claims, sign):
+    now = int(time.time())
+    parts = ({"alg": algorithm}, claims | {"sub": "server", "iat": now, "exp": now + 3600})
+    content = b".".join(base64url(json.dumps(part).encode()) for part in parts)
+    return (content + b"." + base64url(sign(content=content))).decode()
 
 
 def base64url(data):
@@ -210,6 +237,7 @@ def counts(programs, wanted, top):
         "write, 10,000 filtered consumers": (single, lambda node: writes(node, consumers=10_000)),
         "write, TLS and tokens": (lambda: TracedSecured(1), writes),
         "write, TLS and an application's token": (lambda: TracedApplication(1), writes),
+        "write, TLS and a provider's token": (lambda: TracedProvider(1), writes),
         "write, batches of 100": (single, lambda node: writes(node, 1, 100)),
         "write, 3 nodes, 1 client": (TracedTandem, lambda cluster: writes(cluster, 1)),
         "job, one at a time": (single, lambda node: jobs(node, programs, 1)),

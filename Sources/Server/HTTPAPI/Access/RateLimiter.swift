@@ -51,11 +51,16 @@ struct RateLimiter {
     /// The cost of a request by its size. A write costs at least its number of messages.
     static func cost(bodyBytes: Int) -> Int { max(1, (bodyBytes + writtenBytesPerUnit - 1) / writtenBytesPerUnit) }
 
+    /// The time in which a bucket regains `cost`. Multiplying a `Duration` would take several times as long.
+    private static func time(for cost: Int, at rate: UInt64) -> Duration {
+        Duration(attoseconds: Int128(1_000_000_000 / rate * 1_000_000_000) * Int128(cost))
+    }
+
     /// Takes `cost` for work that is already done.
     ///
     /// - Returns: the time until the bucket is half full. A stream that waits this long leaves room for other requests.
     mutating func addDebt(_ cost: Int, to owner: String, rate: UInt64, now: Duration) -> Duration {
-        let used = max(.zero, (fullAt[owner] ?? now) - now) + Duration.nanoseconds(1_000_000_000 / rate) * cost
+        let used = max(.zero, (fullAt[owner] ?? now) - now) + Self.time(for: cost, at: rate)
         fullAt[owner] = now + used
         return max(.zero, used - Self.burst / 2)
     }
@@ -75,11 +80,12 @@ struct RateLimiter {
         rate: UInt64,
         now: Duration
     ) throws(Problem) {
-        let unit = Duration.nanoseconds(1_000_000_000 / rate)
-        let used = max(.zero, (fullAt[owner] ?? now) - now)
-        let wait = used + min(unit * cost, Self.burst) - Self.burst
-        guard wait <= unit * paid else {
-            let debt = isSpent ? unit * (cost - paid) : .zero
+        let index: [String: Duration].Index? = fullAt.index(forKey: owner)
+        let used: Duration = index.map { max(.zero, fullAt.values[$0] - now) } ?? .zero
+        let unpaid: Duration = Self.time(for: cost - paid, at: rate)
+        let wait = used + min(Self.time(for: cost, at: rate), Self.burst) - Self.burst
+        guard wait <= Self.time(for: paid, at: rate) else {
+            let debt = isSpent ? unpaid : .zero
             fullAt[owner] = now + used + debt
             let holder: String = isOfIssuer ? "issuer" : "subject"
             throw .rateLimited(
@@ -89,7 +95,8 @@ struct RateLimiter {
                 retryAfter: Int(((wait + debt) / .seconds(1)).rounded(.up))
             )
         }
-        fullAt[owner] = now + used + unit * (cost - paid)
+        if let index { return fullAt.values[index] = now + used + unpaid }
+        fullAt[owner] = now + used + unpaid
         guard fullAt.count > pruneAbove else { return }
         fullAt = fullAt.filter { $0.value > now }
         pruneAbove = max(1024, 2 * fullAt.count)

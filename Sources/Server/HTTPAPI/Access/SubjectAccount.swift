@@ -22,17 +22,16 @@ final class SubjectAccount: Sendable {
 
     private struct State {
         var allowances: [DailyAllowance] = Quota.allCases.map { _ in DailyAllowance() }
-        /// The hour since the node started that `current` covers.
-        var hour: Int64 = 0
+        /// The end of the hour that `current` covers, since the node started.
+        var hourEnd: Duration = .seconds(3600)
         var current = Counts()
         var previous = Counts()
 
         mutating func advance(to now: Duration) {
-            let new: Int64 = now.components.seconds / 3600
-            guard new > hour else { return }
-            previous = new == hour + 1 ? current : Counts()
+            guard now >= hourEnd else { return }
+            previous = now < hourEnd + .seconds(3600) ? current : Counts()
             current = Counts()
-            hour = new
+            hourEnd = .seconds((now.components.seconds / 3600 + 1) * 3600)
         }
     }
 

@@ -37,8 +37,10 @@ package enum KeyFile {
     }
 
     /// Reads the CA certificates that a client trusts.
-    package static func readAuthorities(_ path: String) throws(SecurityError) -> String {
-        let remedy = "--ca needs a readable PEM file, such as tandem.secret.ca.pem"
+    package static func readAuthorities(
+        _ path: String,
+        remedy: String = "--ca needs a readable PEM file, such as tandem.secret.ca.pem"
+    ) throws(SecurityError) -> String {
         let text = try read(path, as: "CA file", remedy: remedy)
         guard text.contains("CERTIFICATE-----") else {
             throw SecurityError("the CA file \(path) contains no certificate: \(remedy)")
@@ -57,10 +59,18 @@ package enum KeyFile {
         if let encoding = WideEncoding(startOf: bytes)?.rawValue {
             return "is \(encoding), not UTF-8 (convert it with iconv -f \(encoding) -t UTF-8)"
         }
-        return trimmed(bytes[...]).isEmpty ? "is empty" : nil
+        return bytes.contains(where: isVisibleASCII) || !trimmed(bytes[...]).isEmpty ? nil : "is empty"
     }
 
+    private static func isVisibleASCII(_ byte: UInt8) -> Bool { (0x21...0x7E).contains(byte) }
+
     private static func trimmed(_ bytes: ArraySlice<UInt8>) -> String {
+        // A server reads its files twice a second, so the usual line avoids the slow Unicode operations.
+        if let first = bytes.first, let last = bytes.last, isVisibleASCII(first), isVisibleASCII(last),
+            bytes.allSatisfy({ $0 < 0x80 })
+        {
+            return String(decoding: bytes, as: UTF8.self)
+        }
         func isPadding(_ scalar: Unicode.Scalar) -> Bool { scalar.properties.isWhitespace || scalar == "\u{FEFF}" }
         var scalars = String(decoding: bytes, as: UTF8.self).unicodeScalars.drop(while: isPadding)
         while let last = scalars.last, isPadding(last) { scalars = scalars.dropLast() }
