@@ -227,6 +227,30 @@ def test_certificate_of_the_provider_is_verified(sandbox, is_trusted):
     assert accepts(node, provider.token(key)) == is_trusted
 
 
+def test_log_names_the_url_of_a_provider_with_its_own_scheme(sandbox, capfd):
+    provider = Provider(sandbox, [])
+    provider.stop()
+    single_node(sandbox, provider, "--log-level=warning")
+    log = []
+
+    def is_logged():
+        log.append(capfd.readouterr().err)
+        return "provider-unavailable" in "".join(log)
+
+    wait_until("the warning", is_logged)
+    assert provider.issuer in "".join(log)
+    provider.start()
+
+
+def test_ca_file_must_have_a_certificate_at_startup(sandbox):
+    sandbox.write("ca.pem", "not a certificate")
+    flags = [f"--secret={Secret(sandbox).path}", "--issuer=staff=https://127.0.0.1:1", "--issuer-ca=staff=ca.pem"]
+    process = sandbox.start(
+        TANDEM, "serve", f"--listen=127.0.0.1:{sandbox.port()}", *flags, *GRANTS, stderr=subprocess.PIPE
+    )
+    assert "--issuer-ca needs" in process.communicate(timeout=TIMEOUT)[1] and process.returncode == 1
+
+
 def test_key_file_is_reloaded_and_must_be_valid_at_startup(sandbox):
     old, new = Key("RS256", "old"), Key("RS256", "new")
     provider = Provider(sandbox, [old])

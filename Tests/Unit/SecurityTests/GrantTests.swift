@@ -75,7 +75,7 @@ final class GrantTests: XCTestCase {
         let grants = [
             "", "p", "p=", "=admin", "P=admin", "p=root", "p={sub}", "p=send{sub}", "p=admin:{sub}", "p=send:{sub",
             "p=send:sub}", "p=send:{}", "p=send:{a}{b}", "p=groups=ops=admin", "p:groups=admin", "p:=ops=admin",
-            "p:groups==admin",
+            "p:groups==admin", "p=send:a,receive:a",
         ]
         for text in grants { XCTAssertThrowsError(try Grant(parsing: text), text) }
     }

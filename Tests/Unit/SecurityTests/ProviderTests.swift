@@ -62,7 +62,8 @@ final class ProviderTests: XCTestCase {
     func testKeysAreChosenByTheExactIssuer() throws {
         let (key, token) = Vectors.eddsa
         let other = try provider([key], name: "other", issuer: "https://login.test/")
-        assertInvalid(token, [other], "exactly")
+        assertInvalid(token, [other], "issuer (iss) matches no --issuer")
+        assertInvalid(token, [], "no identity provider")
         assertInvalid(token, [other, try provider([])], "no keys")
         assertInvalid(token, [try provider([key], audience: "billing")], "audience")
     }

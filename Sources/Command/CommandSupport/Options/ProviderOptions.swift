@@ -59,7 +59,15 @@ package struct ProviderOptions: ParsableArguments {
 
     func authoritiesFile(of name: String) -> String? { issuerCa.first { $0.name == name }?.value }
 
-    func settings() throws -> [ProviderSettings] {
+    /// Reads the files that the options name, so that a server does not start with an invalid one.
+    func load() throws -> [IdentityProvider] {
+        for authority in issuerCa {
+            _ = try KeyFile.readAuthorities(authority.value, remedy: "--issuer-ca needs a readable PEM file")
+        }
+        return try settings().map { try IdentityProvider($0) }
+    }
+
+    private func settings() throws -> [ProviderSettings] {
         let grants: [Grant] = try grant.map { text in
             do { return try Grant(parsing: text) } catch { throw ValidationError("--grant '\(text)': \(error).") }
         }

@@ -107,7 +107,7 @@ package struct SecurityOptions: ParsableArguments {
             secretFile: SecretFile(path: secret),
             certificateFiles: tlsCert.flatMap { chain in tlsKey.map { CertificateFiles(certificate: chain, key: $0) } },
             names: names + aliases,
-            providers: providers.settings().map { try IdentityProvider($0) },
+            providers: providers.load(),
             allowsInsecure: insecure
         )
         guard insecure else { return }

@@ -1,5 +1,6 @@
 import Logging
 import Security
+import TandemAPI
 
 extension Logger {
     /// A logger that rewrites every URL to the scheme that nodes use. Only for components that contact nothing but
@@ -30,6 +31,10 @@ private struct SchemeLogHandler: LogHandler {
     }
 
     func log(event: LogEvent) {
+        // This problem names the URL of an identity provider, not that of a node.
+        guard event.metadata?["problem"]?.description != StatusProblemName.providerUnavailable.rawValue else {
+            return base.log(event: event)
+        }
         var event = event
         event.message = "\(credentials.showingScheme(in: event.message.description))"
         event.metadata = event.metadata?.mapValues { .string(credentials.showingScheme(in: $0.description)) }

@@ -25,6 +25,8 @@ package struct Grant: Sendable {
             guard first == last else { throw form }
             condition = nil
         }
+        // A name can have a comma, so a list with commas would be a single, useless scope.
+        guard !text[last...].contains(",") else { throw SecurityError("separate scopes with spaces, not commas") }
         var templates: [ScopeTemplate] = []
         for word in text[last...].dropFirst().split(whereSeparator: \.isWhitespace) {
             templates.append(try ScopeTemplate(parsing: String(word)))

@@ -52,7 +52,11 @@ package enum JWT {
             return VerifiedToken(try provider.settings.claims(of: payload), signer: .provider(key))
         }
         guard header.values["alg"] == .string("HS256") else {
-            throw .invalid("the algorithm (alg) must be HS256, unless iss is exactly that of a provider (--issuer)")
+            throw .invalid(
+                providers.isEmpty
+                    ? "the algorithm (alg) must be HS256, because this node has no identity provider (--issuer)"
+                    : "its issuer (iss) matches no --issuer exactly; compare the scheme, the path and a trailing slash"
+            )
         }
         try requireLength(of: text, atMost: bytesMax)
         let claims = try TokenClaims(payload)
