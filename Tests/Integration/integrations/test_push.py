@@ -144,13 +144,16 @@ def test_command_sets_basic_authentication_and_a_rate(sandbox: Sandbox, receiver
     command = [TANDEM, "consumer", "set", "out", "--to", "bob", "--url", node.url, "--push"]
     shown = sandbox.run(*command, receiver.origin.replace("//", "//ann:s3cr%40t@"), "--push-rate", "5")
     shown += sandbox.run(*command, f"{receiver.origin}/moved")
+    shown += sandbox.run(*command[:-1], "--push-header", "X-Env: prod")
     start = time.monotonic()
     node.send(*map(str, range(16)))
     received = [receiver.received.get(timeout=TIMEOUT) for _ in range(16)]
     assert sorted(int(json.loads(body)["content"]) for body, _, _ in received) == list(range(16))
     for index, (_, headers, arrival) in enumerate(received):
         assert headers["authorization"] == "Basic " + base64.b64encode(b"ann:s3cr@t").decode()
-        assert "webhook-signature" not in headers
+        assert headers["x-env"] == "prod" and "webhook-signature" not in headers
         assert arrival - start >= index // 5
     shown += sandbox.run(TANDEM, "consumer", "show", "out", "--url", node.url)
     assert "last-success" in shown and "s3cr" not in shown
+    missing = sandbox.start(TANDEM, "consumer", "set", "new", "--push-rate=5", "--url", node.url)
+    assert missing.wait(TIMEOUT) == 2 and node.request("GET", "/consumers/new").status_code == 404

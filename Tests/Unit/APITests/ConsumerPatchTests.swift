@@ -87,8 +87,10 @@ final class ConsumerPatchTests: SecuredTestCase {
         XCTAssertEqual(stored, before)
         XCTAssertEqual(try change(.patch, #"{"push":{"rate":null,"body":null,"headers":{"A":"b"}}}"#), "204")
         var expected = ConsumerSettings.Push(url: "https://hooks.test/a", secrets: [])
-        expected.headers = ["a": "b"]
+        expected.headers = ["authorization": "Basic YW5uOnBAc3M=", "a": "b"]
         XCTAssertEqual(stored.push, expected)
+        XCTAssertEqual(try change(.patch, #"{"push":{"headers":{"A":"b","Authorization":""}}}"#), "204")
+        XCTAssertEqual(stored.push?.headers, ["a": "b"])
     }
 
     func testInvalidPushHeadersAreRefusedAndHeadersNeverFollowToAnotherOrigin() throws {
@@ -102,9 +104,10 @@ final class ConsumerPatchTests: SecuredTestCase {
             XCTAssertEqual(try change(.patch, body), "invalid-field", header)
         }
         XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://hooks.test:pw@third.test"}}"#), "invalid-field")
-        XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://hooks.test","headers":{"A":"b"}}}"#), "204")
+        XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://a:b@hooks.test","headers":{"A":"b"}}}"#), "204")
         XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://other.test"}}"#), "invalid-field")
         XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://other.test","headers":{"A":"c"}}}"#), "204")
+        XCTAssertEqual(stored.push?.headers, ["a": "c"])
     }
 
     func testPatchRequiresTheSameScopesAsPut() throws {

@@ -61,7 +61,10 @@ extension ConsumerCommand {
 
         @Option(
             help: ArgumentHelp(
-                "A fixed header for --push; repeatable. An empty value removes all. Prefer TANDEM_PUSH_HEADER.",
+                """
+                A fixed header for --push; repeatable. Replaces the current ones, except Basic authentication. \
+                An empty value removes all. Prefer TANDEM_PUSH_HEADER.
+                """,
                 valueName: "name: value"
             )
         )
@@ -81,11 +84,11 @@ extension ConsumerCommand {
             return Swift.Set(["to", "to-prefix", "match", "from", "push"] + (hasPush ? [] : pushOptions))
         }
 
+        private var changesPushOptions: Bool {
+            !pushSecret.isEmpty || !pushHeader.isEmpty || pushBody != nil || pushRate != nil
+        }
+
         func validate() throws {
-            if !pushSecret.isEmpty, push == nil { throw ValidationError("--push-secret requires --push.") }
-            if push == nil, !pushHeader.isEmpty || pushBody != nil || pushRate != nil {
-                throw ValidationError("--push-header, --push-body and --push-rate require --push.")
-            }
             guard pushHeader.allSatisfy({ $0.isEmpty || $0.contains(":") }) else {
                 throw ValidationError("--push-header must have the form 'Name: value'.")
             }
@@ -93,8 +96,11 @@ extension ConsumerCommand {
 
         func run() async throws {
             try await target.withConsumer { consumer in
+                if push == nil, changesPushOptions, try await !isPushing(consumer) {
+                    throw ValidationError("The --push-* options require --push, because the consumer has no URL yet.")
+                }
                 let status: TandemConsumer.Status
-                if let updated = try await update(consumer) {
+                if let updated = try await ifConsumerExists({ try await consumer.update { apply(to: &$0) } }) {
                     status = updated
                 } else {
                     var settings = TandemConsumer.Settings()
@@ -112,12 +118,16 @@ extension ConsumerCommand {
             StandardError.write("Warning: this consumer has no filter, so it receives every message. See --to.")
         }
 
-        /// Returns nil if the consumer does not exist.
-        private func update(_ consumer: TandemConsumer) async throws(TandemError) -> TandemConsumer.Status? {
-            do throws(TandemError) {
-                return try await consumer.update { apply(to: &$0) }
-            } catch {
-                guard error.problem?.name == "no-such-consumer" else { throw error }
+        private func isPushing(_ consumer: TandemConsumer) async throws -> Bool {
+            try await ifConsumerExists { try await consumer.status() }?.settings.push != nil
+        }
+
+        private func ifConsumerExists(_ call: () async throws -> TandemConsumer.Status) async throws
+            -> TandemConsumer.Status?
+        {
+            do {
+                return try await call()
+            } catch let error as TandemError where error.problem?.name == "no-such-consumer" {
                 return nil
             }
         }
@@ -135,7 +145,7 @@ extension ConsumerCommand {
         }
 
         private func apply(to settings: inout TandemConsumer.Settings) {
-            if let push {
+            if let push = push ?? (changesPushOptions ? settings.push?.url : nil) {
                 // Reset the limit, because workers and webhooks have different defaults.
                 if push.isEmpty != (settings.push == nil) { settings.maxLeased = nil }
                 settings.push = push.isEmpty ? nil : webhook(at: push, changing: settings.push)

@@ -86,9 +86,18 @@ struct PushPatch: Sendable {
         push.headers = headers ?? current?.headers ?? [:]
         let keepsHeaders: Bool =
             headers == nil && push.headers.keys.contains { authorization == nil || $0 != Self.authorizationName }
-        if keepsHeaders, let url, let current, PushOrigin(ofURL: url) != PushOrigin(ofURL: current.url) {
+        let changesOrigin: Bool =
+            url != nil && PushOrigin(ofURL: push.url) != current.flatMap { PushOrigin(ofURL: $0.url) }
+        if keepsHeaders, changesOrigin {
             throw .invalidField("push.headers", "must be given again for another origin; {} removes them")
         }
+        // Basic credentials usually come from the URL, so a client that sets other headers does not expect to lose them.
+        if let headers, !headers.isEmpty, headers[Self.authorizationName] == nil, !changesOrigin,
+            let stored = current?.headers[Self.authorizationName], stored.hasPrefix("Basic ")
+        {
+            push.headers[Self.authorizationName] = stored
+        }
+        if push.headers[Self.authorizationName] == "" { push.headers[Self.authorizationName] = nil }
         if let authorization { push.headers[Self.authorizationName] = authorization }
         return push
     }
