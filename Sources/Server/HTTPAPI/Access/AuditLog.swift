@@ -19,9 +19,14 @@ package struct AuditedAction: Sendable {
 
     /// The fields in which administrative calls name their targets.
     private static let targetFields: Set<String> = ["id", "issuer", "subject", "to"]
+    /// The query parameters that select what a deletion removes.
+    private static let targetParameters: Set<String> = ["recipient", "sender"]
 
     init(_ route: Route, _ request: Request, pathValues: [String: String]) {
         var names: [String] = pathValues.sorted { $0.key < $1.key }.map(\.value)
+        if request.method == .delete {
+            names += request.query.filter { Self.targetParameters.contains($0.name) }.map { "\($0.name)=\($0.value)" }
+        }
         // Other bodies may contain messages.
         if names.isEmpty, route.requirement.isAdministrative,
             case .object(let members)? = try? JSONScanner.document(request.body, membersMax: 16)

@@ -42,6 +42,11 @@ final class AuditLogTests: SecuredTestCase {
         XCTAssertEqual(lines, [])
     }
 
+    func testBulkCancellationNamesItsFilter() throws {
+        try exchange(.delete, "/scheduled?recipient=bob&sender=eve&after=1", staff(.admin)).expire()
+        XCTAssertEqual(lines.map { $0["target"] }, ["recipient=bob sender=eve"])
+    }
+
     func testLinesHaveNoBodiesOrTokens() throws {
         let token = try token("bob")
         _ = try post("/revocations", staff(.admin), #"{"issuer":"Shop","subject":"\#(token)","note":"private"}"#)
