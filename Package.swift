@@ -271,7 +271,7 @@ for target in package.targets where serverModules.contains(target.name) {
 // Only `deploy/test fuzz` sets this variable. Modules without a parser are not instrumented, to save build time.
 if Context.environment["TANDEM_BUILD_FUZZER"] != nil {
     let optimized = ["Coding", "Messaging", "Security"]
-    let parsers = optimized + ["CGnuTLS", "Consumers", "HTTPAPI", "HTTPServer", "Node", "Raft", "SQS"]
+    let parsers = optimized + ["CGnuTLS", "Consumers", "HTTPAPI", "HTTPServer", "Node", "NodeAPI", "Raft", "SQS"]
     for target in package.targets where parsers.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-sanitize=fuzzer,address"]))
         if optimized.contains(target.name) { target.swiftSettings?.append(.unsafeFlags(["-O"])) }

@@ -30,9 +30,11 @@ enum Fuzzer {
         case "request": HTTPTarget()
         case "peer": PeerTarget()
         case "signature": SignatureTarget()
+        case "hook": HookTarget()
         case "consumers": ConsumerTarget()
         case "backup": BackupTarget()
-        default: fatalError("set FUZZ_TARGET to json, token, provider, request, peer, signature, consumers or backup")
+        default:
+            fatalError("set FUZZ_TARGET to json, token, provider, request, peer, signature, hook, consumers or backup")
         }
     }()
 
