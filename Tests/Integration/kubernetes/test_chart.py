@@ -65,12 +65,14 @@ def test_providers_become_options(sandbox):
     pods = {"issuer": "https://b.test", "keys": "/keys.json", "grants": ["status"]}
     values = sandbox.write("values.yaml", json.dumps({"providers": {"staff": staff, "pods": pods}, "audiences": ["t"]}))
     documents = yaml.safe_load_all(sandbox.run(*TEMPLATE, f"--values={values}"))
-    [workload] = [item for item in documents if item and item["kind"] == "StatefulSet"]
-    env = {item["name"]: item.get("value") for item in workload["spec"]["template"]["spec"]["containers"][0]["env"]}
-    assert env["TANDEM_ISSUER"] == "pods=https://b.test,staff=https://a.test"
-    assert env["TANDEM_GRANT"] == "pods=status,staff=send:user/{sub} status,staff:groups=ops=admin"
-    assert env["TANDEM_ISSUER_KEYS"] == "pods=/keys.json" and "TANDEM_ISSUER_CA" not in env
-    assert env["TANDEM_AUDIENCE"] == "t"
+    voters, read_replicas = [item for item in documents if item and item["kind"] == "StatefulSet"]
+    for workload in (voters, read_replicas):
+        [container] = workload["spec"]["template"]["spec"]["containers"]
+        env = {item["name"]: item.get("value") for item in container["env"]}
+        assert env["TANDEM_ISSUER"] == "pods=https://b.test,staff=https://a.test"
+        assert env["TANDEM_GRANT"] == "pods=status,staff=send:user/{sub} status,staff:groups=ops=admin"
+        assert env["TANDEM_ISSUER_KEYS"] == "pods=/keys.json" and "TANDEM_ISSUER_CA" not in env
+        assert env["TANDEM_AUDIENCE"] == "t"
 
 
 class Release:

@@ -86,6 +86,8 @@ def stall(node, context, head, stack):
 
 def misbehave(secret, node, end):
     """Runs the actions of eve until `end`, each on its own thread."""
+    # A real client has its own machine. Hers must not take processor time from the nodes, or from bob's client.
+    os.setpriority(os.PRIO_PROCESS, 0, 19)
     context = ssl.create_default_context(cafile=secret.ca)
     key = dict(line.split("=") for line in secret.token("new", "app", "--sqs", "--scope", "send").splitlines())
     credential = f"{key['AWS_ACCESS_KEY_ID']}/20260101/us-east-1/sqs/aws4_request"
