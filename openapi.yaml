@@ -1685,7 +1685,7 @@ paths:
       security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Search, sort and sum all consumers, and find those that need attention.
       description: |
-        Scope: `receive`.
+        Scope: `receive`. A confined token gets only the consumers inside its prefix.
 
         ```
         curl -s 'http://127.0.0.1:12345/backlogs?only=attention'
@@ -3860,12 +3860,14 @@ components:
             False if the result may lack consumers or backlogs: until the first pass ends, if more than 50,000 consumers
             have a backlog, or if the request had no time to visit every consumer.
         backlogs: { type: array, items: { $ref: '#/components/schemas/Backlog' } }
-        rates: { $ref: '#/components/schemas/Rates', description: 'The rates of all consumers, whatever the selection.' }
+        rates:
+          $ref: '#/components/schemas/Rates'
+          description: The rates of all consumers that the token can see, whatever the selection.
     BacklogTotals:
       type: object
       description: The sums of the selected consumers.
       additionalProperties: false
-      required: [consumers, attention, backlog, leased, waiting, dead, scheduled]
+      required: [consumers, attention, backlog, leased, waiting, dead]
       properties:
         consumers: { type: integer, format: int64, minimum: 0 }
         attention: { type: integer, format: int64, minimum: 0, description: Consumers that need attention. }
@@ -3873,7 +3875,11 @@ components:
         leased: { type: integer, format: int64, minimum: 0 }
         waiting: { type: integer, format: int64, minimum: 0 }
         dead: { type: integer, format: int64, minimum: 0 }
-        scheduled: { type: integer, format: int64, minimum: 0, description: 'All scheduled messages, for any recipient.' }
+        scheduled:
+          type: integer
+          format: int64
+          minimum: 0
+          description: All scheduled messages, for any recipient. Omitted for a confined token.
     Backlog:
       type: object
       additionalProperties: false
@@ -4162,6 +4168,15 @@ components:
           properties:
             time: { type: string, format: date-time }
             reason: { type: string }
+        creator:
+          type: object
+          description: The confined token that last set the hook. Webhooks count towards its rate and allowances.
+          additionalProperties: false
+          required: [issuer, subject]
+          properties:
+            issuer: { type: string }
+            subject: { type: string }
+        revoked: { type: boolean, description: 'With `creator`: whether its revocation has stopped the hook.' }
     HookList:
       type: object
       additionalProperties: false
@@ -4968,10 +4983,10 @@ components:
       x-problems: [no-such-hook]
       content: *problem
     InvalidSignature:
-      description: The signature is missing, wrong or too old. Nothing was stored.
-      x-problems: [signature-invalid]
+      description: The signature is missing, wrong or too old, or the hook's creator is revoked. Nothing was stored.
+      x-problems: [signature-invalid, token-revoked]
       headers:
-        WWW-Authenticate: { description: Always `Signature`., schema: { type: string } }
+        WWW-Authenticate: { description: '`Signature`, or `Bearer` after a revocation.', schema: { type: string } }
       content: *problem
     NoSuchRecurring:
       description: No recurring message has this name, or the token may not use it.

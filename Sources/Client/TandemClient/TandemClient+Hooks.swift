@@ -42,6 +42,8 @@ public struct IncomingHook: Hashable, Codable, Sendable {
     public private(set) var lastAccepted: Timestamp?
     /// The last request that the primary rejected.
     public private(set) var lastRejection: Rejection?
+    /// Whether the confined token that last set the hook is revoked, which stops it. Nil for an operator's hook.
+    public private(set) var revoked: Bool?
 
     /// Describes a hook for `setHook`.
     public init(name: String, provider: String, recipient: String, secrets: [String]?) {

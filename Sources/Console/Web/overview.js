@@ -68,7 +68,9 @@ function sections(list, rejecting, samples) {
   const rows = [...rejecting.hooks.map(rejectionRow), ...urgent.map(attentionRow)]
   const attention = rows.length > 0 && card("Needs attention", rest, h("ol", "rows", ...rows))
   if (!totals.consumers) return [attention, h("div", "card", placeholder())]
-  const links = h("span", "row", h("a", { href: "#scheduled" }, plural(totals.scheduled, "scheduled message")),
+  // A confined token gets no count.
+  const scheduled = totals.scheduled === undefined ? "Scheduled messages" : plural(totals.scheduled, "scheduled message")
+  const links = h("span", "row", h("a", { href: "#scheduled" }, scheduled),
     h("a", { href: "#consumers" }, "All queues"))
   return [
     totalStats(list),

@@ -72,7 +72,7 @@ extension Routes {
             Route(
                 .get,
                 "/backlogs",
-                needs: .scope(.receive(nil)),
+                needs: .receive,
                 query: ["search", "only", "sort", "offset", "limit"],
                 handler.rankConsumers
             ),

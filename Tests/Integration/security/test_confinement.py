@@ -1,8 +1,10 @@
 """An application signs its tokens with PyJWT and a key that is confined to a prefix."""
 
+import hmac
 import time
 
 import jwt
+from harness import TANDEM, find_primary, wait_until
 from secured import Secret
 
 
@@ -25,3 +27,23 @@ def test_confined_key_signs_only_for_its_prefix(sandbox):
     assert send("blog/jobs") == 401
     assert send("shop/jobs", "x" * 1000, tandem_prefix="shop/") == 429
     assert send("shop/jobs", "x" * 1000, tandem_prefix="shop/", tandem_quota={"storedPerDay": 10_000}) == 201
+
+
+def test_hook_uses_the_allowance_of_its_token_through_any_node_and_ends_with_it(sandbox):
+    secret = Secret(sandbox)
+    nodes = secret.cluster()
+    primary = find_primary(nodes)
+    token = secret.token("new", "worker", "--prefix=shop.", "--quota=stored=3KiB", "--scope", "send", "receive")
+    hook = {"recipient": "shop.jobs", "provider": "github", "secrets": ["key"]}
+    headers = {"Authorization": f"Bearer {token}"}
+    assert primary.request("PUT", "/hooks/shop.in", auth=None, headers=headers, json=hook).status_code == 201
+
+    def deliver(node):
+        body = b"x" * 1000
+        signature = {"X-Hub-Signature-256": "sha256=" + hmac.digest(b"key", body, "sha256").hex()}
+        return node.request("POST", "/hooks/shop.in", auth=None, headers=signature, data=body).status_code
+
+    assert [deliver(node) for node in nodes] == [200, 200, 429]
+    sandbox.run(TANDEM, "token", "revoke", "worker", "--url", primary.url, "--secret", secret.path)
+    wait_until("the revocation", lambda: {deliver(node) for node in nodes} == {401})
+    assert primary.get("/hooks/shop.in").json()["revoked"]

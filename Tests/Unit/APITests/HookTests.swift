@@ -188,6 +188,54 @@ final class HookTests: SecuredTestCase {
         XCTAssertEqual(try set(fields, name: "shop.foreign", to: "shop.jobs", as: application), "no-such-hook")
     }
 
+    /// Sets the hook `shop.in` with a confined token.
+    private func setConfined(_ change: (inout TokenClaims) -> Void = { _ in }) throws {
+        let application: HTTPFields = try user("app") {
+            ($0.prefix, $0.scopes) = ("shop.", [.send(nil), .receive(nil)])
+            change(&$0)
+        }
+        let fields = #""provider":"github","secrets":["\#(Self.secret)"]"#
+        XCTAssertEqual(try set(fields, name: "shop.in", to: "shop.jobs", as: application), "200")
+    }
+
+    /// The name of the limit that a webhook exceeds, or its outcome.
+    private func limit(_ headers: HTTPFields = signed, to name: String = "shop.in") throws -> String {
+        let exchange: FakeExchange = try deliver(headers, to: name)
+        return exchange.response?.headers[.rateLimit].map { String($0.split(separator: "\"")[0]) } ?? exchange.outcome
+    }
+
+    func testWebhooksOfAConfinedApplicationCountTowardsItsRateButForgeriesDoNot() throws {
+        configuration.subjectLimits.rate = 1
+        try setConfined()
+        try setGitHub()
+        for _ in 1...12 { XCTAssertEqual(try limit([:]), "signature-invalid") }
+        let outcomes: [String] = try (1...30).map { _ in try limit() }
+        XCTAssertEqual([outcomes[0], outcomes[29]], ["200", "rate"])
+        XCTAssertEqual(try limit(to: "h"), "200")
+        try setConfined { ($0.subject, $0.rate) = ("busy", 1000) }
+        XCTAssertEqual(Set(try (1...30).map { _ in try limit() }), ["200"])
+    }
+
+    func testWebhooksOfAConfinedApplicationCountTowardsItsAllowances() throws {
+        configuration.subjectLimits.quotasPerSubject[.keys] = 1
+        try setConfined { $0.quotas[.stored] = 300 }
+        let outcomes: [String] = try [Self.delivery, Self.delivery, Self.signed, Self.signed].map { try limit($0) }
+        XCTAssertEqual(outcomes, ["200", "keys", "200", "stored"])
+        XCTAssertEqual(stored.count, 2)
+        XCTAssertTrue(try get("/hooks/shop.in", staff(.admin)).text.contains("daily allowance of 300 stored bytes"))
+    }
+
+    func testRevocationStopsAHookUntilItIsSetAgain() throws {
+        try setConfined()
+        revoke("app")
+        XCTAssertEqual([try limit(), try limit([:])], ["token-revoked", "signature-invalid"])
+        XCTAssertEqual(stored, [])
+        let shown: String = try get("/hooks/shop.in", staff(.admin)).text
+        XCTAssertTrue(shown.contains(#""creator":{"issuer":"shop","subject":"app"},"revoked":true"#), shown)
+        try setConfined { $0.issuedAt += 1 }
+        XCTAssertEqual(try limit(), "200")
+    }
+
     func testFloodOfForgeriesIsLimitedWhileRealWebhooksPass() throws {
         try setGitHub()
         let large = [UInt8](repeating: 0, count: 6 << 20)

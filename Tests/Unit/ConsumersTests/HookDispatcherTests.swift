@@ -6,21 +6,34 @@ import XCTest
 final class HookDispatcherTests: XCTestCase {
     private var state = ConsumerState()
 
-    /// Decides and applies a request, and returns its error.
-    private func decide(_ request: ConsumerRequest, inFourthFormat: Bool = true) throws -> ConsumerError? {
-        let environment = ConsumerDispatcher.Environment(
+    private func makeDispatcher(revoking subject: ExactText? = nil) -> ConsumerDispatcher {
+        var environment = ConsumerDispatcher.Environment(
             stamp: { .zero },
             hasSpace: { _, _ in true },
             lastInheritedStamp: .zero,
             lastAvailable: .latest,
             sweepInterval: .seconds(1)
         )
+        environment.recurring.isRevoked = { $0.subject == subject }
         let dispatcher = ConsumerDispatcher(state, environment: environment)
-        dispatcher.writesFourthFormat = inFourthFormat
+        dispatcher.writesFourthFormat = true
         dispatcher.begin(at: Timestamp(millisecondsSinceEpoch: 1))
-        _ = dispatcher.decide(request, for: 1)
+        return dispatcher
+    }
+
+    @discardableResult
+    private func commit(_ dispatcher: ConsumerDispatcher) throws -> ConsumerBatch {
         let batch: ConsumerBatch = try XCTUnwrap(dispatcher.takeBatch())
         for payload in batch.payloads { state.apply(try ConsumerRecord(body: RecordPayload.body(of: payload)), at: 1) }
+        return batch
+    }
+
+    /// Decides and applies a request, and returns its error.
+    private func decide(_ request: ConsumerRequest, inFourthFormat: Bool = true) throws -> ConsumerError? {
+        let dispatcher: ConsumerDispatcher = makeDispatcher()
+        dispatcher.writesFourthFormat = inFourthFormat
+        _ = dispatcher.decide(request, for: 1)
+        let batch: ConsumerBatch = try commit(dispatcher)
         guard case .failure(let error) = batch.replies.first?.result else { return nil }
         return error
     }
@@ -40,6 +53,32 @@ final class HookDispatcherTests: XCTestCase {
         XCTAssertEqual(try ConsumerState(decoding: state.encoded[...]).hooks.all().map(\.provider), providers)
         for name in names { XCTAssertNil(try decide(.hook(name) { _ in nil })) }
         XCTAssertEqual(state, ConsumerState())
+    }
+
+    func testSweepsRecordARevocationOnceAndTheOwnerSurvivesEncoding() throws {
+        var hooks: [Hook] = (100...250).map { number in
+            var hook = Hook(name: ExactText("a/\(number)"), recipient: "a/jobs", provider: .github, secrets: ["a"])
+            hook.owner = Hook.Owner(Recurring.Creator(issuer: "shop", subject: "\(number)", issuedAt: 7), prefix: "a/")
+            return hook
+        }
+        hooks[0].owner?.keysPerDay = 1
+        hooks[1].owner?.storedPerDay = .max
+        hooks[2].owner?.rate = 3
+        for hook in hooks { state.apply(.defineHook(hook), at: 1) }
+        let dispatcher: ConsumerDispatcher = makeDispatcher(revoking: "250")
+        func sweepAll() {
+            for _ in 1...2 {
+                dispatcher.sweep()
+                if dispatcher.idleTime == .zero { dispatcher.advance() }
+            }
+        }
+        sweepAll()
+        try commit(dispatcher)
+        hooks[150].owner?.wasRevoked = true
+        XCTAssertEqual(Array(try ConsumerState(decoding: state.encoded[...]).hooks.all()), hooks)
+        XCTAssertEqual(state.hooks["a/250"]?.owner?.isRevoked(by: RevocationList()), true)
+        sweepAll()
+        XCTAssertNil(dispatcher.idleTime)
     }
 
     func testAtTheLimitOnlyExistingHooksCanBeSet() throws {

@@ -222,6 +222,16 @@ final class RecurringDispatcherTests: XCTestCase {
         XCTAssertNil(try primary.set("102", by: user("eve")))
     }
 
+    func testOperatorsTokenHasAShareOnlyIfItIsConfined() throws {
+        let draft = Draft(sender: "a", recipient: "b", content: String(repeating: "x", count: 300 << 10))
+        let creator: Recurring.Creator = user("worker", of: Issuer.builtIn)
+        var request = RecurringRequest("a", .set(.init(draft, timetable: .every(.seconds(9)), creator: creator)))
+        request.isConfined = true
+        XCTAssertEqual(try primary.request(request), .recurringFull(.subject))
+        request.isConfined = false
+        XCTAssertNil(try primary.request(request))
+    }
+
     func testApplicationAtItsShareLeavesSpaceForTheOperator() throws {
         func fill(_ creator: (Int) -> Recurring.Creator, _ prefix: String) throws -> ConsumerError? {
             for number in 1...300 {

@@ -30,6 +30,15 @@ final class TokenTests: XCTestCase {
         XCTAssertEqual(token.owner, "YuvplQ8T-gkwE_YYmKZYeQ", "stored idempotency keys depend on this value")
     }
 
+    func testSameSubjectWithAnotherPrefixIsAnotherOwner() throws {
+        let owners: [String] = try [nil, "a/", "b/"].map { (prefix: ExactText?) in
+            var claims = TokenClaims(subject: "worker", scopes: [], issuedAt: 1)
+            claims.prefix = prefix
+            return try JWT.verify(JWT.sign(claims, with: secret), secret: secret).owner
+        }
+        XCTAssertEqual(Set(owners).count, 3)
+    }
+
     func testPrefixCannotBeAddedChangedOrDropped() throws {
         func token(claiming prefix: ExactText?) throws -> String {
             var claims = TokenClaims(issuer: "shop", subject: "bob", scopes: [.receive(nil)], issuedAt: 1, expiresAt: 2)

@@ -109,6 +109,7 @@ extension ConsumerDispatcher {
         lacksSpace = false
         sweepSchedules()
         sweepRecurring()
+        sweepHooks()
         resumeMoveTasks()
         checksKeys = !state.sentKeys.byConsumer.isEmpty
         checksHolds = log.keepHoldsLog && state.hasKeepingConsumer

@@ -67,6 +67,7 @@ package final class ConsumerDispatcher {
     var prefetch = SchedulePrefetch()
     var lostSchedules: [UInt64] = []
     var agenda: RecurringAgenda
+    var hookSweep = HookSweep()
     /// Whether scheduled messages wait for disk space until the next `sweep`.
     var lacksSpace = false
     /// Whether the next `advance` releases the holds of `keep` consumers.
@@ -103,7 +104,8 @@ package final class ConsumerDispatcher {
     /// How long until `advance` has work; nil if it has none.
     package var idleTime: Duration? {
         let hasRequests = queues.hasPending || !redrives.isEmpty || !batch.isEmpty
-        let hasMaintenance = indexing != nil || checksHolds || checksKeys || forgotten < log.keptAfter
+        let hasSweepWork = checksHolds || checksKeys || !hookSweep.revoked.isEmpty
+        let hasMaintenance = indexing != nil || hasSweepWork || forgotten < log.keptAfter
         guard !hasRequests, !hasMaintenance, packable.isEmpty || !writesFourthFormat else { return .zero }
         let trusted = lesser(index.expiries.timeUntilFirst(from: trustedNow), timeUntilOccurrence)
         let local = lesser(index.deadlines.timeUntilFirst(from: now), delayedGroups.timeUntilFirst(from: now))
@@ -141,6 +143,7 @@ package final class ConsumerDispatcher {
         endDelays(through: now, limit: Self.stepsPerTurn)
         if checksKeys { forgetKeys() }
         storeOccurrences()
+        recordRevokedHooks()
         continueRedrive()
         packDeadLetters()
         if checksHolds { releaseHolds() }

@@ -28,6 +28,27 @@ package struct Hook: Hashable, Sendable {
         }
     }
 
+    /// The confined token that last set the hook. Its subject pays for the hook's messages.
+    package struct Owner: Hashable, Sendable {
+        package let creator: Recurring.Creator
+        package let prefix: ExactText
+        // The token's claims, which replace a node's defaults.
+        package var rate: UInt64?
+        package var storedPerDay: Int?
+        package var keysPerDay: Int?
+        /// A revocation is recorded, because revocations are pruned.
+        package var wasRevoked: Bool = false
+
+        package init(_ creator: Recurring.Creator, prefix: ExactText) {
+            self.creator = creator
+            self.prefix = prefix
+        }
+
+        package func isRevoked(by revocations: RevocationList) -> Bool {
+            wasRevoked || creator.isRevoked(by: revocations)
+        }
+    }
+
     package static let countMax: Int = 10_000
 
     package let name: ExactText
@@ -37,6 +58,8 @@ package struct Hook: Hashable, Sendable {
     package var secrets: [String]
     /// More request headers to keep as attributes.
     package var headers: [String] = []
+    /// Nil for an operator's hook.
+    package var owner: Owner?
 
     /// The sender is the hook's name.
     package init(name: ExactText, recipient: ExactText, provider: Provider, secrets: [String]) {

@@ -3,8 +3,10 @@ import Messaging
 
 // The encoding, in the terms of `FieldCoding`:
 //
-//     hook   name │ sender │ recipient │ provider (1) │ hmac, only for that provider │ secrets │ headers
+//     hook   name │ sender │ recipient │ provider (1) │ hmac, only for that provider │ secrets │ headers │
+//            has an owner (1) │ owner
 //     hmac   signature header │ prefix │ base64 (1) │ id header, or empty
+//     owner  issuer │ subject │ issued (8) │ prefix │ rate, stored and keys (8 each, or 0) │ revoked (1)
 
 /// The numbers are stored on disk: never change or reuse one.
 private enum ProviderTag: UInt8 {
@@ -37,6 +39,18 @@ extension [UInt8] {
             append(hmac.idHeader ?? "", lengthBytes: 2)
         }
         for texts in [hook.secrets, hook.headers] { append(list: texts) { $0.append($1, lengthBytes: 2) } }
+        append(flag: hook.owner != nil)
+        if let owner = hook.owner { append(owner: owner) }
+    }
+
+    private mutating func append(owner: Hook.Owner) {
+        append(owner.creator.issuer, lengthBytes: 2)
+        append(name: owner.creator.subject)
+        append(littleEndian: owner.creator.issuedAt)
+        append(name: owner.prefix)
+        append(littleEndian: owner.rate ?? 0)
+        for limit in [owner.storedPerDay, owner.keysPerDay] { append(littleEndian: UInt64(limit ?? 0)) }
+        append(flag: owner.wasRevoked)
     }
 }
 
@@ -46,7 +60,23 @@ extension ByteReader {
         var hook = try Hook(name: own, recipient: recipient, provider: provider(), secrets: names().map(\.text))
         hook.sender = sender
         hook.headers = try names().map(\.text)
+        if try flag() { hook.owner = try owner() }
         return hook
+    }
+
+    private mutating func owner() throws(ByteCodingError) -> Hook.Owner {
+        let creator = try Recurring.Creator(issuer: name().text, subject: name().text, issuedAt: id())
+        var owner = Hook.Owner(creator, prefix: try name())
+        owner.rate = try limit().map { UInt64($0) }
+        owner.storedPerDay = try limit()
+        owner.keysPerDay = try limit()
+        owner.wasRevoked = try flag()
+        return owner
+    }
+
+    private mutating func limit() throws(ByteCodingError) -> Int? {
+        let number: UInt64 = try id()
+        return number == 0 ? nil : Int(clamping: number)
     }
 
     private mutating func provider() throws(ByteCodingError) -> Hook.Provider {

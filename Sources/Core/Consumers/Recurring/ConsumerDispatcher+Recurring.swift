@@ -55,7 +55,9 @@ extension ConsumerDispatcher {
         let recurring = Recurring(name: request.name, definition: definition, progress: progress)
         guard recurring != previous else { return .recurring(recurring, isNew: false) }
 
-        if let share = state.recurring.exceededShare(by: recurring) { throw .recurringFull(share) }
+        if let share = state.recurring.exceededShare(by: recurring, isConfined: request.isConfined) {
+            throw .recurringFull(share)
+        }
         let growth: Int = recurring.encodedSize - (previous?.encodedSize ?? 0)
         if growth > 0 {
             guard state.freeScheduleBytes >= batch.scheduleBytes + growth else { throw .stateFull }

@@ -126,6 +126,9 @@ package struct CronExpression: Hashable, Sendable {
 
     private static func number(_ text: Substring) -> Int? { text.allSatisfy(\.isNumber) ? Int(text) : nil }
 
+    /// How often it fires on a matching day without a clock change.
+    var timesPerDay: Int { minutes.nonzeroBitCount * hours.nonzeroBitCount }
+
     // MARK: Searching
 
     /// The first time after `time` at which the expression fires.

@@ -14,6 +14,14 @@ package enum Timetable: Hashable, Sendable {
         return zone
     }
 
+    /// The average for an interval, and the most on one day for a cron expression.
+    package var timesPerDay: Double {
+        switch self {
+        case .every(let interval): .seconds(86_400) / max(interval, Self.intervals.lowerBound)
+        case .cron(let expression, _): Double(expression.timesPerDay)
+        }
+    }
+
     /// The first occurrence after `time`, or `Timestamp.latest` if there is none.
     ///
     /// - Parameter anchor: intervals are counted from this time, so that delays don't accumulate.
@@ -73,6 +81,7 @@ package struct Recurring: Hashable, Sendable {
         }
 
         package var draft: Draft { Command.draft(ofOwn: payload) }
+        package var messageBytes: Int { payload.count }
 
         /// The draft with only its sender and recipient, which is enough to check scopes.
         package var envelope: Draft {
@@ -138,6 +147,8 @@ package struct RecurringRequest: Sendable {
 
     package let name: ExactText
     package let action: Action
+    /// Whether the token has a prefix. It then has a subject's share, even if the operator has issued it.
+    package var isConfined: Bool = false
     /// Throws if the client may not change what has this name now. It must be quick, and may run more than once.
     let authorize: @Sendable (Recurring?) throws -> Void
 
@@ -153,7 +164,7 @@ package struct RecurringRequest: Sendable {
 
     /// The size of the message to store, if there is one.
     package var messageBytes: Int? {
-        if case .set(let definition, _, _) = action { definition.payload.count } else { nil }
+        if case .set(let definition, _, _) = action { definition.messageBytes } else { nil }
     }
 
     func validate() throws(ConsumerError) {

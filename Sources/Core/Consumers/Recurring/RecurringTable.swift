@@ -9,7 +9,7 @@ package enum RecurringLimits {
     package static let contentBytesMax: Int = 64 << 10
     package static let countMax: Int = 10_000
     package static let bytesMax: Int = 16 << 20
-    /// The share of each subject of an application. The operator's own tokens have no share.
+    /// The share of each subject of an application. The operator's tokens have none, unless they are confined.
     package static let subjectCountMax: Int = 100
     package static let subjectBytesMax: Int = 256 << 10
 }
@@ -62,7 +62,7 @@ package struct RecurringTable: Sendable {
     }
 
     /// The limit that defining this recurring message would exceed. A change that uses no more space is always allowed.
-    func exceededShare(by recurring: Recurring) -> RecurringLimits.Share? {
+    func exceededShare(by recurring: Recurring, isConfined: Bool) -> RecurringLimits.Share? {
         var changed: RecurringTable = self
         changed.apply(.define(recurring))
         let free = Usage(
@@ -70,7 +70,9 @@ package struct RecurringTable: Sendable {
             bytes: RecurringLimits.bytesMax - changed.encodedSize
         )
         guard free.count >= 0, free.bytes >= 0 else { return .cluster }
-        guard let creator = recurring.definition.creator, creator.issuer != Issuer.builtIn else { return nil }
+        guard let creator = recurring.definition.creator, isConfined || creator.issuer != Issuer.builtIn else {
+            return nil
+        }
         func exceeds(_ key: ExactText, count: Int, bytes: Int) -> Bool {
             let (old, new) = (usage[key] ?? Usage(), changed.usage[key] ?? Usage())
             return new.count > max(old.count, count) || new.bytes > max(old.bytes, bytes)

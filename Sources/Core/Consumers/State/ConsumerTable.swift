@@ -91,6 +91,23 @@ struct ConsumerTable: Sendable {
         return found
     }
 
+    /// The number and size of the rows whose names have a prefix. It reads only one name in most chunks.
+    func usage(inside prefix: ExactText) -> (count: Int, bytes: Int) {
+        var (index, first, _) = locate(prefix)
+        var usage: (count: Int, bytes: Int) = (0, 0)
+        while index < chunks.count {
+            let chunk: Chunk = chunks[index]
+            let rows: Int = chunk.starts.count
+            func isOutside(_ row: Int) -> Bool { row >= first && !chunk.name(row).starts(with: prefix.text.utf8) }
+            let end: Int = isOutside(rows - 1) ? partitionPoint(rows, where: isOutside) : rows
+            usage.count += end - first
+            usage.bytes += chunk.start(end) - chunk.start(first)
+            guard end == rows else { break }
+            (index, first) = (index + 1, 0)
+        }
+        return usage
+    }
+
     /// Updates the position and the gap flag without decoding the settings.
     mutating func update(_ name: ExactText, _ body: (_ after: inout UInt64, _ gap: inout Bool) -> Void) {
         let (chunk, row, isFound) = locate(name)

@@ -21,7 +21,7 @@ extension Authorizer {
     }
 
     /// An estimate of what a message occupies in the log and the index, besides its own bytes.
-    package static let messageOverheadBytes = 64
+    package static let messageOverheadBytes: Int = 64
 
     /// Takes messages and their idempotency key from the daily allowances.
     package func charge(_ call: RoutedRequest, storedBytes: Int, messages: Int) throws(Problem) {
@@ -45,17 +45,18 @@ extension Authorizer {
         }
     }
 
-    /// Rejects a message that repeats so often that `count` of its kind would exceed the subject's daily allowance.
-    package func requireAllowance(of caller: Caller, forRepeating bytes: Int, every interval: Duration, count: Int)
-        throws(Problem)
-    {
-        guard let token = caller.token, token.account != nil else { return }
-        let limit: Int = allowances(of: .stored, for: token).subject
-        guard limit > 0 else { return }
-        let share: Double = Double(limit) / Double(count)
-        let secondsMin: Double = (86_400 * Double(bytes + Self.messageOverheadBytes) / share).rounded(.up)
-        guard interval / .seconds(1) < secondsMin else { return }
-        throw .invalidField("every", "must be at least \(Int(secondsMin))s for this message, to fit the quota stored")
+    /// Charges a webhook to the token that set its hook, even if it was forwarded: a witness knows no hooks.
+    package func charge(webhookBytes bytes: Int, hasKey: Bool, to claims: TokenClaims) throws(Problem) {
+        let token: VerifiedToken = verifier.standIn(for: claims)
+        try charge(RateLimiter.cost(bodyBytes: bytes), paid: 0, isSpent: false, to: token)
+        if hasKey { try take(1, of: .keys, from: .token(token)) }
+        try take(bytes + Self.messageOverheadBytes, of: .stored, from: .token(token))
+    }
+
+    /// The caller's daily allowances of stored bytes; 0 means no limit.
+    package func storedAllowances(of caller: Caller) -> (subject: Int, issuer: Int) {
+        guard let token = caller.token, token.account != nil else { return (0, 0) }
+        return allowances(of: .stored, for: token)
     }
 
     private func allowances(of quota: Quota, for token: VerifiedToken) -> (subject: Int, issuer: Int) {
@@ -70,6 +71,10 @@ extension Authorizer {
     /// - Parameter paid: 0 for the first charge of a request.
     func charge(_ cost: Int, paid: Int, isSpent: Bool = false, _ request: Request, _ caller: Caller) throws(Problem) {
         guard cost > paid, caller.isLimited, let token = caller.token, !request.isForwardedByPeer else { return }
+        try charge(cost, paid: paid, isSpent: isSpent, to: token)
+    }
+
+    private func charge(_ cost: Int, paid: Int, isSpent: Bool, to token: VerifiedToken) throws(Problem) {
         let now: Duration = uptime
         if paid == 0 { token.account?.count(now: now) { $0.requests += 1 } }
         let rate: UInt64 = rate(of: token)

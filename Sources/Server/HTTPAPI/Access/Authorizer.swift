@@ -25,7 +25,7 @@ package final class Authorizer: Sendable {
     let limits: SubjectLimits
     let limiter = Mutex(RateLimiter())
     private let authority: any TokenAuthority
-    private let verifier: TokenVerifier
+    let verifier: TokenVerifier
     private let allowsInsecure: Bool
     private let hold: Duration
     private let startedAt = ContinuousClock.now

@@ -13,6 +13,16 @@ extension Caller {
         guard has(.admin) else { throw .scopeMissing(.admin, hint: " A confined token needs send and receive.") }
     }
 
+    /// Nil for an operator, whose hooks are not limited.
+    var hookOwner: Hook.Owner? {
+        guard let claims = token?.claims, let creator, let prefix else { return nil }
+        var owner = Hook.Owner(creator, prefix: prefix)
+        owner.rate = claims.rate
+        owner.storedPerDay = claims.quotas[.stored]
+        owner.keysPerDay = claims.quotas[.keys]
+        return owner
+    }
+
     /// Whether the caller may see and change a stored hook. An administrator may have pointed it outside the prefix.
     func mayManage(_ hook: Hook) -> Bool { prefix == nil || denial(ofMessagesFrom: hook) == nil }
 
@@ -20,14 +30,33 @@ extension Caller {
         denial(of: Draft(sender: hook.sender.text, recipient: hook.recipient.text, content: ""))
     }
 
-    /// - Parameter hooks: a recent state. Concurrent requests can exceed the share by their number.
-    func requireDefinition(of hook: Hook, among hooks: HookTable) throws(Problem) {
+    /// - Parameter snapshot: a recent state. Concurrent requests can exceed the share by their number.
+    func requireDefinition(of hook: Hook, in snapshot: ConsumerSnapshot) throws(Problem) {
         guard let prefix else { return }
         if let denial = denial(ofMessagesFrom: hook) { throw denial }
+        let hooks: HookTable = snapshot.state.hooks
         guard hooks[hook.name] == nil else { return }
+        try requireUnreservedSpace(in: snapshot)
         let count: Int = hooks.all(after: prefix).prefix(while: { $0.name.hasPrefix(prefix) }).count
         guard count < Self.confinedHooksMax else {
             throw Problem(.stateFull, "An application is limited to \(Self.confinedHooksMax) hooks. Remove one.")
         }
+    }
+}
+
+extension Hook.Owner {
+    /// The claims that decide its limits. They grant nothing.
+    var claims: TokenClaims {
+        var claims = TokenClaims(
+            issuer: creator.issuer,
+            subject: creator.subject.text,
+            scopes: [],
+            issuedAt: creator.issuedAt
+        )
+        claims.prefix = prefix
+        claims.rate = rate
+        claims.quotas[.stored] = storedPerDay
+        claims.quotas[.keys] = keysPerDay
+        return claims
     }
 }

@@ -31,11 +31,36 @@ extension Caller {
             let detail: String = "The token's prefix already has \(limit) consumers with keep. Remove one."
             throw .rateLimited(detail, policy: "consumers", limit: limit, retryAfter: 60)
         }
-        guard old == nil else { return }
+        guard old.map({ new.variableBytes > $0.variableBytes }) ?? true else { return }
         try requireUnreservedSpace(in: snapshot)
-        guard consumers(sharingWith: name, in: snapshot).count >= limit else { return }
+        try requireShareOfDefinitions(in: snapshot)
+        guard old == nil, consumers(sharingWith: name, in: snapshot).count >= limit else { return }
         let detail: String = "The token's scope receive-prefix already has \(limit) consumers. Remove one."
         throw .rateLimited(detail, policy: "consumers", limit: limit, retryAfter: 60)
+    }
+
+    private func requireShareOfDefinitions(in snapshot: ConsumerSnapshot) throws(Problem) {
+        let limit: Int = snapshot.shareOfPrefix(below: ConsumerLimits.stateBytesWarning)
+        guard let prefix, snapshot.definitions(inside: prefix).bytes >= limit else { return }
+        throw Problem(
+            .stateFull,
+            "The consumers of the token's prefix have used their share of the state. Remove some."
+        )
+    }
+
+    /// Limits the open messages of a confined application. The consumer's own are left out, because it has a share too.
+    func requireShareOfProgress(for name: ExactText, in snapshot: ConsumerSnapshot, meter: ProgressMeter)
+        throws(Problem)
+    {
+        let limit: Int = snapshot.shareOfPrefix(below: ConsumerLimits.stateBytesMax)
+        // The whole state is usually smaller than the share, so that nothing needs to be measured.
+        guard let prefix, snapshot.state.encodedSize >= limit,
+            meter.bytes(inside: prefix, of: snapshot) - snapshot.progressBytes(of: name) >= limit
+        else { return }
+        let detail: String =
+            "The open messages of the other consumers in the token's prefix have used their share of the state. "
+            + "Finish some, or discard dead letters."
+        throw .rateLimited(detail, policy: "open", limit: limit, retryAfter: 60)
     }
 
     /// Gives all consumers of a prefix scope together as many open messages as a single one can have.
@@ -61,5 +86,19 @@ extension Caller {
             if case .receivePrefix(let prefix) = scope, name.hasPrefix(prefix) { prefix } else { nil }
         }
         return prefixes.min().map { snapshot.consumers(prefix: $0.text, limit: Self.consumersMax) } ?? []
+    }
+}
+
+extension ConsumerSnapshot {
+    /// A third of the free space, which is a quarter of what the others leave. The minimum keeps a small application
+    /// working while others fill the state.
+    fileprivate func shareOfPrefix(below limit: Int) -> Int { max((limit - state.encodedSize) / 3, 1 << 20) }
+}
+
+extension ConsumerSettings {
+    /// The size of the settings that can grow after a consumer is created.
+    fileprivate var variableBytes: Int {
+        let labelBytes: Int = labels.reduce(0) { $0 + 4 + $1.key.utf8.count + $1.value.utf8.count }
+        return labelBytes + 6 * backoff.count + (deadTo?.text.utf8.count ?? 0)
     }
 }

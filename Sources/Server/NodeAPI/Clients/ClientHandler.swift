@@ -20,6 +20,7 @@ final class ClientHandler: Sendable {
     let log: ReplicaLog
     let messages: MessageHandler
     let unverifiedRate: UnverifiedRate = UnverifiedRate()
+    let progressMeter: ProgressMeter = ProgressMeter()
 
     init(
         relay: Relay,

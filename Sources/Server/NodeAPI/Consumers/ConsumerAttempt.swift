@@ -208,6 +208,10 @@ package struct ConsumerAttempt: Sendable {
             try caller.require(operation, on: settings)
             let leases: Bool = if case .lease = operation { true } else { alsoLeases }
             if leases, caller.isTenant { try caller.requireShareOfOpenMessages(for: name, in: replica.recentConsumers) }
+            let storesReason: Bool = if case .nack(_, _, _?, _) = operation { true } else { false }
+            if leases || storesReason, caller.prefix != nil {
+                try caller.requireShareOfProgress(for: name, in: replica.recentConsumers, meter: handler.progressMeter)
+            }
             next()
         }
     }

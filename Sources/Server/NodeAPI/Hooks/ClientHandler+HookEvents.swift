@@ -5,11 +5,13 @@ import HTTPTypes
 import Messaging
 import Node
 import Replica
+import Security
 
 /// `POST /hooks/NAME`.
 ///
 /// The primary decides, with the current hook. Every node first verifies the request with its own, possibly stale copy,
 /// and limits only the rate of those that fail. A flood of forgeries therefore never gets a real webhook rejected.
+/// Each node that verifies a request charges it to the hook's owner, so a backup does not forward a flood either.
 extension ClientHandler {
     func receiveHookEvent(_ received: RoutedRequest) throws(Problem) {
         let name: ExactText = try received.name(of: "hook")
@@ -23,12 +25,15 @@ extension ClientHandler {
             if case .failure(let cause)? = verified { recordHook(.rejected(cause.detail), of: name) }
             throw error
         }
+        if let localEvent { try charge(localEvent) }
         // Providers don't follow redirects.
         try begin(call, isRepeatable: localEvent?.key != nil, alwaysForwards: true) { [self] step in
             step.readOnPrimary { [self] snapshot in
                 guard let hook = snapshot.state.hooks[name] else { throw Problem.noSuchHook }
                 switch (hook == known ? verified : nil) ?? event(in: step.request, for: hook) {
-                case .success(let event): store(event, step)
+                case .success(let event):
+                    if localEvent == nil { try charge(event) }
+                    store(event, step)
                 case .failure(let problem):
                     recordHook(.rejected(problem.detail), of: name)
                     throw problem
@@ -39,12 +44,27 @@ extension ClientHandler {
 
     private func event(in request: Request, for hook: Hook) -> Result<HookEvent, Problem> {
         Result { () throws(Problem) in
-            try HookEvent(
+            let event = try HookEvent(
                 verifying: request,
                 for: hook,
                 now: replica.time,
                 contentBytesMax: configuration.contentBytesMax
             )
+            guard hook.owner?.isRevoked(by: replica.revocations.list) == true else { return event }
+            throw Problem(
+                .tokenRevoked,
+                "The token that set this hook has been revoked. Set it again with a valid one."
+            )
+        }
+    }
+
+    private func charge(_ event: HookEvent) throws(Problem) {
+        guard let owner = event.hook.owner else { return }
+        do throws(Problem) {
+            try authorizer?.charge(webhookBytes: event.payload.count, hasKey: event.key != nil, to: owner.claims)
+        } catch {
+            recordHook(.rejected(error.detail), of: event.hook.name)
+            throw error
         }
     }
 

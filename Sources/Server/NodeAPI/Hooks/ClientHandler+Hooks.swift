@@ -15,20 +15,22 @@ extension ClientHandler {
             fields(of: call, HookBody.names, ignoring: HookBody.readOnlyNames, example: HookBody.example),
             name: name
         )
-        try call.caller.requireDefinition(of: body.requested, among: replica.recentConsumers.state.hooks)
+        try call.caller.requireDefinition(of: body.requested, in: replica.recentConsumers)
         let request: Request = call.exchange.request
         let (mustExist, mustBeNew) = (request.header(.ifMatch) == "*", request.header(.ifNoneMatch) == "*")
         let change = ConsumerRequest.hook(name) { [caller = call.caller] current in
             if let current, !caller.mayManage(current) { throw Problem.noSuchHook }
-            guard current == nil ? mustExist : mustBeNew else { return try body.hook(replacing: current) }
+            guard current == nil ? mustExist : mustBeNew else {
+                return try body.hook(replacing: current, owner: caller.hookOwner)
+            }
             throw Problem(.preconditionFailed, "The hook \(current == nil ? "does not exist" : "exists").")
         }
-        try begin(call, isRepeatable: true) { [activity] step in
-            step.perform(change) { result, copies in
+        try begin(call, isRepeatable: true) { [self] step in
+            step.perform(change) { [self] result, copies in
                 guard case .hook(let hook, let isNew) = result else { preconditionFailure("setting a hook returns it") }
                 if isNew { activity.hooks.forget(name) }
-                step.respond {
-                    let json = [UInt8].object { $0.add(hook, activity.hooks[name]) }
+                step.respond { [self] in
+                    let json = [UInt8].object { describe(hook, to: &$0) }
                     return Response.json(text: json, status: isNew ? .created : .ok).stored(copies: copies)
                 }
             }
@@ -54,9 +56,9 @@ extension ClientHandler {
     func showHook(_ call: RoutedRequest) throws(Problem) {
         try call.caller.requireHookAccess()
         let name: ExactText = try call.name(of: "hook")
-        try readHooks(call) { [activity] hooks in
+        try readHooks(call) { [self] hooks in
             guard let hook = hooks[name], call.caller.mayManage(hook) else { throw Problem.noSuchHook }
-            return .json(text: .object { $0.add(hook, activity.hooks[name]) })
+            return .json(text: .object { describe(hook, to: &$0) })
         }
     }
 
@@ -66,17 +68,24 @@ extension ClientHandler {
         let limit: Int = try pageLimit(call)
         let only: String? = try call.query.one("only")
         if let only, only != "rejecting" { throw Query.invalid("only", only, "one of", ["rejecting"]) }
-        try readHooks(call) { [activity] hooks in
-            let matching = hooks.all(after: ExactText(after)).lazy.filter {
+        try readHooks(call) { [self] hooks in
+            let matching = hooks.all(after: ExactText(after)).lazy.filter { [activity] in
                 $0.name.hasPrefix(prefix) && call.caller.mayUse(name: $0.name) && call.caller.mayManage($0)
                     && (only == nil || activity.hooks[$0.name].isRejecting)
             }
             let found = Array(matching.prefix(limit + 1))
             let page = Array(found.prefix(limit))
             return call.page(after: page.last?.name.text ?? after, more: found.count > limit) {
-                $0.add("hooks", objects: page) { $0.add($1, activity.hooks[$1.name]) }
+                $0.add("hooks", objects: page) { describe($1, to: &$0) }
             }
         }
+    }
+
+    private func describe(_ hook: Hook, to json: inout [UInt8]) {
+        json.add(hook, activity.hooks[hook.name])
+        guard let owner = hook.owner else { return }
+        json.add("creator", ["issuer": owner.creator.issuer, "subject": owner.creator.subject.text])
+        json.add("revoked", owner.isRevoked(by: replica.revocations.list))
     }
 
     private func readHooks(_ call: RoutedRequest, _ render: @escaping @Sendable (HookTable) throws -> Response)

@@ -12,7 +12,7 @@ struct HookBody: Sendable {
     static let names: [String] = ["recipient", "provider", "secrets", "sender", "headers"] + hmacNames
     /// These are ignored, so that the response of `GET` is a valid body.
     static let readOnlyNames: [String] = [
-        "name", "accepted", "duplicates", "rejected", "lastAccepted", "lastRejection",
+        "name", "accepted", "duplicates", "rejected", "lastAccepted", "lastRejection", "creator", "revoked",
     ]
     static let example: String = #"{"recipient":"deploys","provider":"github","secrets":["…"]}"#
 
@@ -39,8 +39,9 @@ struct HookBody: Sendable {
     }
 
     /// The new hook. It has the current secrets unless the body has some.
-    func hook(replacing current: Hook?) throws(Problem) -> Hook {
+    func hook(replacing current: Hook?, owner: Hook.Owner?) throws(Problem) -> Hook {
         var hook: Hook = requested
+        hook.owner = owner
         if hook.secrets.isEmpty { hook.secrets = current?.secrets ?? [] }
         guard !hook.secrets.isEmpty else {
             throw .invalidField("secrets", "is missing; a new hook needs the secret with which the provider signs")

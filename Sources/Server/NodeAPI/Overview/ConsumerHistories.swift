@@ -28,6 +28,12 @@ final class ConsumerHistories: Sendable {
 
     var rates: Rates { state.withLock { $0.rates } }
 
+    /// The sum of the rates of some consumers. It lacks those that have no history.
+    func rates(of isIncluded: (ExactText) -> Bool) -> Rates {
+        let histories: [ExactText: ConsumerHistory] = state.withLock { $0.byName }
+        return Rates(sumOf: histories.filter { isIncluded($0.key) }.map(\.value.rates))
+    }
+
     subscript(name: ExactText) -> ConsumerHistory? { state.withLock { $0.byName[name] } }
 
     func record(_ operation: ConsumerOperation, _ result: ConsumerResult, of name: ExactText, at now: Timestamp) {

@@ -10,6 +10,7 @@ struct ConsumerRanking {
         enum Subset: String, CaseIterable { case attention, paused, push }
         enum Order: String, CaseIterable { case attention, name, backlog, age, leased, waiting, dead }
 
+        let prefix: String
         /// In ASCII lower case.
         let search: [UInt8]
         let subset: Subset?
@@ -17,7 +18,8 @@ struct ConsumerRanking {
         let offset: Int
         let limit: Int
 
-        init(_ query: Query, limit: Int) throws(Problem) {
+        init(_ query: Query, prefix: String, limit: Int) throws(Problem) {
+            self.prefix = prefix
             search = try (query.one("search") ?? "").asciiLowercasedBytes
             subset = try query.word("only")
             order = try query.word("sort") ?? .attention
@@ -54,12 +56,13 @@ struct ConsumerRanking {
 
     var page: [Row] { Array(best.dropFirst(selection.offset)) }
 
-    init(_ selection: Selection, check: AttentionCheck, until deadline: MonotonicInstant) {
+    init(_ selection: Selection, for caller: Caller, check: AttentionCheck, until deadline: MonotonicInstant) {
         self.selection = selection
+        let isVisible: (@Sendable (MessageFilter) -> Bool)? = caller.visibleFilters
         var last: ExactText?
         repeat {
-            let consumers = check.snapshot.consumers(after: last, limit: Self.scanStep)
-            for consumer in consumers where matchesSearch(consumer) {
+            let consumers = check.snapshot.consumers(prefix: selection.prefix, after: last, limit: Self.scanStep)
+            for consumer in consumers where matchesSearch(consumer) && isVisible?(consumer.settings.filter) != false {
                 let backlog = check.table.backlog(of: consumer, in: check.snapshot)
                 add(backlog, attention: check.reasons(for: backlog))
             }

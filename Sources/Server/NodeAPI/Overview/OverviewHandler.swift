@@ -3,22 +3,31 @@ import Consumers
 import HTTPAPI
 import HTTPServer
 import Messaging
+import Node
 import Threads
 
 /// What operators see of the consumers' work. The primary responds, because only it knows their recent history.
 struct OverviewHandler: Sendable {
+    /// Ranking this many consumers costs a confined caller as much as one request.
+    private static let consumersPerRequest: Int = 100
+
     let clients: ClientHandler
     let survey: BacklogSurvey
 
     /// `GET /backlogs`.
     func rankConsumers(_ call: RoutedRequest) throws(Problem) {
-        let selection = try ConsumerRanking.Selection(call.query, limit: clients.pageLimit(call))
+        let prefix: String = try call.caller.prefixForListing("")
+        let selection = try ConsumerRanking.Selection(call.query, prefix: prefix, limit: clients.pageLimit(call))
+        if call.caller.prefix != nil {
+            let scanned: Int = clients.replica.recentConsumers.definitions(inside: ExactText(prefix)).count
+            try clients.authorizer?.charge(call, messages: scanned / Self.consumersPerRequest, bodyBytes: 0)
+        }
         try onPrimary(call) { step in
             survey.refresh {
                 step.read { snapshot in
                     let check = check(in: snapshot)
                     let deadline = MonotonicInstant.now + (step.pending.answerBy - .now) / 2
-                    let ranking = ConsumerRanking(selection, check: check, until: deadline)
+                    let ranking = ConsumerRanking(selection, for: call.caller, check: check, until: deadline)
                     let json = [UInt8].object { $0.add(ranking, check: check, for: call.caller) }
                     step.respond { .json(text: json) }
                 }
@@ -57,6 +66,13 @@ struct OverviewHandler: Sendable {
     }
 }
 
+extension AttentionCheck {
+    fileprivate func rates(for caller: Caller) -> Rates {
+        guard caller.prefix != nil else { return histories.rates }
+        return histories.rates { (try? caller.consumer($0, in: snapshot)) != nil }
+    }
+}
+
 extension [UInt8] {
     fileprivate mutating func add(_ ranking: ConsumerRanking, check: AttentionCheck, for caller: Caller) {
         let totals = ranking.totals
@@ -68,13 +84,14 @@ extension [UInt8] {
             json.add("leased", totals.leased)
             json.add("waiting", totals.waiting)
             json.add("dead", totals.dead)
-            json.add("scheduled", check.snapshot.state.scheduledCount)
+            // The state can't count schedules by prefix.
+            if caller.prefix == nil { json.add("scheduled", check.snapshot.state.scheduledCount) }
         }
         add("complete", ranking.hasSeenAll && check.table.isComplete)
         add("backlogs", objects: ranking.page) { json, row in
             json.add(row.backlog, attention: row.attention, check: check, for: caller)
         }
-        check.histories.rates.write(to: &self, at: check.now)
+        check.rates(for: caller).write(to: &self, at: check.now)
     }
 
     fileprivate mutating func add(activityOf backlog: Backlog, check: AttentionCheck, for caller: Caller) {

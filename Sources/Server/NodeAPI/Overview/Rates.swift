@@ -20,7 +20,13 @@ struct Rates: Sendable {
     static let stepsMax: UInt64 = 60
 
     /// The steps that had any activity, in ascending order.
-    private var steps: [(number: UInt64, counts: Counts)] = []
+    private var steps: [(number: UInt64, counts: Counts)]
+
+    init(sumOf parts: [Rates] = []) {
+        var sums: [UInt64: Counts] = [:]
+        for step in parts.flatMap(\.steps) { sums[step.number, default: Counts()].add(step.counts) }
+        steps = sums.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+    }
 
     static func step(at time: Timestamp) -> UInt64 { time.millisecondsSinceEpoch / (1000 * stepSeconds) }
 

@@ -24,11 +24,14 @@ extension ClientHandler {
             contentBytesMax: configuration.contentBytesMax
         )
         if let denial = call.caller.denial(of: body.draft) { throw denial }
-        if case .every(let interval) = body.timetable, interval >= .seconds(1) {
-            let (bytes, count) = (body.draft.contentBytes, RecurringLimits.subjectCountMax)
-            try authorizer?.requireAllowance(of: call.caller, forRepeating: bytes, every: interval, count: count)
-        }
         let definition = Recurring.Definition(body.draft, timetable: body.timetable, creator: call.caller.creator)
+        let recent: ConsumerSnapshot = replica.recentConsumers
+        if recent.state.recurring[name] == nil { try call.caller.requireUnreservedSpace(in: recent) }
+        // Resuming sets it again, so pausing can always be allowed.
+        if !body.isPaused, let limits = authorizer?.storedAllowances(of: call.caller) {
+            try definition.require(subjectAllowance: limits.subject)
+            try definition.require(issuerAllowance: limits.issuer, named: name, among: recent.state.recurring)
+        }
         let request: Request = call.exchange.request
         let (mustExist, mustBeNew) = (request.header(.ifMatch) == "*", request.header(.ifNoneMatch) == "*")
         let authorize: @Sendable (Recurring?) throws -> Void = { current in
@@ -41,7 +44,9 @@ extension ClientHandler {
             step.onPrimary {
                 step.loadZone(of: definition.timetable) { zone in
                     let action = RecurringRequest.Action.set(definition, isPaused: body.isPaused, zone: zone)
-                    step.perform(.recurring(RecurringRequest(name, action, authorize: authorize))) { result, copies in
+                    var change = RecurringRequest(name, action, authorize: authorize)
+                    change.isConfined = call.caller.prefix != nil
+                    step.perform(.recurring(change)) { result, copies in
                         guard case .recurring(let recurring, let isNew) = result else {
                             preconditionFailure("setting a recurring message returns it")
                         }

@@ -1,4 +1,5 @@
 import Coding
+import Messaging
 import Synchronization
 
 /// A token with a valid signature.
@@ -10,7 +11,7 @@ package final class VerifiedToken: Sendable {
     }
 
     package let claims: TokenClaims
-    /// An ASCII hash of issuer and subject. It is stored with idempotency keys, so it must never change.
+    /// An ASCII hash of issuer, prefix and subject. It is stored with idempotency keys, so it must never change.
     package let owner: String
     /// The value that the verifier's `attach` returned.
     package let attachment: (any AnyObject & Sendable)?
@@ -22,7 +23,9 @@ package final class VerifiedToken: Sendable {
         self.attachment = attachment
         self.claims = claims
         self.signer = signer
-        let hash = Crypto.sha256(Array("\(claims.issuer):\(claims.subject)".utf8))
+        // No name has a line feed, and no issuer has a colon.
+        let separator: String = claims.prefix.map { "\n\($0.text)\n" } ?? ":"
+        let hash = Crypto.sha256(Array("\(claims.issuer)\(separator)\(claims.subject)".utf8))
         owner = JWT.base64URL(Array(hash.prefix(16)))
     }
 }
@@ -77,6 +80,12 @@ package final class TokenVerifier: Sendable {
             cache.bytes += text.utf8.count
         }
         return token
+    }
+
+    /// Stands for a token that was verified earlier, so that its subject can be charged. It never passes `recheck`.
+    package func standIn(for claims: TokenClaims) -> VerifiedToken {
+        let unattached = VerifiedToken(claims, signer: .generation(""))
+        return VerifiedToken(claims, signer: unattached.signer, attachment: attach?(unattached))
     }
 
     /// Compares without an early exit, so that timing does not reveal how much of a cached token was guessed.

@@ -107,7 +107,7 @@ final class RouteAccessTests: SecuredClusterTestCase {
         let path: String = operation.path.replacing("{id}", with: id).replacing("{name}", with: other.encodedQueue)
         let filters: [String: [String]] = [
             "/messages": ["recipient", "recipientPrefix", "sender", "consumer"], "/scheduled": ["recipient", "sender"],
-            "/consumers": ["prefix"], "/recurring": ["prefix"], "/hooks": ["prefix"],
+            "/consumers": ["prefix"], "/recurring": ["prefix"], "/hooks": ["prefix"], "/backlogs": ["search"],
         ]
         let queries: [String] = method == .post ? [] : filters[path, default: []].map { "?\($0)=\(other.encodedQueue)" }
         let body: String = [.post, .put, .patch].contains(method) ? other.body(for: operation) : ""

@@ -57,7 +57,9 @@ final class AuthorizationTests: SecuredTestCase {
         // The handlers check the scopes for these routes.
         let consumers = router.routes.map { "\($0.method) \($0.path)" }.filter { $0.contains("/consumers/{name}") }
         let pending = ["GET /scheduled", "GET /scheduled/{id}", "GET /recurring", "GET /recurring/{name}"]
-        let reads = Set(consumers + pending + ["GET /consumers", "GET /messages", "GET /messages/{id}"])
+        let reads = Set(
+            consumers + pending + ["GET /consumers", "GET /backlogs", "GET /messages", "GET /messages/{id}"]
+        )
         let writes = [
             "POST /messages", "DELETE /messages/{id}", "DELETE /scheduled/{id}", "DELETE /scheduled",
             "PUT /recurring/{name}", "DELETE /recurring/{name}", "GET /hooks", "PUT /hooks/{name}",

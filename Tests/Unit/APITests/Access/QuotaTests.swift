@@ -1,5 +1,4 @@
 import APITestSupport
-import Consumers
 import HTTPTypes
 import Messaging
 import Replica
@@ -7,6 +6,7 @@ import Security
 import TandemAPI
 import XCTest
 
+@testable import Consumers
 @testable import HTTPAPI
 @testable import HTTPServer
 
@@ -156,6 +156,32 @@ final class QuotaTests: SecuredTestCase {
         let body = #"{"every":"1s","message":{"sender":"eve","recipient":"bob","content":"\#(content)"}}"#
         let refused = try exchange(.put, "/recurring/r", Self.json + user("eve"), bytes: Array(body.utf8))
         XCTAssertTrue(refused.text.contains("at least 21s"), refused.text)
+    }
+
+    func testCronExpressionMustFitTheDailyAllowanceUnlessItIsPaused() throws {
+        configuration.subjectLimits.quotasPerSubject[.stored] = 1_000_000
+        let timetables = [#""cron":"* * * * *""#, #""cron":"0 * * * *""#, #""cron":"* * * * *","paused":true"#]
+        XCTAssertEqual(try timetables.map { try setRecurring("r", $0) }, ["invalid-field", "waiting", "waiting"])
+    }
+
+    func testRecurringMessagesOfAllSubjectsMustFitTheAllowanceOfTheirIssuer() throws {
+        configuration.subjectLimits.quotasPerIssuer[.stored] = 200_000
+        let definition = Recurring.Definition(
+            Draft(sender: "eve", recipient: "bob", content: "x"),
+            timetable: .every(.seconds(60)),
+            creator: Recurring.Creator(issuer: "shop", subject: "another", issuedAt: Self.now)
+        )
+        let first = Recurring(name: "first", definition: definition, progress: .init(state: .active, next: .latest))
+        replica.update { $0.consumers.apply(.recurring(.define(first))) }
+        XCTAssertEqual(try setRecurring("second", #""every":"1m""#), "issuer-stored")
+        XCTAssertEqual(try setRecurring("first", #""every":"1m""#), "waiting")
+        XCTAssertEqual(try setRecurring("second", #""every":"1m""#, issuer: "blog"), "waiting")
+    }
+
+    private func setRecurring(_ name: String, _ timetable: String, issuer: String = "shop") throws -> String {
+        let body = #"{\#(timetable),"message":{"sender":"eve","recipient":"bob","content":"x"}}"#
+        let headers: HTTPFields = try Self.json + user("eve") { $0.issuer = issuer }
+        return limit(of: try exchange(.put, "/recurring/\(name)", headers, bytes: Array(body.utf8)))
     }
 
     func testSubjectsOfAConfinedApplicationShareARateThatNoClaimRaises() throws {

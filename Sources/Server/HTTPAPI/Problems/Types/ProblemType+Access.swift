@@ -29,7 +29,7 @@ extension ProblemType {
         remedy: "Retry with a new token. Resume a stream with `Last-Event-ID` or the parameter `lastEventId`."
     )
 
-    static let tokenRevoked = ProblemType(
+    package static let tokenRevoked = ProblemType(
         "token-revoked",
         .unauthorized,
         "Token revoked",

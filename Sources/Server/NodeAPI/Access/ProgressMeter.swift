@@ -1,0 +1,31 @@
+import Consumers
+import Messaging
+import Synchronization
+
+/// Remembers the size of each prefix's open messages, because measuring it for every lease would be too slow. Only an
+/// operator can create a prefix, which bounds their number.
+final class ProgressMeter: Sendable {
+    private struct Sample {
+        let bytes: Int
+        let stateBytes: Int
+        let time: ContinuousClock.Instant = .now
+    }
+
+    private static let lifetime: Duration = .seconds(1)
+    /// A larger change of the whole state ends a sample's lifetime early.
+    private static let driftBytesMax: Int = 256 << 10
+
+    private let samples: Mutex<[ExactText: Sample]> = Mutex([:])
+
+    func bytes(inside prefix: ExactText, of snapshot: ConsumerSnapshot) -> Int {
+        let stateBytes: Int = snapshot.state.encodedSize
+        if let sample = samples.withLock({ $0[prefix] }), .now < sample.time + Self.lifetime,
+            abs(stateBytes - sample.stateBytes) < Self.driftBytesMax
+        {
+            return sample.bytes
+        }
+        let sample = Sample(bytes: snapshot.progressBytes(inside: prefix), stateBytes: stateBytes)
+        samples.withLock { $0[prefix] = sample }
+        return sample.bytes
+    }
+}
