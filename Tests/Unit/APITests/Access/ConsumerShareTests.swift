@@ -112,10 +112,11 @@ final class ConsumerShareTests: SecuredTestCase {
             return try requests.map { try exchange($0, $1, Self.json + headers, bytes: Array($2.utf8)).outcome }
         }
         let bob: Caller = try caller { _ in }
-        fill("y", mebibytes: 56)
+        // The state counts an eighth more than the size of its consumers, so 60 MiB are reached at 54.
+        fill("y", mebibytes: 53)
         XCTAssertEqual(try outcomes(as: application("a.")), ["waiting", "waiting", "waiting"])
         XCTAssertTrue(mayCreate("bob", as: bob))
-        fill("z", mebibytes: 4)
+        fill("z", mebibytes: 1)
         XCTAssertEqual(try outcomes(as: application("a.")), ["state-full", "state-full", "state-full"])
         XCTAssertFalse(mayCreate("bob", as: bob))
         XCTAssertEqual(try outcomes(as: staff(.admin)), ["waiting", "waiting", "waiting"])
