@@ -69,7 +69,7 @@ function sections(list, rejecting, samples) {
   const attention = rows.length > 0 && card("Needs attention", rest, h("ol", "rows", ...rows))
   if (!totals.consumers) return [attention, h("div", "card", placeholder())]
   // A confined token gets no count.
-  const scheduled = totals.scheduled === undefined ? "Scheduled messages" : plural(totals.scheduled, "scheduled message")
+  const scheduled = totals.scheduled === undefined ? "Scheduled" : plural(totals.scheduled, "scheduled message")
   const links = h("span", "row", h("a", { href: "#scheduled" }, scheduled),
     h("a", { href: "#consumers" }, "All queues"))
   return [

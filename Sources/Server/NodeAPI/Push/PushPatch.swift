@@ -91,7 +91,7 @@ struct PushPatch: Sendable {
         if keepsHeaders, changesOrigin {
             throw .invalidField("push.headers", "must be given again for another origin; {} removes them")
         }
-        // Basic credentials usually come from the URL, so a client that sets other headers does not expect to lose them.
+        // Basic credentials usually come from the URL, so setting other headers must not drop them.
         if let headers, !headers.isEmpty, headers[Self.authorizationName] == nil, !changesOrigin,
             let stored = current?.headers[Self.authorizationName], stored.hasPrefix("Basic ")
         {
