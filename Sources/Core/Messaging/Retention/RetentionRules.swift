@@ -7,14 +7,13 @@ package struct RetentionRules: Hashable, Sendable {
     private var byPrefix: [ArraySlice<UInt8>: ExactText] = [:]
     /// The number of prefixes of each length, so that a lookup tries only these lengths.
     private var prefixCounts: [Int] = []
-    private var quotaCount: Int = 0
+    package private(set) var quotaCount: Int = 0
     private var sizeLimitCount: Int = 0
 
     package init() {}
 
     package var count: Int { byName.count }
     package var isEmpty: Bool { byName.isEmpty }
-    package var hasQuota: Bool { quotaCount > 0 }
     package var hasSizeLimit: Bool { sizeLimitCount > 0 }
 
     /// All rules, in the byte order of their names.

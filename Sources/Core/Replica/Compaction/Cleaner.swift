@@ -40,6 +40,8 @@ final class Cleaner: ReplicaComponent {
         var since: LogIndex?
         var policyCursor: UInt64 = 0
         var target: UInt64 = 0
+        /// The bytes that the current pass must still carry to keep pace with the clients.
+        var debt: Int = 0
         /// The floor that was last announced to witnesses.
         var announcedFloor: UInt64 = 0
         var cutoffs = Cutoffs()
@@ -84,6 +86,9 @@ final class Cleaner: ReplicaComponent {
     /// The time of the last periodic check that found no obstacle.
     private var unblockedAt: Instant = .zero
 
+    /// A run carries this fraction of the debt. A client's write waits for the carries ahead of it, so many small runs
+    /// delay it less than one run that repays a burst.
+    private static let installments: Int = 32
     private static let usualTrimDelay: Duration = .seconds(60)
     private static let refusalReport: Duration = .seconds(60)
 
@@ -161,7 +166,7 @@ final class Cleaner: ReplicaComponent {
 
     /// The first recipient of a client's write that has no space for its messages.
     func fullRecipient(of payloads: [[UInt8]], _ applier: LogApplier) -> ExactText? {
-        guard applier.broker.compaction.rules.hasQuota || !work.quotas.beyondShare.isEmpty else { return nil }
+        guard applier.broker.compaction.rules.quotaCount > 0 || !work.quotas.beyondShare.isEmpty else { return nil }
         checkLeadership()
         guard let full = work.quotas.fullRecipient(of: payloads, in: applier.state, now: trustedNow) else { return nil }
         counters.refusedWrites += 1
@@ -174,7 +179,7 @@ final class Cleaner: ReplicaComponent {
         // Under heavy load, the log would grow by several segments between two periodic checks.
         for position in payloads.indices { bytesUntilDue -= payloads[position].count + Entry.overhead }
         if bytesUntilDue < 0 { isDue = isEnabled }
-        guard applier.broker.compaction.rules.hasQuota else { return }
+        guard applier.broker.compaction.rules.quotaCount > 0 else { return }
         checkLeadership()
         work.quotas.record(payloads, lastID: node.lastIndex.rawValue, rules: applier.broker.compaction.rules)
     }
@@ -216,7 +221,7 @@ final class Cleaner: ReplicaComponent {
             work.census = Census()
             work.lastCensus = (now, appended)
         }
-        let takesSample: Bool = !counters.isCleaning && isSampleDue
+        let takesSample: Bool = !counters.isCleaning && isSampleDue(state.broker, isBusy: growth > 0)
         let checksPolicy: Bool = enforcesPolicy && work.isPolicyDue
         if !counters.isCleaning { counters.obstacle = nil }
         guard counters.isCleaning || takesSample || checksPolicy || work.census != nil else { return hasProposed }
@@ -224,8 +229,9 @@ final class Cleaner: ReplicaComponent {
         work.isPolicyDue = false
 
         // Carrying two bytes for each byte of clients keeps the log within twice its live size.
-        let paced: Int = 2 * max(0, appended - lastRunAppended)
+        work.debt = counters.isCleaning ? work.debt + 2 * max(0, appended - lastRunAppended) : 0
         lastRunAppended = appended
+        let paced: Int = isBehind ? .max : work.debt / Self.installments
         isRunning = true
         let run = CleaningRun(
             state: state,
@@ -257,10 +263,15 @@ final class Cleaner: ReplicaComponent {
         return true
     }
 
-    private var isSampleDue: Bool {
+    /// Scans that serve only a report yield to clients, for a minute by default.
+    private var busyPause: Duration { tuning.sampleInterval * 6 }
+
+    private func isSampleDue(_ broker: Broker, isBusy: Bool) -> Bool {
         guard let last = work.lastSample else { return true }
         let hasGrown: Bool = appended - last.appended >= log.largestSegmentBytes / 4
-        return hasGrown || disk.isShortOfSpace || now.since(last.at) >= tuning.sampleInterval
+        let keepsAll: Bool = broker.compaction.rules.isEmpty && broker.retention?.isUnlimited != false
+        let pause: Duration = keepsAll && isBusy ? busyPause : tuning.sampleInterval
+        return hasGrown || disk.isShortOfSpace || now.since(last.at) >= pause
     }
 
     private func isCensusDue(_ broker: Broker, stored: Int, isBusy: Bool) -> Bool {
@@ -275,9 +286,8 @@ final class Cleaner: ReplicaComponent {
 
         var pause: Duration = max(tuning.sampleInterval, .seconds(1) * stored / tuning.censusBytesPerSecond)
         if hasLimits { pause /= 10 }
-        // A census that serves only the usage report yields to clients, for a minute by default.
         let onlyReports: Bool = !hasLimits && broker.retention?.isUnlimited != false
-        if onlyReports, isBusy { pause = max(pause, tuning.sampleInterval * 6) }
+        if onlyReports, isBusy { pause = max(pause, busyPause) }
         // Wait at most a third of `eraseWithin`, to leave time for the census itself and for the pass.
         if let time = broker.compaction.options.eraseWithin { pause = min(pause, .milliseconds(time) / 3) }
         let growthMax: Int = isShareContended ? (bytesMax ?? 0) / 8 : max(stored / 2, log.largestSegmentBytes)
@@ -364,6 +374,7 @@ final class Cleaner: ReplicaComponent {
         recordRemoval()
         counters.carriedBytes += payload.count
         appended -= payload.count
+        work.debt = max(0, work.debt - payload.count)
         return true
     }
 

@@ -27,7 +27,8 @@ struct Sweep {
     /// The log indexes of the blocks that these carries replace.
     private var replaced: Set<UInt64> = []
 
-    private static let readStep: Int = 1 << 20
+    /// A run stops in the middle of a step, and the next one reads the rest again.
+    private static let readStep: Int = 128 << 10
 
     init(_ log: SegmentedLog, judge: RetentionJudge, tuning: CleaningTuning, writeBudget: Int) {
         self.log = log
