@@ -31,6 +31,27 @@ final class SegmentPreparationTests: StorageTestCase {
         XCTAssertEqual(try operationsOfOverflow(segmentBytes: 8 << 20), try operationsOfOverflow(segmentBytes: 5 << 20))
     }
 
+    func testNextSegmentIsFilledOnlyWhileBatchesAreSmall() throws {
+        /// The disk operations of the append that starts the preallocation.
+        func mostOperations(batchBytes: Int) throws -> Int {
+            let disk = FaultyDisk(seed: 1)
+            let directory = try openFormed(disk, settings: large)
+            var (chain, most) = (ChainValue.empty, 0)
+            for index in 1...(3 << 19) / batchBytes {
+                let id = EntryID(term: Term(1), index: LogIndex(UInt64(index)))
+                let payload = [UInt8](repeating: 7, count: batchBytes)
+                let entry = Entry(id: id, kind: .command, payload: payload, after: chain)
+                let before = disk.operations
+                try directory.persist([Persist(token: PersistToken(UInt64(index)), entries: [entry])])
+                (chain, most) = (entry.chain, max(most, disk.operations - before))
+            }
+            XCTAssertEqual(directory.log.storedBytes, large.firstSegmentBytes)
+            return most
+        }
+        // Filling takes a write and a sync for each of the seven further MiB, instead of one allocation.
+        XCTAssertEqual(try mostOperations(batchBytes: 32 << 10) - mostOperations(batchBytes: 128 << 10), 13)
+    }
+
     func testPowerCutDuringOnDemandSegmentCreationLosesNoAcknowledgedWrite() throws {
         let batch = overflowingBatch()
         let formed = FaultyDisk(seed: 1)

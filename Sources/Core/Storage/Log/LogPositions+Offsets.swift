@@ -4,10 +4,11 @@ extension LogPositions {
     /// Locates consecutive entries from `index` in one segment: as many as fit in `bytesMax`, but at least one. The
     /// caller has checked that `index...through` is in the log and readable.
     func span(from index: LogIndex, through: LogIndex, bytesMax: Int) -> Span {
-        let segment = segments[place(of: index)]
-        let start = segment.first.distance(to: index)
-        let available = min(segment.offsets.count - start, index.distance(to: through) + 1)
-        let origin = Int(segment.offsets[start])
+        // Access the segment in place, because a copy retains each of its parts.
+        let segment: Int = place(of: index)
+        let start = segments[segment].first.distance(to: index)
+        let available = min(segments[segment].offsets.count - start, index.distance(to: through) + 1)
+        let origin = Int(segments[segment].offsets[start])
         var low = 1
         var high = available
         while low < high {
@@ -16,9 +17,9 @@ extension LogPositions {
             if end(of: start + middle - 1, in: segment) - origin <= bytesMax { low = middle } else { high = middle - 1 }
         }
         return Span(
-            file: segment.file,
+            file: segments[segment].file,
             first: index,
-            offsets: Array(segment.offsets[start..<start + low]),
+            offsets: segments[segment].offsets.withUnsafeBufferPointer { Array($0.extracting(start..<start + low)) },
             end: end(of: start + low - 1, in: segment)
         )
     }
@@ -33,14 +34,18 @@ extension LogPositions {
 
     /// The total record size of the entries in `range` that the log contains. An estimate if some are unreadable.
     func bytes(of range: ClosedRange<LogIndex>) -> Int {
-        segments.reduce(0) { sum, segment in
-            guard let held = self.range(of: segment), held.overlaps(range) else { return sum }
-            let part = held.clamped(to: range)
-            let last = segment.first.distance(to: part.upperBound)
-            let places = segment.offsets[segment.first.distance(to: part.lowerBound)...last]
-            guard let first = places.first(where: { $0 != Self.nowhere }) else { return sum }
-            return sum + end(of: last, in: segment) - Int(first)
+        let lowest: LogIndex = max(range.lowerBound, summary.base.index.next)
+        var sum: Int = 0
+        for segment in segments.indices {
+            let start: LogIndex = segments[segment].first
+            let count: Int = segments[segment].offsets.count
+            guard count > 0, start <= range.upperBound else { continue }
+            let last: Int = start.distance(to: min(range.upperBound, start.advanced(by: count - 1)))
+            var first: Int = start < lowest ? start.distance(to: lowest) : 0
+            while first <= last, segments[segment].offsets[first] == Self.nowhere { first += 1 }
+            if first <= last { sum += end(of: last, in: segment) - Int(segments[segment].offsets[first]) }
         }
+        return sum
     }
 
     /// The location of the entry at `index`, which must be in the log. Nil if its record is unreadable.
@@ -95,9 +100,12 @@ extension LogPositions {
         return low
     }
 
-    private func end(of place: Int, in segment: Segment) -> Int {
-        let behind = segment.offsets[(place + 1)...].first { $0 != Self.nowhere }
-        return behind.map { Int($0) } ?? segment.end
+    /// - Parameter segment: a position in `segments`.
+    private func end(of place: Int, in segment: Int) -> Int {
+        for next in place + 1..<segments[segment].offsets.count where segments[segment].offsets[next] != Self.nowhere {
+            return Int(segments[segment].offsets[next])
+        }
+        return segments[segment].end
     }
 
     // MARK: Corruption

@@ -13,15 +13,15 @@ final class SegmentFile: Sendable {
     /// Creates a zero-filled segment, so that later syncs need not update the file's size or extents. On success, the
     /// file and its name are durable. On failure, the segment does not exist.
     ///
-    /// - Parameter isAwaited: whether an append is waiting for the segment. If so, the remaining space is allocated
-    ///   without being filled, because filling can take long enough for a primary to step down.
+    /// - Parameter skipsFilling: whether to allocate the remaining space without filling it. An append that waits for the
+    ///   segment requires this, because filling can take long enough for a primary to step down.
     static func create(
         _ header: SegmentHeader,
         on disk: any Disk,
-        isAwaited: () -> Bool = { false }
+        skipsFilling: () -> Bool = { false }
     ) throws(StorageError) -> SegmentFile {
         guard try disk.size(header.path) == nil else { preconditionFailure("\(header.path) already exists") }
-        return try replace(header, with: header.encoded(), on: disk, isAwaited: isAwaited)
+        return try replace(header, with: header.encoded(), on: disk, skipsFilling: skipsFilling)
     }
 
     /// Atomically replaces a segment with `content`, which includes the header, padded with zeros. On success, the new
@@ -30,7 +30,7 @@ final class SegmentFile: Sendable {
         _ header: SegmentHeader,
         with content: [UInt8],
         on disk: any Disk,
-        isAwaited: () -> Bool = { false }
+        skipsFilling: () -> Bool = { false }
     ) throws(StorageError) -> SegmentFile {
         let temporary = disk.temporary(of: header.path)
         // Remove the temporary file that a failed attempt may have left.
@@ -45,7 +45,7 @@ final class SegmentFile: Sendable {
                 chunk.appendZeros(end - written - chunk.count)
                 try file.write(chunk, at: written)
                 written = end
-                if written < header.capacity, written >= content.count, isAwaited() {
+                if written < header.capacity, written >= content.count, skipsFilling() {
                     try file.allocate(upTo: header.capacity)
                     written = header.capacity
                 }

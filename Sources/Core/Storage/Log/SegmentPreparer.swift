@@ -34,6 +34,7 @@ final class SegmentPreparer: Sendable {
     private let state: Mutex<State>
     /// Whether an append waits in `take`.
     private let isAwaited = Atomic(false)
+    private let hasLargeBatches = Atomic(false)
     private let queue = DispatchQueue(label: "tandem.storage.prepare")
 
     /// - Parameters:
@@ -54,6 +55,9 @@ final class SegmentPreparer: Sendable {
     var failure: StorageError? {
         state.withLock { $0.failure }
     }
+
+    /// Filling a segment doubles the bytes written, and makes each later sync cheaper. That pays only for small batches.
+    func expectBatches(ofBytes bytes: Int) { hasLargeBatches.store(bytes >= 64 << 10, ordering: .relaxed) }
 
     /// Starts to preallocate this segment, unless it is in use, ready or scheduled, or a recent attempt failed. Any
     /// failure can be retried, because the segment has no data yet.
@@ -150,6 +154,8 @@ final class SegmentPreparer: Sendable {
         }
         // An earlier attempt that failed after its rename may have left a file. Remove it.
         if try disk.size(header.path) != nil { try disk.remove(header.path) }
-        return try SegmentFile.create(header, on: disk) { isAwaited.load(ordering: .relaxed) }
+        return try SegmentFile.create(header, on: disk) {
+            isAwaited.load(ordering: .relaxed) || hasLargeBatches.load(ordering: .relaxed)
+        }
     }
 }

@@ -15,6 +15,9 @@ extension SegmentedLog {
     /// Removes the entries through `id`, which must be in the log or immediately precede it, and deletes the segments
     /// left empty. The caller has already persisted the snapshot that covers them.
     func trim(to id: EntryID, _ chain: ChainValue) throws(StorageError) {
+        // Closing a deleted file frees its blocks, which is slow. Keep the files open until appends can continue.
+        let files: [SegmentFile] = positions.withLock { $0.segments.map(\.file) }
+        defer { withExtendedLifetime(files) {} }
         try writer.withLock { _ throws(StorageError) in
             positions.withLock { $0.trim(to: id, chain) }
             try removeEmptied()

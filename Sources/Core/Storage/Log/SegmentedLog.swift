@@ -142,6 +142,10 @@ package final class SegmentedLog: Sendable {
         try write(&writer, .commit) { encoder throws(StorageError) in
             for step in steps { try encode(step, into: &encoder) }
         }
+        if let current = positions.withLock({ $0.segments.last.map { (bytes: $0.end, batch: $0.start.batch) } }) {
+            let batches = Int(clamping: writer.tip.batch - min(current.batch, writer.tip.batch))
+            preparer.expectBatches(ofBytes: current.bytes / max(batches, 1))
+        }
         prepareNext()
     }
 
