@@ -262,7 +262,8 @@ if Context.environment["WITH_LIBNATS"] != nil {
 // Dynamic exclusivity checks cost an optimized server about 5% of its instructions. Debug builds, which the tests use,
 // keep them. The client libraries must not depend on these modules.
 let serverModules: Set<String> = [
-    "HTTPAPI", "HTTPServer", "MessageQueries", "Node", "NodeAPI", "Raft", "Replica", "Storage",
+    "Consumers", "HTTPAPI", "HTTPServer", "MessageIndex", "MessageQueries", "Node", "NodeAPI", "Raft", "Replica",
+    "Storage",
 ]
 for target in package.targets where serverModules.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)))

@@ -211,6 +211,9 @@ def jobs(servers, programs, batch, groups=0):
 
 def pages(servers):
     data.store_pages(servers.url)
+    # The node counts its disk usage once after the writes. That is not part of a page's cost.
+    with data.Client(servers.url) as client:
+        servers.wait(lambda: client.call("GET", "/retention/usage")["messages"] == data.READER_MESSAGES)
     readers = (number * 7919 % data.READERS for number in itertools.count())
 
     def read(connections, rounds):

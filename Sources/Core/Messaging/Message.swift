@@ -37,6 +37,8 @@ public struct Message: Hashable, Codable, Identifiable, Sendable {
     package var envelope: Envelope { Envelope(sender: sender, recipient: recipient, extras: extras) }
     /// The size of the content and the attributes.
     package var contentBytes: Int { content.utf8.count + extras.attributeBytes }
+    /// The approximate size of the message, in memory or as JSON.
+    package var approximateBytes: Int { 128 + sender.utf8.count + recipient.utf8.count + contentBytes }
 
     /// Creates a message that never expires.
     public init(id: UInt64, sender: String, recipient: String, content: String, hlc: HybridTimestamp) {

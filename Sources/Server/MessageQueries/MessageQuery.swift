@@ -30,6 +30,8 @@ package struct MessageQuery: Hashable, Sendable {
     package var isForFollower = false
     /// Whether to end the page at the last retained message before a gap, so that the next page reports the gap.
     package var endsBeforeGap: Bool = false
+    /// Whether the page may have its messages in `encoded` instead of `messages`.
+    package var allowsEncoded: Bool = false
 
     /// The default size limit of a page, which matters only for large messages.
     package static let usualBytesMax = 8 << 20
@@ -55,6 +57,8 @@ package struct MessageQuery: Hashable, Sendable {
 /// One page of messages, in the order that the query requested.
 package struct QueryResult: Sendable {
     package var messages: [Message]
+    /// The messages of a query with `allowsEncoded`. Either this or `messages` is empty.
+    package var encoded: [EncodedMessage] = []
     /// Whether there may be more messages for the query.
     package var more: Bool
     /// The last id that was checked, in the order of the query. The next page continues from there.
@@ -69,6 +73,14 @@ package struct QueryResult: Sendable {
         self.more = more
         self.scannedThrough = scannedThrough
         self.forgottenThrough = forgottenThrough
+    }
+
+    /// The id of the page's first message; nil if it is empty.
+    package var firstID: UInt64? { encoded.first?.id ?? messages.first?.id }
+
+    /// The approximate size of the messages, in memory or as JSON.
+    package var approximateBytes: Int {
+        encoded.indices.reduce(messages.approximateBytes) { $0 + 128 + encoded[$1].payload.count }
     }
 }
 

@@ -30,9 +30,11 @@ package final class NewMessages: Sendable {
     }
 }
 
-extension Sequence<Message> {
+extension ArraySlice<Message> {
     /// The approximate size of the messages, in memory or as JSON.
-    package var approximateBytes: Int {
-        reduce(0) { $0 + 128 + $1.sender.utf8.count + $1.recipient.utf8.count + $1.contentBytes }
-    }
+    package var approximateBytes: Int { indices.reduce(0) { $0 + self[$1].approximateBytes } }
+}
+
+extension [Message] {
+    package var approximateBytes: Int { self[...].approximateBytes }
 }

@@ -5,7 +5,10 @@ package struct PageBuilder: Sendable {
     package let query: MessageQuery
     package let now: Timestamp
     package var isDeleted: @Sendable (UInt64) -> Bool = { _ in false }
-    package private(set) var messages: [Message] = []
+    private var messages: [Message] = []
+    private var encoded: [EncodedMessage] = []
+    /// The ids of the messages so far.
+    package private(set) var ids: [UInt64] = []
     /// The ids that are not checked yet; nil once all are.
     package private(set) var remaining: ClosedRange<UInt64>?
     /// Whether nothing more fits.
@@ -31,15 +34,47 @@ package struct PageBuilder: Sendable {
 
     /// Adds a matching message. If the page is already full, marks it as done instead.
     package mutating func take(_ message: Message) {
-        precondition(!isDone && remaining?.contains(message.id) == true, "message \(message.id) is out of order")
+        if makeRoom(for: message.id, contentBytes: message.contentBytes) { messages.append(message) }
+    }
+
+    /// Like `take`, if the payload is a matching message.
+    ///
+    /// - Returns: whether it matches.
+    package mutating func offer(_ payload: [UInt8], id: UInt64) throws -> Bool {
+        let needsOnlyNames: Bool =
+            query.allowsEncoded && query.lane == nil && query.filter.since == nil && query.filter.match.isEmpty
+        let contentBytes: Int
+        var message: Message?
+        if needsOnlyNames, let plain = try EncodedMessage.parties(ofPlain: payload) {
+            guard query.filter.includes(sender: plain.sender, recipient: plain.recipient), !isDeleted(id)
+            else { return false }
+            contentBytes = plain.contentBytes
+        } else {
+            message = try Message(payload, id: id)
+            guard let message, wants(message) else { return false }
+            contentBytes = message.contentBytes
+        }
+        guard makeRoom(for: id, contentBytes: contentBytes) else { return true }
+        if let message, !needsOnlyNames {
+            messages.append(message)
+        } else {
+            encoded.append(EncodedMessage(id: id, payload: payload))
+        }
+        return true
+    }
+
+    /// Counts a matching message, and returns whether it fits.
+    private mutating func makeRoom(for id: UInt64, contentBytes: Int) -> Bool {
+        precondition(!isDone && remaining?.contains(id) == true, "message \(id) is out of order")
         guard !isFull else {
             isDone = true
-            return
+            return false
         }
-        messages.append(message)
-        bytes += message.contentBytes
-        skip(to: message.id)
-        isFull = messages.count >= query.limit || bytes >= query.bytesMax
+        ids.append(id)
+        bytes += contentBytes
+        skip(to: id)
+        isFull = ids.count >= query.limit || bytes >= query.bytesMax
+        return true
     }
 
     /// Records that no further message up to `id`, in the page's order, matches.
@@ -60,9 +95,10 @@ package struct PageBuilder: Sendable {
             case .descending: remaining.map { $0.upperBound + 1 } ?? query.after + 1
             }
         var result = QueryResult(messages: messages, more: remaining != nil, scannedThrough: scannedThrough)
+        result.encoded = encoded
         guard query.after < min(lastRemoved, query.through) else { return result }
         guard query.order == .ascending else {
-            if remaining == nil { result.forgottenThrough = min(lastRemoved, (messages.last?.id ?? .max) - 1) }
+            if remaining == nil { result.forgottenThrough = min(lastRemoved, (ids.last ?? .max) - 1) }
             return result
         }
         // Report the gap only after all retained messages within it are read, or the client would skip them.
@@ -71,11 +107,15 @@ package struct PageBuilder: Sendable {
             result.precedesGap = true
             return result
         }
-        guard let survivor = messages.last(where: { $0.id <= gapEnd }) else {
+        guard let survivor = ids.last(where: { $0 <= gapEnd }) else {
             result.forgottenThrough = gapEnd
             return result
         }
-        guard query.endsBeforeGap, survivor.id < gapEnd else { return result }
-        return QueryResult(messages: messages.filter { $0.id <= gapEnd }, more: true, scannedThrough: survivor.id)
+        guard query.endsBeforeGap, survivor < gapEnd else { return result }
+        result.messages.removeAll { $0.id > gapEnd }
+        result.encoded.removeAll { $0.id > gapEnd }
+        result.more = true
+        result.scannedThrough = survivor
+        return result
     }
 }

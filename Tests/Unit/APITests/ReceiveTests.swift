@@ -50,7 +50,9 @@ class ReceiveTests: APITestCase {
         _ = try await ask(.get, "/messages")
         var resumed = MessageQuery(MessageFilter(recipient: "b b", sender: "ä"), after: 5, through: 5, limit: 1000)
         resumed.endsBeforeGap = true
-        XCTAssertEqual(replica.read(\.pageReadings), [resumed, MessageQuery(after: 0, through: 5, limit: 100)])
+        var plain = MessageQuery(after: 0, through: 5, limit: 100)
+        (resumed.allowsEncoded, plain.allowsEncoded) = (true, true)
+        XCTAssertEqual(replica.read(\.pageReadings), [resumed, plain])
     }
 
     func testNextLinkIsPercentEncoded() async throws {

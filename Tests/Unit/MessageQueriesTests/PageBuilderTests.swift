@@ -79,6 +79,35 @@ final class PageBuilderTests: XCTestCase {
         XCTAssertEqual([page(after: 7).forgottenThrough, page(after: 50).forgottenThrough], [50, nil])
     }
 
+    func testEncodedPageHasTheSameMessagesAsADecodedOne() throws {
+        var expiring = Draft(sender: "alice", recipient: "bob", content: "late")
+        expiring.expires = .at(Timestamp(millisecondsSinceEpoch: 5))
+        let drafts = [
+            Draft(sender: "alice", recipient: "bob", content: "\"quoted\"\n\u{1F600}"),
+            Draft(sender: "alice", recipient: "carol", content: "another recipient"),
+            Draft(sender: "alice", recipient: "bob", content: "deleted"), expiring,
+            Draft(sender: "", recipient: "bob", content: ""),
+        ]
+        func page(allowsEncoded: Bool, now: UInt64) throws -> QueryResult {
+            var query = MessageQuery(MessageFilter(recipient: "bob"), after: 0, through: 5, limit: 10)
+            query.allowsEncoded = allowsEncoded
+            var builder = PageBuilder(query: query, now: Timestamp(millisecondsSinceEpoch: now))
+            builder.isDeleted = { $0 == 3 }
+            for (id, draft) in zip(UInt64(1)..., drafts) {
+                _ = try builder.offer(Command.message(draft, hlc: HybridTimestamp(rawValue: id)).payload, id: id)
+            }
+            return builder.page
+        }
+        for (now, ids) in [(UInt64(0), [UInt64(1), 4, 5]), (10, [1, 5])] {
+            let (encoded, decoded) = (try page(allowsEncoded: true, now: now), try page(allowsEncoded: false, now: now))
+            XCTAssertEqual(encoded.encoded.map(\.id), ids)
+            XCTAssertEqual(
+                encoded.encoded.reduce(into: [UInt8]()) { $0.append(json: $1) },
+                decoded.messages.reduce(into: [UInt8]()) { $0.append(json: $1) }
+            )
+        }
+    }
+
     private func query(
         through: UInt64,
         order: MessageQuery.Order = .ascending,

@@ -36,18 +36,22 @@ package struct MessageFilter: Hashable, Sendable {
         return recipients.isEmpty || recipients.contains(name)
     }
 
+    package func includes(sender name: String, recipient: String) -> Bool {
+        if let sender, sender != ExactText(name) { return false }
+        return includes(recipient: recipient)
+    }
+
     package func matches(_ envelope: Envelope) -> Bool {
-        guard includes(recipient: envelope.recipient) else { return false }
-        if let sender, sender != ExactText(envelope.sender) { return false }
+        guard includes(sender: envelope.sender, recipient: envelope.recipient) else { return false }
         // An envelope has each name once, so every condition is met if the counts agree.
         return match.isEmpty || envelope.attributes.count { match[$0.name]?.contains($0.value) == true } == match.count
     }
 
     package func matches(_ message: Message) -> Bool {
         if let since, message.timestamp < since { return false }
-        // Sort the attributes only if they matter.
-        let envelope = match.isEmpty ? Envelope(sender: message.sender, recipient: message.recipient) : message.envelope
-        return matches(envelope)
+        // An envelope sorts the attributes, so make one only if they matter.
+        return match.isEmpty
+            ? includes(sender: message.sender, recipient: message.recipient) : matches(message.envelope)
     }
 
     /// `match` in the byte order of its names, which is the same on every node.

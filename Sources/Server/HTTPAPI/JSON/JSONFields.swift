@@ -104,7 +104,13 @@ package struct JSONFields {
     ) throws(Problem) -> [Element]? {
         try value(name, "an array of \(count.lowerBound) to \(count.upperBound) \(expected)") { value in
             guard case .array(let elements, let total) = value.nested(elementsMax: count.upperBound) else { return nil }
-            let converted = elements.compactMap { if case .other(let value) = $0 { convert(value) } else { nil } }
+            // `compactMap` would look up generic metadata for each element.
+            var converted: [Element] = []
+            converted.reserveCapacity(elements.count)
+            for case .other(let value) in elements {
+                guard let element = convert(value) else { return nil }
+                converted.append(element)
+            }
             return count.contains(total) && converted.count == total ? converted : nil
         }
     }

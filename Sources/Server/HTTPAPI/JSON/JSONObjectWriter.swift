@@ -62,9 +62,9 @@ extension [UInt8] {
 
     package mutating func appendArray<Item>(_ items: [Item], _ element: (inout [UInt8], Item) -> Void) {
         append(UInt8(ascii: "["))
-        for (index, item) in items.enumerated() {
+        for index in items.indices {
             if index > 0 { append(UInt8(ascii: ",")) }
-            element(&self, item)
+            element(&self, items[index])
         }
         append(UInt8(ascii: "]"))
     }

@@ -1,7 +1,10 @@
 /// A path template as in openapi.yaml: `/messages/{id}`. A name in braces matches one non-empty segment.
 struct PathTemplate: Hashable, Sendable, CustomStringConvertible {
+    /// The UTF-8 bytes of a path between two slashes.
+    typealias Part = ArraySlice<UInt8>
+
     private enum Segment: Hashable, Sendable {
-        case literal(Substring)
+        case literal(Part)
         case variable(String)
     }
 
@@ -13,7 +16,7 @@ struct PathTemplate: Hashable, Sendable, CustomStringConvertible {
         description = template
         segments = template.split(separator: "/", omittingEmptySubsequences: false).map { segment in
             segment.hasPrefix("{") && segment.hasSuffix("}")
-                ? .variable(String(segment.dropFirst().dropLast())) : .literal(segment)
+                ? .variable(String(segment.dropFirst().dropLast())) : .literal(Part(segment.utf8))
         }
     }
 
@@ -27,20 +30,21 @@ struct PathTemplate: Hashable, Sendable, CustomStringConvertible {
     /// The values of the template's variables in `path`; nil if the path does not match.
     func match(_ path: String) -> [String: String]? { match(Self.split(path)) }
 
-    static func split(_ path: String) -> [Substring] {
-        path.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false).map { Substring($0) }
+    static func split(_ path: String) -> [Part] {
+        Array(path.utf8).split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
     }
 
-    func match(_ parts: [Substring]) -> [String: String]? {
+    func match(_ parts: [Part]) -> [String: String]? {
         guard parts.count == segments.count else { return nil }
         var values: [String: String] = [:]
-        for (part, segment) in zip(parts.reversed(), segments.reversed()) {
-            switch segment {
+        // Templates differ mostly in their last segment.
+        for index in parts.indices.reversed() {
+            switch segments[index] {
             case .literal(let text):
-                guard part == text else { return nil }
+                guard parts[index] == text else { return nil }
             case .variable(let name):
-                guard !part.isEmpty else { return nil }
-                values[name] = String(part)
+                guard !parts[index].isEmpty else { return nil }
+                values[name] = String(decoding: parts[index], as: UTF8.self)
             }
         }
         return values

@@ -31,16 +31,15 @@ package struct Query: Sendable {
 
     /// The value of a parameter that may be given once.
     package func one(_ name: String) throws(Problem) -> String? {
-        if parameters.isEmpty { return nil }
-        let values = all(name)
-        guard values.count <= 1 else {
+        guard let index = parameters.indices.first(where: { parameters[$0].name == name }) else { return nil }
+        guard !parameters[(index + 1)...].contains(where: { $0.name == name }) else {
             throw Problem(
                 .invalidParameter,
-                "The parameter \(name) appears \(values.count) times. Specify it once.",
+                "The parameter \(name) appears \(all(name).count) times. Specify it once.",
                 .init(parameter: name)
             )
         }
-        return values.first
+        return parameters[index].value
     }
 
     /// A whole number in `range`, as decimal digits.

@@ -9,8 +9,13 @@ package struct Router: Sendable {
     let authorizer: Authorizer?
     /// The protocol adapter, the route for its requests, and the cluster's clock.
     package var adapted: (adapter: any ProtocolAdapter, route: Route, now: @Sendable () -> Timestamp)? {
-        didSet { measuredRoutes = routes + (adapted.map { [$0.route] } ?? []) }
+        didSet {
+            adapterRoute = adapted?.route
+            measuredRoutes = routes + (adapted.map { [$0.route] } ?? [])
+        }
     }
+    /// Each request compares its route with this, which is cheaper than reading `adapted`.
+    private var adapterRoute: Route?
     /// Returns a more specific problem than 404 or 405 for a request that matches no route, if there is one.
     var unsupported: (@Sendable (Request) -> Problem?)?
     private var measuredRoutes: [Route]
@@ -20,7 +25,7 @@ package struct Router: Sendable {
     private let log: RequestLog
     private let audit: AuditLog?
     /// Paths without variables, in table order (most frequent first). A linear search is cheaper than hashing.
-    private let literals: [(path: ExactText, routes: [Route])]
+    private let literals: [(path: ExactText, byteCount: Int, routes: [Route])]
     private let templates: [(template: PathTemplate, routes: [Route])]
 
     /// - Parameter cluster: the id of the cluster that the node belongs to.
@@ -41,7 +46,7 @@ package struct Router: Sendable {
         clusters = ClusterCheck(cluster: cluster)
         let byPath = Dictionary(grouping: routes, by: \.path)
         literals = routes.filter { route in route.path.isLiteral && byPath[route.path]?.first === route }
-            .map { (ExactText($0.path.description), byPath[$0.path] ?? []) }
+            .map { (ExactText($0.path.description), $0.path.description.utf8.count, byPath[$0.path] ?? []) }
         templates = byPath.filter { !$0.key.isLiteral }.map { (template: $0.key, routes: $0.value) }
     }
 
@@ -144,7 +149,7 @@ package struct Router: Sendable {
 
     private func auditedAction(of request: Request, _ route: Route, _ pathValues: [String: String]) -> AuditedAction? {
         if route.isAudited { return AuditedAction(route, request, pathValues: pathValues) }
-        return route === adapted?.route ? adapted?.adapter.auditedAction(of: request) : nil
+        return route === adapterRoute ? adapted?.adapter.auditedAction(of: request) : nil
     }
 
     /// - Parameter unaudited: the request as it arrived, unless the audit log already follows its response.
@@ -226,8 +231,8 @@ package struct Router: Sendable {
         guard request.target.utf8.contains(UInt8(ascii: "%")) else { return find(PathTemplate.split(request.path)) }
         // A name can contain an encoded slash, so split the path before decoding it.
         return find(
-            PathTemplate.split(request.encodedPath).map {
-                PercentDecoding.decode($0.utf8, plusIsSpace: false)?[...] ?? $0
+            PathTemplate.split(request.encodedPath).map { part in
+                PercentDecoding.decode(part, plusIsSpace: false).map { PathTemplate.Part($0.utf8) } ?? part
             }
         )
     }
@@ -235,13 +240,16 @@ package struct Router: Sendable {
     private func find(_ path: String) -> Match? { literal(path).map { ($0, [:]) } ?? find(PathTemplate.split(path)) }
 
     private func literal(_ path: String) -> [Route]? {
-        let path = ExactText(path)
-        return literals.indices.first { literals[$0].path == path }.map { literals[$0].routes }
+        let (path, byteCount) = (ExactText(path), path.utf8.count)
+        let index: Int? = literals.indices.first { literals[$0].byteCount == byteCount && literals[$0].path == path }
+        return index.map { literals[$0].routes }
     }
 
-    private func find(_ segments: [Substring]) -> Match? {
-        for (template, routes) in templates {
-            if let pathValues = template.match(segments) { return (routes, pathValues) }
+    private func find(_ segments: [PathTemplate.Part]) -> Match? {
+        for index in templates.indices {
+            if let pathValues = templates[index].template.match(segments) {
+                return (templates[index].routes, pathValues)
+            }
         }
         return nil
     }

@@ -14,9 +14,8 @@ extension MessageReader {
         let ids: ClosedRange<UInt64> = remaining.lowerBound...min(remaining.upperBound, snapshot.floor)
         let isAscending: Bool = page.query.order == .ascending
         let stop: UInt64? = try visitCarried(ids, page.query, in: snapshot) { item in
-            guard let message = try Message(item.payload, id: item.id), page.wants(message) else { return true }
             page.skip(to: isAscending ? item.id - 1 : item.id + 1)
-            page.take(message)
+            _ = try page.offer(item.payload, id: item.id)
             return !page.isDone
         }
         guard !page.isDone else { return false }

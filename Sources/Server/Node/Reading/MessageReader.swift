@@ -22,6 +22,7 @@ package final class MessageReader: Sendable {
     private let deleted = Mutex(IDSet())
 
     private static let scanStep: UInt64 = 1024
+    private static let runMax: Int = 256
     static let scanStepBytes = 4 << 20
     /// How many index matches one page may discard, for example because of `since`, before it ends early.
     private static let unwantedMax = 5000
@@ -177,7 +178,7 @@ package final class MessageReader: Sendable {
             let remaining = page.remaining,
             log.isFar(from: LogIndex(max(remaining.lowerBound - 1, indexed)), to: LogIndex(remaining.upperBound))
         else { return false }
-        guard !page.messages.isEmpty else { throw ReadFailure.indexing }
+        guard !page.ids.isEmpty else { throw ReadFailure.indexing }
         return true
     }
 
@@ -193,7 +194,7 @@ package final class MessageReader: Sendable {
             guard query.order == .ascending || remaining.upperBound <= indexed else { return true }
             let known = max(remaining.lowerBound, floor + 1)...min(remaining.upperBound, indexed)
             // Ask for more ids as matches are discarded, so that a selective filter takes few searches.
-            let wanted = query.limit - page.messages.count + 1 + unwanted
+            let wanted = query.limit - page.ids.count + 1 + unwanted
             let now: Timestamp? = query.withExpired ? nil : page.now
             var search: IndexQuery = plan.search(
                 known,
@@ -208,16 +209,16 @@ package final class MessageReader: Sendable {
             }
             let ids = matches.ids
             var prefetchesAfter: Instant? = Clocks.monotonic() + Self.cachedReadTime
+            var run: ArraySlice<Entry> = []
             for (position, id) in ids.enumerated() where !page.isDone {
-                if let deadline = prefetchesAfter {
+                if run.isEmpty { run = try consecutiveEntries(of: ids[position...])[...] }
+                if run.isEmpty, let deadline = prefetchesAfter {
                     let now: Instant = Clocks.monotonic()
                     prefetchesAfter = now < deadline ? now + Self.cachedReadTime : nil
                     if now >= deadline { log.willRead(ids[position...].map { LogIndex($0) }) }
                 }
-                if let message = try Self.message(log.scatteredEntry(at: LogIndex(id))), page.wants(message) {
-                    page.take(message)
-                } else {
-                    page.skip(to: id)
+                let entry: Entry = try run.popFirst() ?? log.scatteredEntry(at: LogIndex(id))
+                if try !offer(entry, to: &page) {
                     unwanted += 1
                     if unwanted == Self.unwantedMax { return false }
                 }
@@ -231,6 +232,18 @@ package final class MessageReader: Sendable {
             }
         }
         return true
+    }
+
+    /// Reads the first ids in one step if they are consecutive, as in a queue's backlog. Otherwise returns no entries.
+    private func consecutiveEntries(of ids: ArraySlice<UInt64>) throws -> [Entry] {
+        guard let first = ids.first else { return [] }
+        var last: UInt64 = first
+        for id in ids.dropFirst().prefix(Self.runMax) {
+            guard id == last + 1 else { break }
+            last = id
+        }
+        guard last - first >= 3 else { return [] }
+        return try log.entries(from: LogIndex(first), through: LogIndex(last), bytesMax: 256 << 10)
     }
 
     /// Scans the log for the rest: the entries newer than the index, or all entries if there is no filter.
@@ -272,13 +285,15 @@ package final class MessageReader: Sendable {
     }
 
     private func take(_ entries: [Entry], into page: inout PageBuilder) throws {
-        for entry in entries where !page.isDone {
-            if let message = try Self.message(entry), page.wants(message) {
-                page.take(message)
-            } else {
-                page.skip(to: entry.index.rawValue)
-            }
-        }
+        for entry in entries where !page.isDone { _ = try offer(entry, to: &page) }
+    }
+
+    /// Adds the entry to the page if it is a matching message, and otherwise skips it. Returns whether it matches.
+    private func offer(_ entry: Entry, to page: inout PageBuilder) throws -> Bool {
+        let id: UInt64 = entry.index.rawValue
+        if entry.kind == .command, !entry.payloadElsewhere, try page.offer(entry.payload, id: id) { return true }
+        page.skip(to: id)
+        return false
     }
 
     /// Reads the payloads of the messages and records with these ascending ids, up to a size limit.

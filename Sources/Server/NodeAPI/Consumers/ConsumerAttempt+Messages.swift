@@ -59,7 +59,7 @@ extension ConsumerAttempt {
         granted: MemoryReservation? = nil,
         render: @escaping @Sendable ([LeasedMessage]) -> Response
     ) {
-        let size = deliveries.map(\.message).approximateBytes
+        let size = deliveries.indices.reduce(0) { $0 + deliveries[$1].message.approximateBytes }
         let memory = handler.configuration.server.memory
         guard size > MemoryBudget.exemptBytesMax else { return respond { render(deliveries) } }
         if let reservation = granted ?? memory.reserve(size, for: .responses, share: caller.memoryShare) {

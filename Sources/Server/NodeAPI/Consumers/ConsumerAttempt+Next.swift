@@ -42,7 +42,7 @@ extension ConsumerAttempt {
 
     private func amendment(adding deliveries: [LeasedMessage], of name: ExactText) -> Amendment {
         let attachLeases = deliveries.isEmpty ? nil : tracking(deliveries, of: name)
-        let size = deliveries.map(\.message).approximateBytes
+        let size = deliveries.indices.reduce(0) { $0 + deliveries[$1].message.approximateBytes }
         let isLarge = size > MemoryBudget.exemptBytesMax
         let reservation = isLarge ? handler.configuration.server.memory.reserve(size, for: .responses) : nil
         // Release the leases instead of waiting for memory, which would delay the ack's response.

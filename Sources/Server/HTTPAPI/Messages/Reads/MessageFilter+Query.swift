@@ -59,7 +59,9 @@ extension MessageFilter {
         }
         // The HTTP server counts each parameter after the first 100 as 64 more bytes.
         let count: Int = match.values.reduce(recipients.count) { $0 + $1.count }
-        let size: Int = queryText.utf8.count + 64 * max(0, count - 100)
+        var query: [UInt8] = []
+        appendQuery(to: &query)
+        let size: Int = query.count + 64 * max(0, count - 100)
         guard size > Self.queryBytesMax else { return }
         throw Problem(
             .invalidFilter,
@@ -67,21 +69,34 @@ extension MessageFilter {
         )
     }
 
-    /// The parameters for links to other pages, each followed by `&`.
-    var queryText: String {
-        var text: String = ""
-        func add(_ name: String, _ value: ExactText?) {
-            guard let value else { return }
-            text += name + value.text.percentEncoded() + "&"
-        }
-        add("recipient=", recipient)
-        for name in recipients { add("recipient=", name) }
-        add("recipientPrefix=", recipientPrefix)
-        add("sender=", sender)
-        guard !match.isEmpty else { return text }
+    /// Appends the parameters for links to other pages.
+    func appendQuery(to query: inout [UInt8]) {
+        if let recipient { query.appendParameter("recipient=", recipient.text) }
+        for name in recipients { query.appendParameter("recipient=", name.text) }
+        if let recipientPrefix { query.appendParameter("recipientPrefix=", recipientPrefix.text) }
+        if let sender { query.appendParameter("sender=", sender.text) }
+        guard !match.isEmpty else { return }
         for (name, values) in sortedMatch {
-            for value in values { add("attribute=\(name.text.percentEncoded())=", value) }
+            for value in values {
+                query.append("attribute=")
+                query.append(contentsOf: name.text.percentEncoded().utf8)
+                query.appendParameter("=", value.text)
+            }
         }
-        return text
+    }
+}
+
+extension [UInt8] {
+    /// Appends `start`, the encoded value and an ampersand.
+    mutating func appendParameter(_ start: String, _ value: String) {
+        append(start)
+        value.percentEncoded().withBytes { append(bytes: $0) }
+        append("&")
+    }
+
+    mutating func appendParameter(_ start: String, _ value: UInt64) {
+        append(start)
+        append(decimal: value)
+        append("&")
     }
 }

@@ -18,12 +18,11 @@ extension MessageHandler {
     func respond(
         to exchange: any Responder,
         of caller: Caller,
-        with messages: [Message],
+        size: Int,
         granted: MemoryReservation?,
         render: () -> Response,
         readAgain: @escaping @Sendable (MemoryReservation) -> Void
     ) {
-        let size = messages.approximateBytes
         let memory = configuration.server.memory
         guard size > MemoryBudget.exemptBytesMax else { return exchange.respond(render()) }
         let share: MemoryShare? = caller.memoryShare

@@ -91,7 +91,9 @@ extension MessageHandler {
 
     private func page(_ read: MessageRead, in view: LogView, granted: MemoryReservation?, turn: ReadTurns?) {
         let (selection, exchange) = (read.selection, read.exchange)
-        log.page(selection.query(through: view.through, listLimit: configuration.listLimit)) { [self] result in
+        var query: MessageQuery = selection.query(through: view.through, listLimit: configuration.listLimit)
+        query.allowsEncoded = !selection.embedsJSON && selection.previewBytes == nil
+        log.page(query) { [self] result in
             defer { turn?.end() }
             switch result {
             case .success(let page):
@@ -100,10 +102,10 @@ extension MessageHandler {
                     let detail = "Messages up to \(last) are no longer kept. Resume with after=\(last)."
                     return exchange.refuse(.noLongerKept(detail, firstID: view.firstID.map { max($0, last + 1) }))
                 }
-                if selection.wait != nil, page.messages.isEmpty, !page.more {
+                if selection.wait != nil, page.firstID == nil, !page.more {
                     return wait(selection, after: page, view.consistency, until: read.begun + read.wait, for: exchange)
                 }
-                respond(to: exchange, of: read.caller, with: page.messages, granted: granted) {
+                respond(to: exchange, of: read.caller, size: page.approximateBytes, granted: granted) {
                     MessageList(page, of: selection).response(view.consistency)
                 } readAgain: {
                     self.page(read, in: view, granted: $0)

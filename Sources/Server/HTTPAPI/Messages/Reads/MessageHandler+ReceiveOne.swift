@@ -62,7 +62,7 @@ extension MessageHandler {
                 switch result {
                 case .success(let message?)
                 where caller.mayRead(to: ExactText(message.recipient), from: ExactText(message.sender)):
-                    respond(to: exchange, of: caller, with: [message], granted: granted) {
+                    respond(to: exchange, of: caller, size: message.approximateBytes, granted: granted) {
                         response(message, view.consistency, to: exchange.request)
                     } readAgain: {
                         self.read(id, in: view, as: caller, for: exchange, granted: $0, otherwise: absent)

@@ -31,7 +31,16 @@ struct MessageList: Sendable {
         -> Response
     {
         // Omit the link to the previous page for an engine with prefix consistency, which can't read backwards.
-        let back = previous.flatMap { consistency == .prefix ? nil : ", <\($0)>; rel=\"prev\"" } ?? ""
+        var link: [UInt8] = []
+        link.reserveCapacity(256)
+        link.append("<")
+        link.append(next)
+        link.append(">; rel=\"next\"")
+        if let previous, consistency != .prefix {
+            link.append(", <")
+            link.append(previous)
+            link.append(">; rel=\"prev\"")
+        }
         return Response(
             status: .ok,
             headers: [
@@ -39,7 +48,7 @@ struct MessageList: Sendable {
                 .cacheControl: "no-store",
                 .vary: "Accept",
                 .consistency: consistency.fieldValue,
-                .link: "<\(next)>; rel=\"next\"" + back,
+                .link: String(decoding: link, as: UTF8.self),
             ],
             body: body ?? self.body,
             reservation: reservation
@@ -48,22 +57,28 @@ struct MessageList: Sendable {
 
     var body: [UInt8] {
         var body: [UInt8] = []
-        if previewBytes == nil { body.reserveCapacity(page.messages.approximateBytes + 1024) }
+        if previewBytes == nil { body.reserveCapacity(page.approximateBytes + 1024) }
+        let count: Int = page.messages.count + page.encoded.count
         if comesAsLines {
-            for message in page.messages {
-                body.append(json: message, previewBytes: previewBytes, embeddingJSON: embedsJSON)
+            for position in 0..<count {
+                appendMessage(at: position, to: &body)
                 body.append("\n")
             }
             return body
         }
         body.append("{\"messages\":[")
-        for (position, message) in page.messages.enumerated() {
+        for position in 0..<count {
             if position > 0 { body.append(",") }
-            body.append(json: message, previewBytes: previewBytes, embeddingJSON: embedsJSON)
+            appendMessage(at: position, to: &body)
         }
         body.append("],\"next\":")
         body.append(json: next)
         body.append(page.more ? ",\"more\":true}" : ",\"more\":false}")
         return body
+    }
+
+    private func appendMessage(at position: Int, to body: inout [UInt8]) {
+        guard page.encoded.isEmpty else { return body.append(json: page.encoded[position]) }
+        body.append(json: page.messages[position], previewBytes: previewBytes, embeddingJSON: embedsJSON)
     }
 }

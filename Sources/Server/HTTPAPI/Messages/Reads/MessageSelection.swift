@@ -1,3 +1,4 @@
+import Coding
 import HTTPTransport
 import MessageQueries
 package import Messaging
@@ -164,7 +165,7 @@ package struct MessageSelection: Hashable, Sendable {
         next.skipsGaps = page.precedesGap && !missesMessages
         if order == .descending {
             if page.scannedThrough <= Int64.max { next.before = page.scannedThrough }
-        } else if let futureStart, page.messages.isEmpty, !page.more {
+        } else if let futureStart, page.firstID == nil, !page.more {
             next.start = .since(futureStart)
         } else {
             let after = if case .after(let id) = start { id } else { UInt64(0) }
@@ -179,10 +180,10 @@ package struct MessageSelection: Hashable, Sendable {
         previous.skipsGaps = false
         (previous.wait, previous.start) = (nil, .after(0))
         if order == .descending {
-            guard let first = page.messages.first else { return nil }
+            guard let first = page.firstID else { return nil }
             previous.order = .ascending
             previous.before = nil
-            previous.start = .after(first.id)
+            previous.start = .after(first)
         } else {
             guard case .after(let id) = start, id > 0, id < Int64.max else { return nil }
             (previous.order, previous.before) = (.descending, id + 1)
@@ -191,33 +192,28 @@ package struct MessageSelection: Hashable, Sendable {
     }
 
     private var target: String {
-        var parameters: [(String, String)] = []
+        // Appending to a `String` costs several times as much.
+        var target: [UInt8] = []
+        target.reserveCapacity(128)
+        target.append("/messages?")
+        filter.appendQuery(to: &target)
         switch start {
         case .after(0) where order == .descending: break
-        case .after(let id): parameters.append(("after", String(id)))
-        case .latest: parameters.append(("after", "latest"))
-        case .since(let time): parameters.append(("since", time.description))
+        case .after(let id): target.appendParameter("after=", id)
+        case .latest: target.appendParameter("after=", "latest")
+        case .since(let time): target.appendParameter("since=", time.description)
         }
-        if let before { parameters.append(("before", String(before))) }
-        if let order { parameters.append(("order", order.rawValue)) }
-        if let limit { parameters.append(("limit", String(limit))) }
-        if let consistency { parameters.append(("consistency", consistency.rawValue)) }
-        if let minimumID { parameters.append(("min_id", String(minimumID))) }
-        if let wait { parameters.append(("wait", "\(Int((wait / .seconds(1)).rounded(.up)))s")) }
-        if skipsGaps { parameters.append(("skip_gaps", "true")) }
-        if embedsJSON { parameters.append(("content", "json")) }
-        if let previewBytes { parameters.append(("preview", String(previewBytes))) }
-        var target: String = "/messages?"
-        target.reserveCapacity(128)
-        target += filter.queryText
-        for (name, value) in parameters {
-            target += name
-            target += "="
-            target += value.percentEncoded()
-            target += "&"
-        }
-        // There is always a parameter: `after` or `order`.
+        if let before { target.appendParameter("before=", before) }
+        if let order { target.appendParameter("order=", order.rawValue) }
+        if let limit { target.appendParameter("limit=", UInt64(limit)) }
+        if let consistency { target.appendParameter("consistency=", consistency.rawValue) }
+        if let minimumID { target.appendParameter("min_id=", minimumID) }
+        if let wait { target.appendParameter("wait=", "\(Int((wait / .seconds(1)).rounded(.up)))s") }
+        if skipsGaps { target.appendParameter("skip_gaps=", "true") }
+        if embedsJSON { target.appendParameter("content=", "json") }
+        if let previewBytes { target.appendParameter("preview=", UInt64(previewBytes)) }
+        // There is always a parameter, `after` or `order`, so the last byte is an ampersand.
         target.removeLast()
-        return target
+        return String(decoding: target, as: UTF8.self)
     }
 }
