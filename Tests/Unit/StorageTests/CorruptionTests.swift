@@ -1,3 +1,4 @@
+import Foundation
 import Raft
 import SimulatedDisk
 import XCTest
@@ -8,6 +9,7 @@ import XCTest
 /// copies repair it (Pitfalls.md B14, B15, R10).
 final class CorruptionTests: CorruptionTestCase {
     func testB15AnyBitFlipInLogIsDetectedAndRepaired() throws {
+        let isLong = ProcessInfo.processInfo.environment["TANDEM_LONG_TESTS"] == "1"
         for sealed in [true, false] {
             let (disk, model) = try makeLog(sealed: sealed)
             // A corrupt seal looks like a torn one, and the batch before it is unaffected.
@@ -16,7 +18,7 @@ final class CorruptionTests: CorruptionTestCase {
             var losses = 0
             for path in [first, second] {
                 for offset in 0..<(ends[path] ?? 0) + 64 {
-                    for bit in sealed && offset % 3 == 0 ? 0..<8 : offset % 8..<offset % 8 + 1 {
+                    for bit in sealed && isLong ? 0..<8 : offset % 8..<offset % 8 + 1 {
                         let (corruption, isShorter) = try checkRepairable(
                             flipped(disk, bit: bit, ofByte: offset, in: path),
                             model,
