@@ -18,7 +18,7 @@ final class PitfallTests: XCTestCase {
     private func tested() throws -> [String: String] {
         var tests: [String: String] = [:]
         for file in try SourceTree.files(in: "Tests", "swift") {
-            for line in file.code.lines {
+            for line in file.code.lines where line.hasPrefix("    func test") {
                 guard let name = line.firstMatch(of: /func (test((?:[A-G]\d+)+)\w*)\(/) else { continue }
                 for number in name.2.matches(of: /[A-G]\d+/) { tests[String(number.0)] = String(name.1) }
             }

@@ -48,6 +48,7 @@ struct SwiftCode {
     }
 
     private static func declaresFunction(_ line: Substring) -> Bool {
+        guard line.contains("func") || line.contains("init") else { return false }
         let words = line.split { !$0.isLetter && $0 != "`" }
         guard let first = words.first(where: { !modifiers.contains($0) }) else { return false }
         return ["func", "init", "deinit"].contains(first)
@@ -69,7 +70,12 @@ struct SwiftCode {
 
         mutating func blanked() -> String {
             while position < scalars.count {
-                if starts(with: "//") {
+                // This loop reads every source file in a debug build, so most scalars must take the first branch.
+                let value = scalars[position].value
+                if value > 0x2F || value <= 0x20 {
+                    output.append(scalars[position])
+                    position += 1
+                } else if starts(with: "//") {
                     skip { $0 == "\n" }
                 } else if starts(with: "/*") {
                     skipBlockComment()
@@ -85,6 +91,7 @@ struct SwiftCode {
 
         private func starts(with text: String, at place: Int? = nil) -> Bool {
             let start = place ?? position
+            guard start < scalars.count, scalars[start] == text.unicodeScalars.first else { return false }
             return scalars[start...].starts(with: text.unicodeScalars)
         }
 

@@ -122,7 +122,7 @@ final class CorruptionTests: ChaosTestCase {
     private func flipBytes(of node: String, in cluster: ThrowawayCluster) throws {
         let file = cluster.dataDirectory(of: node).appendingPathComponent("log/0000000001.log")
         let bytes = try Data(contentsOf: file)
-        let written = bytes.lastIndex { $0 != 0 } ?? 0
+        let written = bytes.range(of: Data(count: 4096))?.lowerBound ?? bytes.count
         let word = Data("all".utf8)
         let first = try XCTUnwrap(bytes.range(of: word, in: written / 2..<written))
         let second = try XCTUnwrap(bytes.range(of: word, in: first.upperBound..<written))
