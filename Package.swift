@@ -58,8 +58,9 @@ let package = Package(
         library(
             "Sources/Server/HTTPAPI",
             [
-                "COpenAPI", "CZlib", "Coding", "HTTPServer", "HTTPTransport", "MessageQueries", "Messaging", "Security",
-                "TandemAPI", "Threads", httpTypes, logging,
+                "COpenAPI", "CZlib", "Coding", "Consumers", "HTTPServer", "HTTPTransport", "MessageQueries",
+                "Messaging",
+                "Security", "TandemAPI", "Threads", httpTypes, logging,
             ]
         ),
         library(
@@ -249,13 +250,16 @@ if Context.environment["WITH_LIBNATS"] != nil {
         .systemLibrary(name: "CNATS", path: "Sources/System/CNATS", providers: [.apt(["libnats-dev"])]),
         library(
             "Sources/Gateway/JetStream",
-            ["CNATS", "Coding", "HTTPAPI", "MessageQueries", "Messaging", "Security", "Threads", deque, logging]
+            [
+                "CNATS", "Coding", "Consumers", "HTTPAPI", "HTTPServer", "HTTPTransport", "MessageQueries", "Messaging",
+                "Security", "Threads", deque, httpTypes, logging,
+            ]
         ),
         program(
             "Sources/Gateway/tandem-gateway",
             ["CommandSupport", "HTTPAPI", "HTTPServer", "JetStream", "Security", "TandemAPI", argumentParser, logging]
         ),
-        tests("Tests/Unit/JetStreamTests", ["JetStream", "Messaging"]),
+        tests("Tests/Unit/JetStreamTests", ["Consumers", "HTTPAPI", "JetStream", "Messaging"]),
     ]
 }
 

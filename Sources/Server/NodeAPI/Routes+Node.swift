@@ -145,9 +145,15 @@ extension Routes {
                 clients.lease
             ),
             Route(.post, "/consumers/{name}/ack", needs: .receive, query: ["copies"], clients.acknowledge),
-            Route(.post, "/consumers/{name}/nack", needs: .receive, query: ["copies"], clients.reject),
-            Route(.post, "/consumers/{name}/release", needs: .receive, query: ["copies"], clients.release),
-            Route(.post, "/consumers/{name}/extend", needs: .receive, query: ["copies"], clients.extend),
+            Route(.post, "/consumers/{name}/nack", needs: .receive, query: ["copies"], clients.changeLeases(.nack)),
+            Route(
+                .post,
+                "/consumers/{name}/release",
+                needs: .receive,
+                query: ["copies"],
+                clients.changeLeases(.release)
+            ),
+            Route(.post, "/consumers/{name}/extend", needs: .receive, query: ["copies"], clients.changeLeases(.extend)),
             Route(.post, "/consumers/{name}/seek", needs: .receive, query: ["copies"], clients.seek),
             Route(.post, "/consumers/{name}/redrive", needs: .receive, query: ["copies"], clients.redrive),
         ]

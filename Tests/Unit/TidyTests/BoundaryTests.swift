@@ -34,7 +34,7 @@ final class BoundaryTests: XCTestCase {
             pending += imported.filter { modules.insert($0).inserted }
         }
         XCTAssertTrue(modules.contains("HTTPAPI"))
-        let cluster: Set = ["CConsole", "Consumers", "MessageIndex", "Node", "NodeAPI", "Raft", "Replica", "Storage"]
+        let cluster: Set = ["CConsole", "MessageIndex", "Node", "NodeAPI", "Raft", "Replica", "Storage"]
         XCTAssertEqual(modules.intersection(cluster), [])
     }
 

@@ -11,17 +11,14 @@ import Security
 extension ClientHandler {
     func setConsumer(_ call: RoutedRequest) throws(Problem) {
         let name = try call.consumerName()
-        let (fields, patch) = try settings(in: call, example: #"{"recipient":"jobs"}"#)
+        let fields = try messages.settingsFields(of: call)
+        let (push, patch) = (try pushPatch(in: fields, of: call), try SettingsPatch(fields))
         let start = try fields.position("after") ?? .after(0)
-        let request = call.exchange.request
-        let (mustExist, mustBeNew) = (request.header(.ifMatch) == "*", request.header(.ifNoneMatch) == "*")
         try begin(call, isRepeatable: true) { step in
             step.update(name, start: start) { current in
-                let settings = try patch.applied(to: ConsumerSettings(), replacing: current)
-                guard current == nil ? mustExist : mustBeNew else { return settings }
-                // Check the scopes first, so that the error does not reveal another user's consumer.
-                try call.caller.requireChange(of: name, from: current, to: settings)
-                throw Problem(.preconditionFailed, "The consumer \(current == nil ? "does not exist" : "exists").")
+                let settings = try patch.applied(to: ConsumerSettings(), push: push, replacing: current)
+                try call.checkPreconditions(of: name, from: current, to: settings)
+                return settings
             } then: { result, copies in
                 step.respond(with: result, copies: copies)
             }
@@ -30,33 +27,27 @@ extension ClientHandler {
 
     func changeConsumer(_ call: RoutedRequest) throws(Problem) {
         let name = try call.consumerName()
-        let (fields, patch) = try settings(in: call, example: #"{"paused":true}"#)
-        guard fields["after"] == nil else {
-            throw .invalidField("after", "is not a setting; move the position with POST /consumers/NAME/seek")
-        }
+        let fields = try messages.settingsFields(of: call)
+        let (push, patch) = (try pushPatch(in: fields, of: call), try SettingsPatch(fields))
         try begin(call, isRepeatable: true) { step in
             step.update(name, start: .after(0)) { current in
                 // Another user's consumer is reported like a missing one.
                 guard let current, call.caller.mayConsume(current.filter) else {
                     throw Problem(ConsumerError.noSuchConsumer)
                 }
-                return try patch.applied(to: current, replacing: current)
+                return try patch.applied(to: current, push: push, replacing: current)
             } then: { result, copies in
                 step.respond(with: result, copies: copies)
             }
         }
     }
 
-    private func settings(in call: RoutedRequest, example: String) throws(Problem) -> (JSONFields, SettingsPatch) {
-        let body = try fields(
-            of: call,
-            SettingsPatch.fieldNames,
-            ignoring: SettingsPatch.readOnlyNames,
-            example: example
-        )
+    private func pushPatch(in body: JSONFields, of call: RoutedRequest) throws(Problem) -> PushPatch? {
+        guard body.omittingNulls["push"] != nil else { return nil }
         // Check the scope first, because the error for a disallowed URL would reveal the node's configuration.
-        if body.omittingNulls["push"] != nil { try call.caller.require(.admin) }
-        return (body, try SettingsPatch(body, pushOrigins: configuration.pushOrigins))
+        try call.caller.require(.admin)
+        return try body.object("push", names: PushPatch.names, ignoring: PushPatch.readOnlyNames)
+            .map { fields throws(Problem) in try PushPatch(fields, origins: configuration.pushOrigins) }
     }
 
     func removeConsumer(_ call: RoutedRequest) throws(Problem) { try perform(.remove, for: call) }
@@ -130,35 +121,16 @@ extension ClientHandler {
         try begin(call) { step in step.read { try body(step, $0) } }
     }
 
-    func pageLimit(_ call: RoutedRequest) throws(Problem) -> Int {
-        try call.query.number("limit", in: 1...UInt64(configuration.listLimitMax)).map(Int.init)
-            ?? configuration.listLimit
-    }
+    func pageLimit(_ call: RoutedRequest) throws(Problem) -> Int { try messages.pageLimit(call) }
 }
 
-extension RoutedRequest {
-    func consumerName() throws(Problem) -> ExactText { try name(of: "consumer") }
-
-    func name(of kind: String) throws(Problem) -> ExactText {
-        let name = pathValues["name"] ?? ""
-        if let rule = Draft.partyViolation(name) {
-            throw Problem(.invalidParameter, "The \(kind)'s name \(rule).", .init(parameter: "name"))
-        }
-        try caller.requireInsidePrefix(ExactText(name))
-        return ExactText(name)
-    }
-
-    func afterNumber() throws(Problem) -> UInt64 { try query.number("after", in: 0...UInt64(Int64.max)) ?? 0 }
-
-    /// A page whose `next` link repeats this request with another `after`.
-    func page(after: String, more: Bool, items: (inout [UInt8]) -> Void) -> Response {
-        let parameters = exchange.request.query.filter { $0.name != "after" } + [(name: "after", value: after)]
-        let query = parameters.map { "\($0.name)=\($0.value.percentEncoded())" }.joined(separator: "&")
-        let json = [UInt8].object { json in
-            items(&json)
-            json.add("next", "\(exchange.request.encodedPath)?\(query)")
-            json.add("more", more)
-        }
-        return .json(text: json)
+extension SettingsPatch {
+    /// - Parameter current: the consumer's settings until now.
+    fileprivate func applied(to base: ConsumerSettings, push: PushPatch?, replacing current: ConsumerSettings?)
+        throws(Problem) -> ConsumerSettings
+    {
+        var settings = base
+        if let push { settings.setPush(try push.applied(to: base.push, keepingCredentialsOf: current?.push)) }
+        return applied(to: settings)
     }
 }

@@ -9,15 +9,9 @@ import Security
 
 /// The actions on a consumer: lease, ack, nack, release, extend and seek.
 extension ClientHandler {
-    private static let leasesExample = #"{"leases":["7-19ab1f3c2580000"]}"#
-
     func lease(_ call: RoutedRequest) throws(Problem) {
         let name = try call.consumerName()
-        let fields = try fields(of: call, JSONFields.leaseRequestNames, example: nil)
-        guard call.exchange.request.header(.idempotencyKey) == nil else {
-            throw Problem(.invalidKey, "A lease can't be replayed. Remove Idempotency-Key.")
-        }
-        let (count, duration) = try fields.leaseRequest()
+        let (count, duration) = try messages.leaseRequest(in: call)
         // Safe to repeat: the leases of a lost response are released or expire, and the messages are delivered again.
         try begin(call, isRepeatable: true) { step in
             step.lease(from: name, max: count, for: duration, wait: step.wait) { deliveries in
@@ -32,23 +26,14 @@ extension ClientHandler {
     }
 
     func acknowledge(_ call: RoutedRequest) throws(Problem) {
-        let fields = try fields(of: call, ["leases", "through", "from", "send", "next"], example: Self.leasesExample)
-        let (through, from) = (try fields.id("through"), try fields.id("from"))
-        guard (through == nil) != (fields["leases"] == nil) else {
-            throw Problem(.invalidBody, "Give either leases (for a work queue) or through (for a mailbox).")
-        }
-        if from != nil, through == nil { throw .invalidField("from", "requires through") }
-        let next = try fields.nextLease()
-        if next != nil, through != nil { throw .invalidField("next", "requires leases") }
-        let leases = through == nil ? try fields.leases() : []
+        let ack: AckRequest = try messages.ackRequest(in: call)
+        let (through, from, leases) = (ack.through, ack.from, ack.leases)
+        let next: ConsumerOperation? = ack.next.map { .lease(max: $0.count, duration: $0.duration) }
         let operation: @Sendable ([[UInt8]]) -> ConsumerOperation = { send in
             through.map { .ackThrough($0, from: from, send: send) } ?? .ack(leases, send: send)
         }
         let key = try IdempotencyKey.read(from: call.exchange.request, scope: call.caller.token?.owner ?? "")
-        let source = try fields.value("send", "an array of messages") {
-            if case .array(let text) = $0 { text } else { nil }
-        }
-        guard let source, !source.dropFirst().dropLast().allSatisfy(\.isJSONWhitespace) else {
+        guard let source = ack.send else {
             let ack = ConsumerRequest.consumer(
                 try call.consumerName(),
                 operation([]),
@@ -99,27 +84,11 @@ extension ClientHandler {
         }
     }
 
-    func reject(_ call: RoutedRequest) throws(Problem) {
-        let fields = try fields(of: call, ["leases", "delay", "reason", "dead"], example: Self.leasesExample)
-        let delay = try fields.duration("delay", in: .zero...ConsumerLimits.delayMax)
-        let operation = try ConsumerOperation.nack(
-            fields.leases(),
-            delay: delay,
-            reason: fields.string("reason"),
-            dead: fields.flag("dead")
-        )
-        try perform(operation, for: call, isRepeatable: true)
-    }
-
-    func release(_ call: RoutedRequest) throws(Problem) {
-        let fields = try fields(of: call, ["leases", "delay"], example: Self.leasesExample)
-        let delay = try fields.duration("delay", in: .zero...ConsumerLimits.delayMax)
-        try perform(.release(fields.leases(), delay: delay), for: call, isRepeatable: true)
-    }
-
-    func extend(_ call: RoutedRequest) throws(Problem) {
-        let fields = try fields(of: call, ["leases", "for"], example: Self.leasesExample)
-        try perform(.extend(fields.leases(), duration: fields.leaseDuration("for")), for: call, isRepeatable: true)
+    /// Handles a nack, a release or an extension.
+    func changeLeases(_ change: LeaseChange) -> Route.Handler {
+        { [self] call throws(Problem) in
+            try perform(messages.operation(change, in: call), for: call, isRepeatable: true)
+        }
     }
 
     func seek(_ call: RoutedRequest) throws(Problem) {
@@ -135,27 +104,12 @@ extension ClientHandler {
         try begin(call, isRepeatable: isRepeatable) { $0.perform(change, then: $0.respond(with:copies:)) }
     }
 
-    /// Parses a JSON body. The types that `curl -d` and `fetch` send by default count as JSON too.
-    ///
-    /// - Parameter example: nil if the body is optional.
     func fields(
         of call: RoutedRequest,
         _ names: [String],
         ignoring ignored: [String] = [],
         example: String?
     ) throws(Problem) -> JSONFields {
-        let request = call.exchange.request
-        let header = request.header(.contentType) ?? MediaType.text
-        if header != MediaType.json, request.contentCoding == nil,
-            [MediaType.form, MediaType.text].contains(MediaType(header)?.name)
-        {
-            // Check the origin, because browsers send these types without a preflight request.
-            try messages.origins.requireOwnPage(request)
-        } else {
-            try MediaType.requireJSON(request)
-        }
-        try MediaType.requireAcceptsJSON(request)
-        let body = request.body.isEmpty && example == nil ? Array("{}".utf8) : request.body
-        return try JSONFields(body: body, names: names, ignoring: ignored, example: example ?? "{}")
+        try messages.fields(of: call, names, ignoring: ignored, example: example)
     }
 }

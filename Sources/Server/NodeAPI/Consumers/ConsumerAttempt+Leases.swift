@@ -1,4 +1,5 @@
 package import Consumers
+import HTTPAPI
 package import HTTPServer
 package import Messaging
 

@@ -250,10 +250,7 @@ extension ClientHandler {
     ) throws(Problem) {
         let isRead = [.get, .head].contains(call.exchange.request.method)
         let copies = isRead ? 1 : try log.copies(call.query)
-        let wait = min(
-            try call.query.duration("wait", atMost: MessageSelection.waitMax) ?? .zero,
-            MessageSelection.effectiveWaitMax
-        )
+        let wait = try call.wait()
         let guarded = isRead || wait > .zero ? try authorizer?.guardRead(call, staysOpen: wait > .zero) : nil
         let exchange = guarded ?? call.exchange
         let responder = isRead ? exchange : leaseReturn.watching(exchange)

@@ -1,5 +1,5 @@
 import Coding
-package import Consumers
+import Consumers
 import HTTPAPI
 import HTTPServer
 import HTTPTypes
@@ -27,38 +27,11 @@ extension ConsumerAttempt {
 
 extension [UInt8] {
     mutating func add(_ consumer: Consumer, pushes: PushHistory.Latest? = nil, for caller: Caller) {
-        add("name", consumer.name.text)
-        for setting in ConsumerSettings.table { add(setting, of: consumer.settings) }
+        add(consumer.settings, of: consumer.name)
         if let push = consumer.settings.push { add(push, pushes, isAdmin: caller.has(.admin)) }
         add("after", consumer.after)
         add("gap", consumer.gap)
         for (state, count) in consumer.counts.byState { add(state.name, count) }
-    }
-
-    private mutating func add(_ setting: ConsumerSetting, of settings: ConsumerSettings) {
-        let name = setting.name
-        switch setting.kind {
-        case .name(let property): add(name, settings[keyPath: property]?.text)
-        case .names(let property):
-            if !settings[keyPath: property].isEmpty { add(name, settings[keyPath: property].map(\.text)) }
-        case .match:
-            guard !settings.filter.match.isEmpty else { return }
-            append(jsonKey: name)
-            self += Self.object { json in
-                for (attribute, values) in settings.filter.sortedMatch {
-                    json.add(attribute.text, values.map(\.text))
-                }
-            }
-        case .optionalNumber(let property, _): if let number = settings[keyPath: property] { add(name, number) }
-        case .flag(let property): add(name, settings[keyPath: property])
-        case .number(let property, _): add(name, settings[keyPath: property])
-        case .duration(let property, _): add(name, settings[keyPath: property].shortForm)
-        case .optionalDuration(let property, _): add(name, settings[keyPath: property]?.shortForm)
-        case .durations(let property, _, _): add(name, settings[keyPath: property].map(\.shortForm))
-        case .labels: add(name, settings.labels)
-        // It depends on the caller, and comes last.
-        case .push: break
-        }
     }
 
     private mutating func add(_ push: ConsumerSettings.Push, _ latest: PushHistory.Latest?, isAdmin: Bool) {
@@ -80,14 +53,6 @@ extension [UInt8] {
         add("unread", backlog.unread)
         add("backlog", backlog.count)
         add("backlogAgeSeconds", backlog.ageSeconds)
-    }
-
-    mutating func add(_ delivery: LeasedMessage) {
-        add("lease", delivery.lease.description)
-        add("attempt", delivery.attempt)
-        add("until", delivery.until.description)
-        append(jsonKey: "message")
-        append(json: delivery.message, embeddingJSON: true)
     }
 
     mutating func add(_ open: OpenMessage, message: Message, previewBytes: Int?) {
@@ -120,52 +85,4 @@ extension OpenMessage.State {
 
 extension OpenCounts {
     var byState: [(OpenMessage.State, Int)] { [(.leased, leased), (.waiting, waiting), (.dead, dead)] }
-}
-
-extension Problem {
-    package init(_ error: ConsumerError) {
-        switch error {
-        case .invalid(let field, let rule): self = .invalidField(field, rule)
-        case .noSuchConsumer:
-            self.init(.noSuchConsumer, "The consumer does not exist. Create it with PUT /consumers/NAME.")
-        case .consumerDiffers(let settings):
-            let recipient = settings.filter.recipientsText
-            let sender = settings.sender.map { "the sender \($0.text)" } ?? "any sender"
-            let filter = "\(recipient) and \(sender)" + (settings.filter.match.isEmpty ? "" : ", with match")
-            self.init(
-                .consumerDiffers,
-                "The consumer exists for \(filter). Repeat the filter from GET /consumers/NAME, or remove it first."
-            )
-        case .positionDiffers(let after):
-            self.init(.positionDiffers, "The consumer's position is \(after). Read again from there.")
-        case .leaseLost(let leases):
-            self.init(.leaseLost, "The listed leases are no longer valid. Repeat the request without them.")
-            members.leases = leases.map(\.description)
-        case .noSuchMessage:
-            self.init(.noSuchMessage, "No such message is scheduled. It may already be delivered or cancelled.")
-        case .outdatedRead: self.init(.overloaded, "The messages were compacted during the request. Retry it.")
-        case .schedulesFull(let recipient):
-            self.init(
-                .stateFull,
-                "The scheduled messages for \(recipient) have no space left. Cancel some, or wait until they are due."
-            )
-        case .tooManyKeys:
-            self.init(.stateFull, "The queue has too many deduplication IDs from the last 5 minutes. Send more slowly.")
-        case .noSuchRecurring:
-            self.init(.noSuchRecurring, "The recurring message does not exist. GET /recurring lists the existing ones.")
-        case .recurringFull(let share): self.init(.stateFull, share.explanation)
-        case .updateRejected(let rejection):
-            self = rejection.error as? Problem ?? .invalidField("settings", "are invalid: \(rejection.error)")
-        case .stateFull:
-            self.init(.stateFull, "The consumer state is full. Remove consumers, dead letters or scheduled messages.")
-        }
-    }
-}
-
-extension MessageFilter {
-    fileprivate var recipientsText: String {
-        if let recipient { return "the recipient \(recipient.text)" }
-        if let recipientPrefix { return "the recipient prefix \(recipientPrefix.text)" }
-        return recipients.isEmpty ? "any recipient" : "a list of \(recipients.count) recipients"
-    }
 }

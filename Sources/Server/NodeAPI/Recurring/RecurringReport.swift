@@ -58,17 +58,3 @@ extension Recurring.State {
         }
     }
 }
-
-extension RecurringLimits.Share {
-    var explanation: String {
-        switch self {
-        case .cluster:
-            "The cluster is limited to \(RecurringLimits.countMax) recurring messages and "
-                + "\(RecurringLimits.bytesMax >> 20) MiB. Remove some."
-        case .issuer: "The application that issued the token has used its share of the recurring messages. Remove some."
-        case .subject:
-            "The token's subject is limited to \(RecurringLimits.subjectCountMax) recurring messages and "
-                + "\(RecurringLimits.subjectBytesMax >> 10) KiB. Remove some."
-        }
-    }
-}

@@ -1,20 +1,22 @@
 import Coding
-import Consumers
-import HTTPAPI
+package import Consumers
 import Messaging
 
 /// The body of `PUT` or `PATCH /consumers/{name}`, as a JSON merge patch (RFC 7396). `PUT` applies it to the defaults.
-struct SettingsPatch: Sendable {
+///
+/// It can remove `push`, but a node sets it separately.
+package struct SettingsPatch: Sendable {
     private typealias Edit = @Sendable (inout ConsumerSettings) -> Void
 
-    static let fieldNames = ConsumerSettings.table.map(\.name) + ["after"]
+    package static let fieldNames = ConsumerSettings.table.map(\.name) + ["after"]
     /// The other fields of `GET /consumers/{name}`. They are ignored, so that a client can send the response back.
-    static let readOnlyNames = ["name", "unread", "backlog", "backlogAgeSeconds", "leased", "waiting", "dead", "gap"]
+    package static let readOnlyNames = [
+        "name", "unread", "backlog", "backlogAgeSeconds", "leased", "waiting", "dead", "gap",
+    ]
 
     private let edits: [Edit]
-    private let push: PushPatch?
 
-    init(_ body: JSONFields, pushOrigins: Set<PushOrigin>) throws(Problem) {
+    package init(_ body: JSONFields) throws(Problem) {
         var edits: [Edit] = []
         for setting in ConsumerSettings.table where body[setting.name] != nil {
             edits.append(try Self.edit(of: setting, in: body.omittingNulls))
@@ -25,14 +27,10 @@ struct SettingsPatch: Sendable {
             edits.append { $0.maxLeased = number ?? $0.defaultMaxLeased }
         }
         self.edits = edits
-        push = try body.omittingNulls.object("push", names: PushPatch.names, ignoring: PushPatch.readOnlyNames)
-            .map { fields throws(Problem) in try PushPatch(fields, origins: pushOrigins) }
     }
 
-    /// - Parameter current: the consumer's settings until now.
-    func applied(to base: ConsumerSettings, replacing current: ConsumerSettings?) throws(Problem) -> ConsumerSettings {
+    package func applied(to base: ConsumerSettings) -> ConsumerSettings {
         var settings = base
-        if let push { settings.setPush(try push.applied(to: base.push, keepingCredentialsOf: current?.push)) }
         for edit in edits { edit(&settings) }
         return settings
     }
@@ -91,7 +89,7 @@ extension ConsumerSettings {
     fileprivate var defaultMaxLeased: Int { push == nil ? ConsumerSettings().maxLeased : Self.defaultPushMaxLeased }
 
     /// Sets the webhook. Unless `maxLeased` was customized, it switches to the default for workers or for webhooks.
-    fileprivate mutating func setPush(_ target: Push?) {
+    package mutating func setPush(_ target: Push?) {
         let hasDefaultLimit = maxLeased == defaultMaxLeased
         push = target
         if hasDefaultLimit { maxLeased = defaultMaxLeased }
@@ -107,7 +105,7 @@ extension JSONFields {
         return names.map { Set($0).sorted() }
     }
 
-    func position(_ name: String) throws(Problem) -> ConsumerOperation.Position? {
+    package func position(_ name: String) throws(Problem) -> ConsumerOperation.Position? {
         try value(name, "a message id or \"latest\"") {
             $0.text == "latest" ? .latest : $0.messageID.map { .after($0) }
         }
@@ -121,12 +119,6 @@ extension JSONFields {
 
     func leaseRequest() throws(Problem) -> (count: Int, duration: Duration?) {
         (try number("max", in: 1...ConsumerLimits.batchMax) ?? 1, try leaseDuration("for"))
-    }
-
-    /// The `next` of an ack.
-    func nextLease() throws(Problem) -> ConsumerOperation? {
-        guard let request = try object("next", names: Self.leaseRequestNames)?.leaseRequest() else { return nil }
-        return .lease(max: request.count, duration: request.duration)
     }
 
     func leases() throws(Problem) -> [Lease] {

@@ -1,15 +1,14 @@
-import Consumers
-package import HTTPAPI
+package import Consumers
 package import Messaging
 import Security
 
 /// The scopes for consumers.
 extension Caller {
     /// Whether the caller may use a consumer with this filter. Its scopes must cover all of the filter's recipients.
-    func mayConsume(_ filter: MessageFilter) -> Bool { missingScope(toReceive: filter) == nil }
+    package func mayConsume(_ filter: MessageFilter) -> Bool { missingScope(toReceive: filter) == nil }
 
     /// Selects the consumers that the caller may use; nil for all consumers.
-    var visibleFilters: (@Sendable (MessageFilter) -> Bool)? {
+    package var visibleFilters: (@Sendable (MessageFilter) -> Bool)? {
         if has(.receive(nil)) { return nil }
         return { mayConsume($0) }
     }
@@ -19,7 +18,7 @@ extension Caller {
     }
 
     /// Looks up a consumer. Another user's consumer is reported as missing.
-    func consumer(_ name: ExactText, in snapshot: ConsumerSnapshot) throws(Problem) -> Consumer {
+    package func consumer(_ name: ExactText, in snapshot: ConsumerSnapshot) throws(Problem) -> Consumer {
         guard let consumer = snapshot[name], mayUse(name: name), mayConsume(consumer.settings.filter) else {
             throw Problem(ConsumerError.noSuchConsumer)
         }
@@ -27,7 +26,7 @@ extension Caller {
     }
 
     /// The prefix of the consumers to list. A confined caller's list is narrowed to its own prefix.
-    func prefixForListing(_ wanted: String) throws(Problem) -> String {
+    package func prefixForListing(_ wanted: String) throws(Problem) -> String {
         let listed: ExactText = prefix.flatMap { $0.hasPrefix(ExactText(wanted)) ? $0 : nil } ?? ExactText(wanted)
         try require(listed.text.isEmpty ? .receive(nil) : .receivePrefix(listed))
         return listed.text
@@ -35,14 +34,16 @@ extension Caller {
 
     /// Checks the scopes for an operation. Using a push consumer needs `admin`, because that could suppress or replay
     /// its webhooks. Removing a consumer needs the same scopes as turning off its settings.
-    func require(_ operation: ConsumerOperation, on settings: ConsumerSettings) throws(Problem) {
+    package func require(_ operation: ConsumerOperation, on settings: ConsumerSettings) throws(Problem) {
         if settings.push != nil { try require(.admin) }
         guard case .remove = operation, settings.keep || settings.deadTo != nil else { return }
         guard hasWithinPrefix(.receive(nil)) else { throw .scopeMissing(.receive(nil)) }
     }
 
     /// Checks the scopes for a settings change. Turning a privileged setting off needs the same scope as turning it on.
-    func requireChange(of name: ExactText, from old: ConsumerSettings?, to new: ConsumerSettings) throws(Problem) {
+    package func requireChange(of name: ExactText, from old: ConsumerSettings?, to new: ConsumerSettings)
+        throws(Problem)
+    {
         if let scope = missingScope(toReceive: new.filter) { try require(scope) }
         try requireInsidePrefix(name)
         guard old.map({ mayConsume($0.filter) }) ?? (name == new.recipient || has(.receivePrefix(name))) else {

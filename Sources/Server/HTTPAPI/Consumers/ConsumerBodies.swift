@@ -1,0 +1,110 @@
+import Coding
+package import Consumers
+import HTTPServer
+import HTTPTypes
+
+package struct AckRequest: Sendable {
+    /// Empty if the ack has `through`.
+    package let leases: [Lease]
+    package let through: UInt64?
+    package let from: UInt64?
+    package let next: (count: Int, duration: Duration?)?
+    /// The source text of the array; nil if it is absent or empty.
+    package let send: ArraySlice<UInt8>?
+}
+
+package enum LeaseChange: Sendable {
+    case nack, release, extend
+}
+
+/// Parses the requests for consumers, on nodes and gateways.
+extension MessageHandler {
+    private static let leasesExample = #"{"leases":["7-19ab1f3c2580000"]}"#
+
+    /// The body of `PUT` or `PATCH /consumers/{name}`.
+    package func settingsFields(of call: RoutedRequest) throws(Problem) -> JSONFields {
+        let isPatch: Bool = call.exchange.request.method == .patch
+        let example: String = isPatch ? #"{"paused":true}"# : #"{"recipient":"jobs"}"#
+        let body = try fields(
+            of: call,
+            SettingsPatch.fieldNames,
+            ignoring: SettingsPatch.readOnlyNames,
+            example: example
+        )
+        guard !isPatch || body["after"] == nil else {
+            throw .invalidField("after", "is not a setting; move the position with POST /consumers/NAME/seek")
+        }
+        return body
+    }
+
+    package func leaseRequest(in call: RoutedRequest) throws(Problem) -> (count: Int, duration: Duration?) {
+        let fields = try fields(of: call, JSONFields.leaseRequestNames, example: nil)
+        guard call.exchange.request.header(.idempotencyKey) == nil else {
+            throw Problem(.invalidKey, "A lease can't be replayed. Remove Idempotency-Key.")
+        }
+        return try fields.leaseRequest()
+    }
+
+    package func ackRequest(in call: RoutedRequest) throws(Problem) -> AckRequest {
+        let fields = try fields(of: call, ["leases", "through", "from", "send", "next"], example: Self.leasesExample)
+        let (through, from) = (try fields.id("through"), try fields.id("from"))
+        guard (through == nil) != (fields["leases"] == nil) else {
+            throw Problem(.invalidBody, "Give either leases (for a work queue) or through (for a mailbox).")
+        }
+        if from != nil, through == nil { throw .invalidField("from", "requires through") }
+        let next = try fields.object("next", names: JSONFields.leaseRequestNames)?.leaseRequest()
+        if next != nil, through != nil { throw .invalidField("next", "requires leases") }
+        let leases = through == nil ? try fields.leases() : []
+        let source = try fields.value("send", "an array of messages") {
+            if case .array(let text) = $0 { text } else { nil }
+        }
+        let isEmpty: Bool = source?.dropFirst().dropLast().allSatisfy(\.isJSONWhitespace) ?? true
+        return AckRequest(leases: leases, through: through, from: from, next: next, send: isEmpty ? nil : source)
+    }
+
+    package func operation(_ change: LeaseChange, in call: RoutedRequest) throws(Problem) -> ConsumerOperation {
+        let delays: ClosedRange<Duration> = .zero...ConsumerLimits.delayMax
+        switch change {
+        case .nack:
+            let fields = try fields(of: call, ["leases", "delay", "reason", "dead"], example: Self.leasesExample)
+            let delay = try fields.duration("delay", in: delays)
+            return try .nack(fields.leases(), delay: delay, reason: fields.string("reason"), dead: fields.flag("dead"))
+        case .release:
+            let fields = try fields(of: call, ["leases", "delay"], example: Self.leasesExample)
+            let delay = try fields.duration("delay", in: delays)
+            return try .release(fields.leases(), delay: delay)
+        case .extend:
+            let fields = try fields(of: call, ["leases", "for"], example: Self.leasesExample)
+            return try .extend(fields.leases(), duration: fields.leaseDuration("for"))
+        }
+    }
+
+    package func pageLimit(_ call: RoutedRequest) throws(Problem) -> Int {
+        try call.query.number("limit", in: 1...UInt64(configuration.listLimitMax)).map(Int.init)
+            ?? configuration.listLimit
+    }
+
+    /// Parses a JSON body. The types that `curl -d` and `fetch` send by default count as JSON too.
+    ///
+    /// - Parameter example: nil if the body is optional.
+    package func fields(
+        of call: RoutedRequest,
+        _ names: [String],
+        ignoring ignored: [String] = [],
+        example: String?
+    ) throws(Problem) -> JSONFields {
+        let request = call.exchange.request
+        let header = request.header(.contentType) ?? MediaType.text
+        if header != MediaType.json, request.contentCoding == nil,
+            [MediaType.form, MediaType.text].contains(MediaType(header)?.name)
+        {
+            // Check the origin, because browsers send these types without a preflight request.
+            try origins.requireOwnPage(request)
+        } else {
+            try MediaType.requireJSON(request)
+        }
+        try MediaType.requireAcceptsJSON(request)
+        let body = request.body.isEmpty && example == nil ? Array("{}".utf8) : request.body
+        return try JSONFields(body: body, names: names, ignoring: ignored, example: example ?? "{}")
+    }
+}

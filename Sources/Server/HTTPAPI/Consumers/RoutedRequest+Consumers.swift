@@ -1,0 +1,47 @@
+package import Consumers
+package import HTTPServer
+import HTTPTransport
+import HTTPTypes
+package import Messaging
+
+extension RoutedRequest {
+    package func consumerName() throws(Problem) -> ExactText { try name(of: "consumer") }
+
+    package func name(of kind: String) throws(Problem) -> ExactText {
+        let name = pathValues["name"] ?? ""
+        if let rule = Draft.partyViolation(name) {
+            throw Problem(.invalidParameter, "The \(kind)'s name \(rule).", .init(parameter: "name"))
+        }
+        try caller.requireInsidePrefix(ExactText(name))
+        return ExactText(name)
+    }
+
+    /// Evaluates `If-Match: *` and `If-None-Match: *` for a `PUT`.
+    package func checkPreconditions(of name: ExactText, from current: ConsumerSettings?, to new: ConsumerSettings)
+        throws(Problem)
+    {
+        guard exchange.request.header(current == nil ? .ifMatch : .ifNoneMatch) == "*" else { return }
+        // Check the scopes first, so that the error does not reveal another user's consumer.
+        try caller.requireChange(of: name, from: current, to: new)
+        throw Problem(.preconditionFailed, "The consumer \(current == nil ? "does not exist" : "exists").")
+    }
+
+    /// How long a long poll waits.
+    package func wait() throws(Problem) -> Duration {
+        min(try query.duration("wait", atMost: MessageSelection.waitMax) ?? .zero, MessageSelection.effectiveWaitMax)
+    }
+
+    package func afterNumber() throws(Problem) -> UInt64 { try query.number("after", in: 0...UInt64(Int64.max)) ?? 0 }
+
+    /// A page whose `next` link repeats this request with another `after`.
+    package func page(after: String, more: Bool, items: (inout [UInt8]) -> Void) -> Response {
+        let parameters = exchange.request.query.filter { $0.name != "after" } + [(name: "after", value: after)]
+        let query = parameters.map { "\($0.name)=\($0.value.percentEncoded())" }.joined(separator: "&")
+        let json = [UInt8].object { json in
+            items(&json)
+            json.add("next", "\(exchange.request.encodedPath)?\(query)")
+            json.add("more", more)
+        }
+        return .json(text: json)
+    }
+}
