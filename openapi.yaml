@@ -35,9 +35,17 @@ info:
     stream, or `Accept: text/event-stream` for server-sent events (SSE).
 
     **Gateways.** `tandem-gateway` serves `POST /messages`, `GET /messages`, `GET /messages/{id}`, the documents and the
-    operation endpoints from NATS JetStream. Lists and streams need `recipient`. It rejects all other operations,
-    batches, `deliver`, `copies`, `consumer`, `min_id`, `order=desc` and `consistency=linearizable` with 422
-    `not-on-this-engine`. Its `/status` returns `GatewayStatus`.
+    operation endpoints from NATS JetStream. It also lists, sets, shows and removes consumers, and serves their `lease`,
+    `ack`, `nack`, `release` and `extend`. Lists, streams and consumers need one `recipient`. Its `/status` returns
+    `GatewayStatus`. It rejects the following with 422 `not-on-this-engine`:
+
+    - all other operations, `copies`, `consumer`, `min_id`, `order=desc` and `consistency=linearizable`;
+    - batches, `deliver`, `group` and `priority`;
+    - `send` and `through` in an ack, and `attempts` or a nack with `dead` unless the consumer has `deadTo`;
+    - settings other than `recipient`, `lease`, `attempts`, `backoff`, `maxLeased`, `paused`, `deadTo` and `labels`.
+
+    On a gateway, every delivery counts as an attempt, an expired lease is not rejected, and `leased` and `maxLeased`
+    include the messages that wait for a retry.
 
     **Authentication.** A node with `--secret` requires TLS and a token: a JWT in `Authorization: Bearer`, as the
     password of `Basic`, or in the `access_token` parameter of `/messages`. Each operation names its scope; `admin`
@@ -4532,7 +4540,9 @@ components:
             required: [stream, available]
             properties:
               stream: { type: string }
-              available: { type: boolean, description: 'Whether its leader responds. If not, no more fields follow.' }
+              available:
+                type: boolean
+                description: Whether its leader responds and its settings are safe. If not, no more fields follow.
               messages: { type: integer, format: int64, minimum: 0 }
               bytes: { type: integer, format: int64, minimum: 0 }
               keyWindowSeconds: { type: integer, format: int64, description: How long idempotency keys are remembered. }
@@ -4540,6 +4550,7 @@ components:
               replicas: { type: array, items: { type: string }, description: 'Its NATS servers, including the leader.' }
               lagging: { type: array, items: { type: string }, description: The replicas that are offline or behind. }
         problems: { type: array, items: { type: string }, description: What is wrong and what to do. }
+        warnings: { type: array, items: { type: string }, description: 'Risks, such as an old version of NATS.' }
     Version:
       type: object
       additionalProperties: false

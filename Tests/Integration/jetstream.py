@@ -1,11 +1,13 @@
 """NATS servers and tandem-gateway processes for one test."""
 
 import asyncio
+import itertools
 import json
 import subprocess
+import urllib.parse
 
 import nats
-from harness import TANDEM, TIMEOUT, Node, wait_for_http, wait_until
+from harness import CLOSE, TANDEM, TIMEOUT, Node, kill, wait_for_http, wait_until
 
 GATEWAY = f"{TANDEM}-gateway"
 
@@ -56,14 +58,68 @@ class Nats:
         assert process.returncode == status, error
         return error
 
-    def request(self, subject, body):
+    def reply(self, subject, body, headers=None):
         """Calls NATS as an operator's tool or another application does."""
 
         async def call():
             async with await nats.connect(list(self.addresses.values())) as client:
-                reply = await client.request(subject, json.dumps(body).encode() if body else b"", timeout=30)
-                return json.loads(reply.data)
+                data = json.dumps(body).encode() if body else b""
+                return json.loads((await client.request(subject, data, timeout=30, headers=headers)).data)
 
-        reply = asyncio.run(call())
+        return asyncio.run(call())
+
+    def request(self, subject, body):
+        reply = self.reply(subject, body)
         assert "error" not in reply, reply
         return reply
+
+    def configure(self, **settings):
+        """Changes the stream of the first partition."""
+        config = self.request("$JS.API.STREAM.INFO.TANDEM_0", None)["config"]
+        self.request("$JS.API.STREAM.UPDATE.TANDEM_0", config | settings)
+
+    def restart(self, name):
+        kill(self.processes[name])
+        self.launch(name)
+
+    @property
+    def is_old(self):
+        return " v2.9." in self.sandbox.run("nats-server", "--version")
+
+
+class Queue:
+    """A consumer whose calls go to the gateways in turn."""
+
+    def __init__(self, gateways, name):
+        self.gateways = itertools.cycle(gateways)
+        self.name = name
+        self.dead_to = f"{name}-dead"
+        self.path = "/consumers/" + urllib.parse.quote(name, safe="")
+
+    def request(self, method, action, body=None, headers=None):
+        return next(self.gateways).request(method, self.path + action, json=body, headers=CLOSE | (headers or {}))
+
+    def post(self, action, **body):
+        response = next(self.gateways).call("POST", f"{self.path}/{action}", body)
+        return response.json() if response.content else None
+
+    def create(self, **settings):
+        response = self.request("PUT", "", {"recipient": self.name} | settings)
+        assert response.status_code == 201, response.text
+
+    def show(self):
+        return next(self.gateways).get(self.path).json()
+
+    def is_empty(self):
+        state = self.request("GET", "").json()
+        return state.get("unread") == state.get("leased") == 0
+
+    def send(self, *contents):
+        messages = [{"sender": "alice", "recipient": self.name, "content": content} for content in contents]
+        return [next(self.gateways).call("POST", "/messages", message).json()["id"] for message in messages]
+
+    def lease(self, wait="0s", **body):
+        return self.post(f"lease?wait={wait}", **body)["deliveries"]
+
+    def dead_letters(self):
+        return list(next(self.gateways).messages(self.dead_to))

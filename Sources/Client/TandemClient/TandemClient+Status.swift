@@ -34,12 +34,23 @@ extension TandemClient {
         return try Self.decode(UsageReport.self, from: try await performOnce(call, at: url), of: call).subjects
     }
 
-    private static func status(in response: HTTPClientResponse, of call: Call) throws(TandemError) -> ClusterStatus {
+    /// Returns the status of the gateway at `url`, without retrying; nil if it is a node.
+    package func gatewayStatus<Status: Decodable>(of url: String) async throws(TandemError) -> Status? {
+        let call = Call(.get, "/status", isWrite: false)
+        let response = try await performOnce(call, at: url)
+        return try Self.isOfGateway(response, to: call) ? Self.decode(Status.self, from: response, of: call) : nil
+    }
+
+    private static func isOfGateway(_ response: HTTPClientResponse, to call: Call) throws(TandemError) -> Bool {
         struct Report: Decodable { let engine: String? }
-        guard try decode(Report.self, from: response, of: call).engine == nil else {
+        return try decode(Report.self, from: response, of: call).engine != nil
+    }
+
+    private static func status(in response: HTTPClientResponse, of call: Call) throws(TandemError) -> ClusterStatus {
+        guard try !isOfGateway(response, to: call) else {
             throw TandemError(
                 .rejected,
-                "a gateway to NATS JetStream has no cluster status; read its /status over HTTP"
+                "a gateway to NATS JetStream has no cluster status; use tandem status, or read its /status"
             )
         }
         return try decode(ClusterStatus.self, from: response, of: call)

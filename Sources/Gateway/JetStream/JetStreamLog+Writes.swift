@@ -7,23 +7,25 @@ import Threads
 
 extension JetStreamLog {
     /// A message being published to NATS.
-    private final class Publication: Sendable {
-        let write: MessageWrite
+    final class Publication: Sendable {
         let mailbox: Mailbox
         let data: [UInt8]
         let headers: [(String, String)]
+        let begun: MonotonicInstant
 
-        init(_ write: MessageWrite, draft: Draft, partitions: Int) {
+        /// - Parameter key: NATS stores only one message with this key, within the stream's `duplicate_window`.
+        init(_ draft: Draft, key: String?, partitions: Int, begun: MonotonicInstant) {
             var data: [UInt8] = []
             data.reserveCapacity(draft.contentBytes + 128)
             data.append(json: draft, embeddingJSON: true)
-            self.write = write
             mailbox = Mailbox(of: draft.recipient, partitions: partitions)
             self.data = data
-            // Encode the key, because NATS would trim the spaces around it.
-            headers = write.key.map { [("Nats-Msg-Id", "\($0.scope).\(JWT.base64URL(Array($0.text.utf8)))")] } ?? []
+            headers = key.map { [("Nats-Msg-Id", $0)] } ?? []
+            self.begun = begun
         }
     }
+
+    typealias PublishResult = Result<(sequence: UInt64, isDuplicate: Bool), Problem>
 
     /// Enough for the longest key, and for the headers that NATS adds when the message is read.
     private static let headerBytesMax = 1024
@@ -35,59 +37,91 @@ extension JetStreamLog {
     package func append(_ write: MessageWrite) throws(Problem) {
         let drafts = write.drafts
         guard drafts.count == 1 else { throw .notOnThisEngine("A batch", advice: "Send one message per request.") }
+        // Only consumers use these fields, and those of NATS would ignore them.
+        if drafts[0].group != nil { throw .notOnThisEngine("The field group", .init(field: "group")) }
+        if drafts[0].priority != nil { throw .notOnThisEngine("The field priority", .init(field: "priority")) }
         // Reject an expired write even if it may be a retry, because NATS can't look up a key without storing the
         // message.
         guard !write.isExpired else { throw write.expiryProblem(at: time) }
         if let reason = unusability { throw Problem(.engineUnavailable, reason) }
-        let publication = Publication(write, draft: drafts[0], partitions: streams.count)
+        // Encode the key, because NATS would trim the spaces around it.
+        let key: String? = write.key.map { "\($0.scope).\(JWT.base64URL(Array($0.text.utf8)))" }
+        let publication = Publication(drafts[0], key: key, partitions: streams.count, begun: write.begun)
         let limit = client.payloadBytesMax - Self.headerBytesMax
         guard publication.data.count <= limit else {
             let detail = "As JSON, the message has more than \(limit) bytes. Shorten it, or raise max_payload in NATS."
             throw Problem(.messageTooLarge, detail, .init(field: "content", limit: limit))
         }
-        publish(publication)
-    }
-
-    private func publish(_ publication: Publication) {
-        let write = publication.write
-        let subject = publication.mailbox.subject
-        client.request(subject, publication.data, headers: publication.headers, until: write.begun + requestTimeout) {
-            [self] in
-            switch $0.map(PublishReply.init) {
-            case .success(.stored(let sequence, let isDuplicate)): respond(to: publication, sequence, isDuplicate)
-            case .success(.failed(let error)): write.refuse(Self.problem(for: error))
-            case .failure(.noReply):
-                write.refuse(Problem(.timedOut, "NATS did not confirm the write. Retry with the same Idempotency-Key."))
-            case .failure(.overloaded):
-                write.refuse(Problem(.overloaded, "Too many requests are waiting for NATS. Retry with backoff."))
-            case .failure(.notDelivered):
-                guard .now < write.begun + hold else {
-                    let stream = streams[publication.mailbox.partition.number]
-                    return write.refuse(Problem(.engineUnavailable, stream.unavailability))
-                }
-                DispatchQueue.global().asyncAfter(deadline: .now() + NATSClient.retryPause) { [self] in
-                    publish(publication)
-                }
+        publish(publication) { [self] in
+            switch $0 {
+            case .success(let stored): respond(to: write, publication, stored.sequence, stored.isDuplicate)
+            case .failure(let problem): write.refuse(problem)
             }
         }
     }
 
-    private func respond(to publication: Publication, _ sequence: UInt64, _ isDuplicate: Bool) {
-        let write = publication.write
+    /// Stores a message and announces it.
+    ///
+    /// - Parameter isKeyPending: whether an earlier attempt may still store the message, which rules out a 503.
+    func publish(
+        _ publication: Publication,
+        isKeyPending: Bool = false,
+        completion: @escaping @Sendable (PublishResult) -> Void
+    ) {
+        let (mailbox, begun) = (publication.mailbox, publication.begun)
+        let stream = streams[mailbox.partition.number]
+        let fail: @Sendable (Problem) -> Void = {
+            completion(.failure(isKeyPending ? Self.keyPending(in: stream) : $0))
+        }
+        if let fault = stream.fault { return fail(Problem(.engineUnavailable, fault)) }
+        client.request(mailbox.subject, publication.data, headers: publication.headers, until: begun + requestTimeout) {
+            [self] in
+            func retry(isKeyPending: Bool, otherwise problem: Problem) {
+                guard .now < begun + hold else { return fail(problem) }
+                DispatchQueue.global().asyncAfter(deadline: .now() + NATSClient.retryPause) { [self] in
+                    publish(publication, isKeyPending: isKeyPending, completion: completion)
+                }
+            }
+            switch $0.map(PublishReply.init) {
+            case .success(.stored(let sequence, let isDuplicate)):
+                // Announce duplicates too, because the gateway that stored the original may have failed before that.
+                client.publish(Array(String(sequence).utf8), to: mailbox.announcements)
+                completion(.success((sequence, isDuplicate)))
+            case .success(.keyPending): retry(isKeyPending: true, otherwise: Self.keyPending(in: stream))
+            case .success(.failed(let error)):
+                // The cause may be a new, unsafe setting, so check the settings before more messages are rejected.
+                stream.info { _ in }
+                completion(.failure(Self.problem(for: error)))
+            case .failure(.noReply):
+                fail(Problem(.timedOut, "NATS did not confirm the write. Retry with the same Idempotency-Key."))
+            case .failure(.overloaded): fail(.tooManyNATSRequests)
+            case .failure(.notDelivered):
+                retry(isKeyPending: isKeyPending, otherwise: Problem(.engineUnavailable, stream.unavailability))
+            }
+        }
+    }
+
+    private func respond(to write: MessageWrite, _ publication: Publication, _ sequence: UInt64, _ isDuplicate: Bool) {
         let partition = publication.mailbox.partition
         let id = partition.id(of: sequence)
-        // Announce duplicates too, because the gateway that stored the original may have failed before announcing it.
-        client.publish(Array(String(sequence).utf8), to: publication.mailbox.announcements)
         if write.wantsOnlyIDs, !isDuplicate { return write.respond(stored: id...id, firstStamp: .zero, .replicated) }
         // Read the message back: the acknowledgement has no timestamp, and NATS does not compare a duplicate with the
         // original.
-        streams[partition.number].message(sequence, bytes: publication.data.count) { result in
+        streams[partition.number].readBack(sequence, data: publication.data) { result in
             let stored = try? result.get()
             if let stored, !isDuplicate { return write.respond(stored: id...id, firstStamp: stored.stamp, .replicated) }
             if let message = stored?.message(in: partition) { return write.respond(replaying: [message], .replicated) }
             let detail = "NATS acknowledged message \(id), but did not return it. Retry with the same Idempotency-Key."
             write.refuse(Problem(.timedOut, detail))
         }
+    }
+
+    private static func keyPending(in stream: StreamReader) -> Problem {
+        let seconds: Int64 = (stream.knownInfo?.config.duplicateWindow ?? 120_000_000_000) / 1_000_000_000
+        let detail: String =
+            "NATS has an earlier attempt with this Idempotency-Key, but has not stored it. Retry with the same key. If "
+            + "that attempt was rejected, NATS blocks the key for \(seconds) seconds (the stream's duplicate_window)."
+        return Problem(.timedOut, detail)
     }
 
     /// Maps a NATS error to a problem. It says "not stored" only for errors that are known to occur before storing.
@@ -101,4 +135,8 @@ extension JetStreamLog {
         }
         return Problem(.timedOut, "NATS did not confirm the write: \(reason). Retry with the same Idempotency-Key.")
     }
+}
+
+extension Problem {
+    static let tooManyNATSRequests = Problem(.overloaded, "Too many requests are waiting for NATS. Retry with backoff.")
 }

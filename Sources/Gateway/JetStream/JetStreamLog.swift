@@ -16,7 +16,9 @@ package final class JetStreamLog: ExternalEngine {
     let feeds: MailboxFeeds
     let hold: Duration
     let requestTimeout: Duration
-    private let logger: Logger
+    let logger: Logger
+    /// Set once the process is about to stop.
+    let isLeaving = Atomic(false)
     /// Why the streams can't be used yet; nil once all have been checked.
     private let setupProblem = Mutex<String?>("The gateway is checking its streams. Retry shortly.")
 
@@ -29,9 +31,9 @@ package final class JetStreamLog: ExternalEngine {
         self.hold = hold
         self.requestTimeout = requestTimeout
         self.logger = logger
-        let largeReplies = LargeReplyLimit()
+        let largeReplies = LargeReplyLimit(reclaims: true)
         streams = (0..<partitions).map {
-            StreamReader(Partition(number: $0), client: client, largeReplies: largeReplies, hold: hold)
+            StreamReader(Partition(number: $0), of: partitions, client: client, largeReplies: largeReplies, hold: hold)
         }
         scanner = MailboxScanner(logger: logger)
         feeds = MailboxFeeds(client: client, streams: streams, scanner: scanner)
@@ -41,12 +43,7 @@ package final class JetStreamLog: ExternalEngine {
     ///
     /// - Parameter completion: called once the streams are ready, and for each error that retrying can't resolve.
     package func start(completion: @escaping @Sendable (SetupError?) -> Void) {
-        let observer = NATSClient.Observer(
-            receive: feeds.receive(announcement:),
-            connectionChanged: feeds.checkAll,
-            fail: completion
-        )
-        client.start(observer: observer)
+        client.start(observer: NATSClient.Observer(connectionChanged: feeds.checkAll, fail: completion))
         StreamSetup(client: client, partitions: streams.count, logger: logger) { [self] progress in
             switch progress {
             case .waiting(let reason):
@@ -63,9 +60,13 @@ package final class JetStreamLog: ExternalEngine {
     }
 
     /// Ends all long polls and streams, because the process is about to stop.
-    package func leave() { feeds.leave() }
+    package func leave() {
+        isLeaving.store(true, ordering: .releasing)
+        feeds.leave()
+    }
 
-    private func refreshStatus(then done: @escaping @Sendable () -> Void = {}) {
+    /// - Parameter logged: the risks of the previous round, which are not logged again.
+    private func refreshStatus(round: Int = 0, logged: [String] = [], then done: @escaping @Sendable () -> Void = {}) {
         let requests = DispatchGroup()
         for stream in streams {
             requests.enter()
@@ -73,8 +74,28 @@ package final class JetStreamLog: ExternalEngine {
         }
         requests.notify(queue: .global()) { [self] in
             done()
-            DispatchQueue.global().asyncAfter(deadline: .now() + Self.statusInterval) { [self] in refreshStatus() }
+            // The streams take turns, because a comparison transfers two messages of any size.
+            for stream in streams where stream.partition.number == round % streams.count || stream.divergence != nil {
+                stream.compareReplicas()
+            }
+            let risks: [String] = streams.compactMap { $0.fault ?? $0.divergence } + warnings
+            for risk in risks where !logged.contains(risk) { logger.warning("\(risk)") }
+            DispatchQueue.global().asyncAfter(deadline: .now() + Self.statusInterval) { [self] in
+                refreshStatus(round: round + 1, logged: risks)
+            }
         }
+    }
+
+    private var warnings: [String] {
+        let infos: [StreamInfo] = streams.compactMap(\.knownInfo)
+        let oldServers: [String] = Set(infos.filter(\.isFromOldServer).map(\.leader)).sorted()
+        let old: String =
+            "NATS 2.9 runs on \(oldServers.joined(separator: ", ")). Its replicas can diverge, and it can't sync each "
+            + "write. Upgrade to 2.10.27 or newer."
+        return (oldServers.isEmpty ? [] : [old])
+            + infos.filter { $0.state.numDeleted ?? 0 > 0 }.map {
+                "Messages were deleted from the middle of \($0.config.name). Readers skip them without a gap report."
+            }
     }
 
     /// Why requests can't be served yet. Until the check has passed, a stream may have the wrong partition count.
@@ -85,7 +106,7 @@ package final class JetStreamLog: ExternalEngine {
     package var status: EngineStatus {
         let isConnected = client.isConnected
         let partitions = streams.map { stream in
-            var partition = EngineStatus.Partition(stream: stream.partition.stream)
+            var partition = GatewayStatus.Partition(stream: stream.partition.stream)
             guard isConnected, let info = stream.knownInfo else { return partition }
             partition.available = true
             partition.leader = info.leader
@@ -97,13 +118,26 @@ package final class JetStreamLog: ExternalEngine {
         }
         // `/readyz` needs no token, so these texts contain no addresses.
         let unreachable = "NATS is unreachable. Check the servers and --nats."
-        let leaderless =
-            partitions.contains(where: \.available) ? nil : "No stream has a leader. Check the NATS servers."
+        let unusable: String =
+            streams.lazy.compactMap(\.fault).first ?? "No stream has a leader. Check the NATS servers."
+        let isServing: Bool = partitions.contains(where: \.available)
+        let unreadiness: String? = isConnected ? unusability ?? (isServing ? nil : unusable) : unreachable
         return EngineStatus(
             isConnected: isConnected,
-            unreadiness: isConnected ? unusability ?? leaderless : unreachable,
-            partitions: partitions
+            unreadiness: unreadiness,
+            partitions: partitions,
+            problems: unreadiness.map { [$0] } ?? zip(streams, partitions).compactMap(Self.problem),
+            warnings: warnings
         )
+    }
+
+    private static func problem(of stream: StreamReader, _ partition: GatewayStatus.Partition) -> String? {
+        if let risk = stream.fault ?? stream.divergence { return risk }
+        guard partition.available else {
+            return "The stream \(partition.stream) has no leader, or was deleted. Check its NATS servers."
+        }
+        guard let lagging = partition.lagging, !lagging.isEmpty else { return nil }
+        return "Replicas of \(partition.stream) are offline or behind. Check \(lagging.joined(separator: ", "))."
     }
 }
 

@@ -63,7 +63,7 @@ final class MailboxFeeds: Sendable {
         }
     }
 
-    func receive(announcement: NATSMessage) {
+    @Sendable private func receive(announcement: NATSMessage) {
         let key = announcement.subject
         guard let sequence = UInt64(String(decoding: announcement.data, as: UTF8.self)), sequence < 1 << 54 else {
             return
@@ -107,7 +107,7 @@ final class MailboxFeeds: Sendable {
     private func check(_ key: String) {
         guard let partition = feeds.withLock({ $0[key]?.mailbox.partition }) else { return }
         // Subscribe before reading the stream's end, so that no later message is missed.
-        client.subscribe(to: key)
+        client.subscribe(to: key, receive: receive(announcement:))
         streams[partition.number].info { [self] result in
             queue.async { [self] in
                 guard let last = (try? result.get())?.state.lastSeq else { return tell(key, .cutOff) }

@@ -8,7 +8,7 @@ import time
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from harness import recipe
-from jetstream import Nats
+from jetstream import Nats, Queue
 from secured import Secret
 
 
@@ -38,6 +38,21 @@ def test_the_tokens_of_a_cluster_work(sandbox):
 
     assert [send("bob", carol), send("bob", bob), send("carol", carol)] == [403, 201, 201]
     assert gateway.contents("dave") == ["bob", "carol"]
+
+    def status(method, path, auth, body=None):
+        return gateway.request(method, f"/consumers{path}", json=body, auth=auth).status_code
+
+    assert status("PUT", "/bob", carol, {"recipient": "bob"}) == 403
+    assert status("PUT", "/bob", bob, {"recipient": "bob", "deadTo": "carol"}) == 403
+    assert status("PUT", "/bob", bob, {"recipient": "bob"}) == 201
+    [delivery] = gateway.request("POST", "/consumers/bob/lease?wait=20s", auth=bob).json()["deliveries"]
+    leases = {"leases": [delivery["lease"]]}
+    for method, path in [("GET", ""), ("PATCH", ""), ("DELETE", ""), ("POST", "/lease")]:
+        assert status(method, f"/bob{path}", carol, {} if method in ("PATCH", "POST") else None) == 404
+    for action in ("ack", "nack", "release", "extend"):
+        assert status("POST", f"/bob/{action}", carol, leases) == 404
+    assert [status("GET", "", carol), status("PUT", "/bob", carol, {"recipient": "carol"})] == [403, 403]
+    assert status("POST", "/bob/ack", bob, leases) == 204
 
 
 def test_gateway_connects_with_a_password_and_mutual_tls(sandbox):
@@ -96,7 +111,7 @@ class NKey:
 def test_gateway_works_with_the_documented_nats_permissions(sandbox):
     operator, system, account, user = map(NKey, "OAAU")
     unlimited = dict.fromkeys(["subs", "data", "payload"], -1)
-    limits = unlimited | dict.fromkeys(["conn", "disk_storage", "streams"], -1)
+    limits = unlimited | dict.fromkeys(["conn", "disk_storage", "streams", "consumer"], -1)
     accounts = {
         system.public: operator.issue(system, type="account"),
         account.public: operator.issue(account, type="account", limits=limits),
@@ -106,7 +121,7 @@ def test_gateway_works_with_the_documented_nats_permissions(sandbox):
         resolver: MEMORY, resolver_preload: {json.dumps(accounts)}
         """
     servers = Nats(sandbox, settings=settings)
-    permissions = json.loads(recipe("Secure the gateways", {}, index=1, name="scaling"))
+    permissions = json.loads(recipe("Secure the gateways", {}, index=1, name="gateway"))
     allowed = {"pub": {"allow": permissions["publish"]}, "sub": {"allow": permissions["subscribe"]}}
     for name, issuer in [("valid", account), ("invalid", NKey("A"))]:
         blocks = {"NATS USER JWT": issuer.issue(user, type="user", **unlimited, **allowed), "USER NKEY SEED": user.seed}
@@ -115,5 +130,9 @@ def test_gateway_works_with_the_documented_nats_permissions(sandbox):
     with gateway.request("GET", "/messages?recipient=bob&follow=true", stream=True) as stream:
         assert_works(gateway)
         assert b"hello" in next(filter(None, stream.iter_lines(1)))
+    queue = Queue([gateway], "bob")
+    queue.create()
+    queue.post("ack", leases=[queue.lease(wait="20s")[0]["lease"]])
+    assert len(gateway.get("/consumers").json()["consumers"]) == 1 and queue.request("DELETE", "").ok
     for flags in [["--nats-creds=invalid"], ["--nats-creds=missing"], ["--nats-creds=nats-0.conf"], []]:
         assert "--nats-creds" in servers.failure(*servers.flags(), *flags)

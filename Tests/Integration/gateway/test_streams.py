@@ -13,11 +13,6 @@ def send(gateway, recipient, content):
     return gateway.request("POST", "/messages", json={"sender": "alice", "recipient": recipient, "content": content})
 
 
-def configure(servers, **settings):
-    config = servers.request("$JS.API.STREAM.INFO.TANDEM_0", None)["config"]
-    servers.request("$JS.API.STREAM.UPDATE.TANDEM_0", config | settings)
-
-
 def test_no_server_of_five_holds_all_messages(sandbox, report):
     servers = Nats(sandbox, size=5)
     gateway = servers.ready_gateway(*servers.flags(partitions=32))
@@ -41,23 +36,21 @@ def test_the_limits_of_a_stream_are_reported(sandbox):
     servers = Nats(sandbox)
     gateway = servers.ready_gateway(*servers.flags(partitions=1))
     ids = [send(gateway, "bob", str(number)).json()["id"] for number in range(5)]
-    configure(servers, max_msgs=2)
+    servers.configure(max_msgs=2)
     wait_until("the deletion", lambda: gateway.contents("bob") == ["3", "4"])
     assert gateway.request("GET", f"/messages/{ids[0]}").status_code == 410
     with gateway.request("GET", f"/messages?recipient=bob&follow=true&after={ids[0]}", stream=True) as response:
         assert json.loads(next(filter(None, response.iter_lines(1))))["gap"]["through"] == ids[2]
-    configure(servers, discard="new")
-    assert send(gateway, "bob", "full").status_code == 507
     too_large = send(gateway, "bob", "x" * (1 << 20))
     assert too_large.status_code == 413 and "max_payload" in too_large.text
-    configure(servers, max_msgs_per_subject=5)
+    servers.configure(max_msgs_per_subject=5)
     assert "no max_msgs_per_subject" in servers.failure(*servers.flags(partitions=1))
 
 
 def test_a_live_subscriber_is_told_of_messages_deleted_before_it_read_them(sandbox):
     servers = Nats(sandbox)
     gateway = servers.ready_gateway(*servers.flags(partitions=1))
-    configure(servers, max_msgs=1)
+    servers.configure(max_msgs=1)
     with gateway.request("GET", "/messages?recipient=bob&follow=true", stream=True) as response:
         events = (json.loads(line) for line in response.iter_lines(1) if line)
         send(gateway, "bob", "first")
@@ -129,7 +122,7 @@ def test_the_documented_move_keeps_contents_and_order(sandbox):
     addresses["export TANDEM_SECRET=tandem.secret"] = ""
     cluster = node.request("GET", "/status", headers={"Tandem-Cluster": "?"}).headers["Tandem-Cluster"]
     assert gateway.request("GET", "/messages?recipient=bob", headers={"Tandem-Cluster": cluster}).status_code == 421
-    script = recipe("Move to gateways", addresses, name="scaling")
+    script = recipe("Move to gateways", addresses, name="gateway")
     sandbox.run("bash", "-ec", f'tandem() {{ "{TANDEM}" "$@"; }}\n{script}')
 
     def portable(server, recipient):

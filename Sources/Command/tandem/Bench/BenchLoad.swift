@@ -11,6 +11,8 @@ struct BenchLoad: Sendable {
     let batch: Int
     /// The timeout for one request.
     let timeout: Duration
+    /// If there are any, the clients are spread over them instead of using a primary.
+    var gateways: [String] = []
 
     private static let party = "tandem-bench"
     private static let expiry = Expiry.after(.seconds(60))
@@ -53,12 +55,12 @@ struct BenchLoad: Sendable {
     {
         var figures = BenchFigures()
         let body = body(of: number)
-        var prepared = await primaryRequest(body)
+        var prepared = await prepare(body, of: number)
         while ContinuousClock.now < end {
             guard let request = prepared else {
                 figures.fail("no primary was found")
                 try? await Task.sleep(for: Self.pauseAfterFailure)
-                prepared = await primaryRequest(body)
+                prepared = await prepare(body, of: number)
                 continue
             }
             let start = ContinuousClock.now
@@ -73,14 +75,15 @@ struct BenchLoad: Sendable {
                 figures.fail("\(error.code)")
             }
             try? await Task.sleep(for: Self.pauseAfterFailure)
-            prepared = await primaryRequest(body)
+            prepared = await prepare(body, of: number)
         }
         return figures
     }
 
     /// Nil if no primary is known. The status call also renews a rejected token.
-    private func primaryRequest(_ body: [UInt8]) async -> HTTPClientRequest? {
-        guard let url = try? await finder.status().leader?.url else { return nil }
+    private func prepare(_ body: [UInt8], of number: Int) async -> HTTPClientRequest? {
+        let url: String? = gateways.isEmpty ? try? await finder.status().leader?.url : gateways[number % gateways.count]
+        guard let url else { return nil }
         var headers: HTTPFields = [.contentType: "application/json"]
         if let token = try? await finder.token(for: url, before: .now + timeout) {
             headers[.authorization] = "Bearer \(token)"

@@ -9,9 +9,9 @@ struct Bench: AsyncParsableCommand {
         discussion: """
               tandem bench --clients 64 --duration 10s
 
-            Each client sends one request at a time to the primary. The benchmark writes real messages to the \
-            recipient tandem-bench, and unfiltered subscribers receive them. They expire after a minute, but use disk \
-            space until all older messages are deleted.
+            Each client sends one request at a time to the primary, or to one of the given gateways. The \
+            benchmark writes real messages to the recipient tandem-bench, and unfiltered subscribers receive them. \
+            They expire after a minute, but use disk space until all older messages are deleted.
             """
     )
 
@@ -46,12 +46,23 @@ struct Bench: AsyncParsableCommand {
         }
     }
 
+    /// The given URLs at which a gateway responds.
+    private func gateways(_ configuration: TandemClient.Configuration) async throws -> [String] {
+        let survey = ClusterSurvey(urls: try cluster.urls(), areGuesses: false, configuration: configuration)
+        return await survey.reports(within: min(cluster.timeout, .seconds(2))).filter { $0.gateway != nil }.map(\.url)
+    }
+
     func run() async throws {
         try await cluster.withClient(look: "tandem receive --last 10 --to tandem-bench") { client in
-            let load = BenchLoad(finder: client, size: size.bytes, batch: batch, timeout: cluster.timeout)
+            var load = BenchLoad(finder: client, size: size.bytes, batch: batch, timeout: cluster.timeout)
             // Make trial calls first. The benchmark only counts failures, but these report the cause, such as a missing
             // scope.
-            _ = try await client.status()
+            do throws(TandemError) {
+                _ = try await client.status()
+            } catch {
+                if error.code == .rejected { load.gateways = try await gateways(client.configuration) }
+                if load.gateways.isEmpty { throw error }
+            }
             _ = try await client.send(load.first)
             let figures = await load.run(clients: clients, for: duration)
             guard figures.requests > 0 else {

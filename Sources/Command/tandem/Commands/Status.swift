@@ -1,13 +1,17 @@
 import ArgumentParser
 import CommandSupport
 import Glibc
+import HTTPAPI
 import TandemClient
 
 /// `tandem status`
 struct Status: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Show the status of each node in a cluster.",
-        discussion: "Queries the given nodes and their peers. Exit status 75: no reachable node reports a primary."
+        discussion: """
+            Queries the given nodes and their peers, or the given gateways. Exit status 75: no reachable node reports \
+            a primary, or no gateway has all its partitions.
+            """
     )
 
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
@@ -44,7 +48,9 @@ struct Status: AsyncParsableCommand {
     private static let interval = Duration.seconds(1)
 
     private func text(of reports: [NodeReport]) throws -> String {
-        json ? try JSONLine.text(of: reports) : StatusTable(reports).text
+        if json { return try JSONLine.text(of: reports) }
+        let areGateways: Bool = reports.contains { $0.gateway != nil } && reports.allSatisfy { $0.status == nil }
+        return areGateways ? GatewayTable(reports: reports).text : StatusTable(reports).text
     }
 
     /// The failure if no node has responded.
@@ -55,6 +61,11 @@ struct Status: AsyncParsableCommand {
     }
 
     private static func failure(in reports: [NodeReport]) -> CommandFailure? {
+        let gateways: [GatewayStatus] = reports.compactMap(\.gateway)
+        guard gateways.isEmpty else {
+            let isServed: Bool = gateways.contains { $0.partitions.allSatisfy(\.available) }
+            return isServed ? nil : CommandFailure(status: .tryAgain, message: "some partitions are unavailable")
+        }
         if let failure = unreachability(in: reports) { return failure }
         let statuses = reports.compactMap(\.status)
         if statuses.allSatisfy({ $0.leader == nil }) {

@@ -46,6 +46,9 @@ struct UsageCommand: AsyncParsableCommand {
             configuration: try cluster.credentials.configuration(timeout: cluster.timeout)
         )
         let reports: [NodeReport] = await survey.reports(within: min(cluster.timeout, .seconds(2)))
+        guard reports.allSatisfy({ $0.gateway == nil }) else {
+            throw CommandFailure(status: .refused, message: "a gateway to NATS JetStream does not count usage")
+        }
         if let failure = Status.unreachability(in: reports) { throw failure }
         try await cluster.withClient { client in
             var rows: [Row] = []

@@ -1,14 +1,16 @@
+import HTTPAPI
 import TandemClient
 
-/// A node's status, or why it did not respond.
+/// The status of a node or a gateway, or why it did not respond.
 struct NodeReport: Encodable, Sendable {
     var url: String
     var status: ClusterStatus?
+    var gateway: GatewayStatus?
     var error: String?
     /// The error, if its cause is the token or a certificate.
     var denial: TandemError?
 
-    private enum CodingKeys: CodingKey { case url, status, error }
+    private enum CodingKeys: CodingKey { case url, status, gateway, error }
 }
 
 /// Queries the given nodes and their peers concurrently, so that the timeouts of unreachable nodes overlap.
@@ -65,6 +67,10 @@ struct ClusterSurvey {
             // No retries: the report shows whether the node responds right now.
             return NodeReport(url: url, status: try await client.status(of: url))
         } catch {
+            let mayBeGateway: Bool = error.code == .rejected && error.problem == nil
+            if mayBeGateway, let gateway: GatewayStatus = try? await client.gatewayStatus(of: url) {
+                return NodeReport(url: url, gateway: gateway)
+            }
             return NodeReport(url: url, error: error.message, denial: error.isAccessFailure ? error : nil)
         }
     }

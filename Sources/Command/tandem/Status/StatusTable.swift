@@ -13,7 +13,7 @@ struct StatusTable {
 
     private func row(_ report: NodeReport) -> [String] {
         guard let status = report.status else {
-            let role = report.denial == nil ? "no answer" : "no access"
+            let role = report.gateway != nil ? "gateway" : report.denial == nil ? "no answer" : "no access"
             return [name(of: report.url) ?? "?", role] + Array(repeating: "-", count: 8) + [report.url]
         }
         return [

@@ -20,8 +20,6 @@ final class NATSClient: Sendable {
     typealias Completion = @Sendable (Result<NATSMessage, Failure>) -> Void
 
     struct Observer: Sendable {
-        /// Called with each message on a subject passed to `subscribe`.
-        var receive: @Sendable (NATSMessage) -> Void
         var connectionChanged: @Sendable () -> Void
         var fail: @Sendable (SetupError) -> Void
     }
@@ -52,7 +50,7 @@ final class NATSClient: Sendable {
 
     let settings: NATSSettings
     private let logger: Logger
-    private let inbox = "_INBOX.\(Crypto.hex(Crypto.randomBytes(8)))."
+    let inbox = "_INBOX.\(Crypto.hex(Crypto.randomBytes(8)))."
     /// Makes all calls to the library, in order.
     private let sender = DispatchQueue(label: "tandem.nats-sender")
     private let queuedCalls = Atomic(0)
@@ -70,7 +68,7 @@ final class NATSClient: Sendable {
         DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(failure == nil ? 0 : 250)) { [self] in
             do throws(NATSConnection.ConnectError) {
                 let connection = try NATSConnection(settings) { [self] in handle($0, observer) }
-                guard let replies = connection.subscribe(to: inbox + "*") else {
+                guard let replies = connection.subscribe(to: inbox + "*", receive: receive(reply:)) else {
                     return observer.fail(SetupError("can't subscribe to \(inbox)*: check the NATS user's permissions"))
                 }
                 subscriptions.withLock { $0.bySubject[inbox] = replies }
@@ -88,13 +86,17 @@ final class NATSClient: Sendable {
         }
     }
 
+    /// Completes the request whose number ends the message's subject.
+    @Sendable func receive(reply: NATSMessage) {
+        let subject = reply.subject.utf8
+        guard let dot = subject.lastIndex(of: UInt8(ascii: ".")),
+            let number = UInt64(Substring(subject[dot...].dropFirst()))
+        else { return }
+        complete(number, reply.hasNoResponders ? .failure(.notDelivered) : .success(reply))
+    }
+
     private func handle(_ event: NATSConnection.Event, _ observer: Observer) {
         switch event {
-        case .message(let message):
-            let subject = message.subject.utf8
-            guard subject.starts(with: inbox.utf8) else { return observer.receive(message) }
-            guard let number = UInt64(Substring(subject.dropFirst(inbox.utf8.count))) else { return }
-            complete(number, message.hasNoResponders ? .failure(.notDelivered) : .success(message))
         case .disconnected:
             logger.warning("lost the connection to NATS")
             state.withLock { $0.isConnected = false }
@@ -128,11 +130,13 @@ final class NATSClient: Sendable {
         state.withLock { $0.connection = nil }
     }
 
+    /// - Parameter replyPrefix: learns the request's number before it is sent, and chooses another inbox for it.
     func request(
         _ subject: String,
         _ data: [UInt8] = [],
         headers: [(String, String)] = [],
         until deadline: MonotonicInstant,
+        replyPrefix: ((UInt64) -> String)? = nil,
         completion: @escaping Completion
     ) {
         let added = state.withLock { state -> Result<UInt64, Failure> in
@@ -145,7 +149,9 @@ final class NATSClient: Sendable {
         }
         switch added {
         case .failure(let failure): completion(.failure(failure))
-        case .success(let number): enqueue { [self] in send(number, data, to: subject, headers: headers, on: $0) }
+        case .success(let number):
+            let reply: String = (replyPrefix?(number) ?? inbox) + String(number)
+            enqueue { [self] in send(number, data, to: subject, replyTo: reply, headers: headers, on: $0) }
         }
     }
 
@@ -163,6 +169,7 @@ final class NATSClient: Sendable {
         _ number: UInt64,
         _ data: [UInt8],
         to subject: String,
+        replyTo reply: String,
         headers: [(String, String)],
         on connection: NATSConnection?
     ) {
@@ -172,7 +179,7 @@ final class NATSClient: Sendable {
             return state.requests[number] != nil
         }
         guard isPending else { return }
-        if connection?.publish(data, to: subject, replyTo: inbox + String(number), headers: headers) != true {
+        if connection?.publish(data, to: subject, replyTo: reply, headers: headers) != true {
             complete(number, .failure(.notDelivered))
         }
     }
@@ -184,11 +191,11 @@ final class NATSClient: Sendable {
 
     /// Subscribes to a subject. NATS handles the subscription before any later request of this client. A subscription
     /// may be skipped or lost, so callers repeat it.
-    func subscribe(to subject: String) {
+    func subscribe(to subject: String, receive: @escaping NATSConnection.Receiver) {
         enqueue { [self] connection in
             subscriptions.withLock {
                 guard $0.bySubject[subject] == nil, $0.bySubject.count < $0.countMax else { return }
-                $0.bySubject[subject] = connection?.subscribe(to: subject)
+                $0.bySubject[subject] = connection?.subscribe(to: subject, receive: receive)
             }
         }
     }
@@ -197,7 +204,7 @@ final class NATSClient: Sendable {
         enqueue { [self] _ in subscriptions.withLock { $0.bySubject.removeValue(forKey: subject)?.cancel() } }
     }
 
-    private func complete(_ number: UInt64, _ result: Result<NATSMessage, Failure>) {
+    func complete(_ number: UInt64, _ result: Result<NATSMessage, Failure>) {
         state.withLock { $0.requests.removeValue(forKey: number) }?.completion(result)
     }
 

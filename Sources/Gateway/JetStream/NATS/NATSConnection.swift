@@ -7,6 +7,7 @@ struct NATSMessage {
     fileprivate let raw: OpaquePointer
 
     var subject: String { natsMsg_GetSubject(raw).map { String(cString: $0) } ?? "" }
+    var reply: String? { natsMsg_GetReply(raw).map { String(cString: $0) } }
     var hasNoResponders: Bool { natsMsg_IsNoResponders(raw) }
 
     var data: [UInt8] {
@@ -23,7 +24,6 @@ struct NATSMessage {
 // libnats locks the connection in every call.
 final class NATSConnection: @unchecked Sendable {
     enum Event {
-        case message(NATSMessage)
         case disconnected
         case reconnected
         /// The connection is permanently closed.
@@ -43,18 +43,19 @@ final class NATSConnection: @unchecked Sendable {
         func cancel() { natsSubscription_Destroy(raw) }
     }
 
-    private final class Listener {
-        let receive: @Sendable (Event) -> Void
+    typealias Receiver = @Sendable (NATSMessage) -> Void
 
-        init(_ receive: @escaping @Sendable (Event) -> Void) { self.receive = receive }
+    private final class Listener<Value> {
+        let receive: @Sendable (Value) -> Void
+
+        init(_ receive: @escaping @Sendable (Value) -> Void) { self.receive = receive }
     }
 
     private let raw: OpaquePointer
-    private let listener: UnsafeMutableRawPointer
 
     /// Connects.
     ///
-    /// - Parameter receive: called on the library's threads; one of them delivers all messages.
+    /// - Parameter receive: called on the library's threads.
     init(_ settings: NATSSettings, receive: @escaping @Sendable (Event) -> Void) throws(ConnectError) {
         var (options, connection): (OpaquePointer?, OpaquePointer?)
         guard natsOptions_Create(&options) == NATS_OK, let options else { throw .unreachable(reason: Self.lastError) }
@@ -68,7 +69,6 @@ final class NATSConnection: @unchecked Sendable {
             throw Self.failure(status, settings)
         }
         raw = connection
-        self.listener = listener.toOpaque()
     }
 
     // The listener stays allocated, because the library may still have callbacks queued.
@@ -118,7 +118,7 @@ final class NATSConnection: @unchecked Sendable {
     }
 
     private static func report(_ event: Event, to listener: UnsafeMutableRawPointer?) {
-        if let listener { Unmanaged<Listener>.fromOpaque(listener).takeUnretainedValue().receive(event) }
+        if let listener { Unmanaged<Listener<Event>>.fromOpaque(listener).takeUnretainedValue().receive(event) }
     }
 
     private static func failure(_ status: natsStatus, _ settings: NATSSettings) -> ConnectError {
@@ -175,14 +175,25 @@ final class NATSConnection: @unchecked Sendable {
     /// Sends buffered data now instead of a millisecond later, and waits briefly for the server.
     func flush() { natsConnection_FlushTimeout(raw, 5) }
 
-    func subscribe(to subject: String) -> Subscription? {
+    /// - Parameter receive: called on the one thread that delivers the messages of all subscriptions.
+    func subscribe(to subject: String, receive: @escaping Receiver) -> Subscription? {
         var subscription: OpaquePointer?
         let deliver: natsMsgHandler = { _, _, message, listener in
-            guard let message else { return }
-            NATSConnection.report(.message(NATSMessage(raw: message)), to: listener)
+            guard let message, let listener else { return }
+            Unmanaged<Listener<NATSMessage>>.fromOpaque(listener).takeUnretainedValue().receive(
+                NATSMessage(raw: message)
+            )
             natsMsg_Destroy(message)
         }
-        guard natsConnection_Subscribe(&subscription, raw, subject, deliver, listener) == NATS_OK else { return nil }
+        let release: natsOnCompleteCB = { listener in
+            if let listener { Unmanaged<Listener<NATSMessage>>.fromOpaque(listener).release() }
+        }
+        let listener = Unmanaged.passRetained(Listener(receive)).toOpaque()
+        guard natsConnection_Subscribe(&subscription, raw, subject, deliver, listener) == NATS_OK else {
+            release(listener)
+            return nil
+        }
+        natsSubscription_SetOnCompleteCB(subscription, release, listener)
         return subscription.map(Subscription.init)
     }
 }

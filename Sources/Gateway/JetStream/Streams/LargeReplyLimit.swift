@@ -30,6 +30,10 @@ final class LargeReplyLimit: Sendable {
     private static let busyBytes = 512 << 10
 
     private let state = Mutex(State())
+    private let reclaims: Bool
+
+    /// - Parameter reclaims: whether to take permits back from requests that seem stuck, so that others can go on.
+    init(reclaims: Bool) { self.reclaims = reclaims }
 
     /// Calls `start` with a permit, or with nil after the deadline.
     func acquire(until deadline: MonotonicInstant, _ start: @escaping @Sendable (Release?) -> Void) {
@@ -65,7 +69,9 @@ final class LargeReplyLimit: Sendable {
             let now = MonotonicInstant.now
             while state.waiters.first?.deadline ?? now < now { expired.append(state.waiters.removeFirst()) }
             // If little data arrives, the permit holders are waiting for a stuck server, so reclaim their permits.
-            if state.bytesSinceSweep < Self.busyBytes { (state.used, state.generation) = (0, state.generation + 1) }
+            if reclaims, state.bytesSinceSweep < Self.busyBytes {
+                (state.used, state.generation) = (0, state.generation + 1)
+            }
             state.isSweepScheduled = false
         }
         for waiter in expired { waiter.start(nil) }

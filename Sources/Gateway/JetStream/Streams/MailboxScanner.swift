@@ -5,12 +5,20 @@ import Messaging
 import Synchronization
 import Threads
 
-/// Reads pages of a recipient's messages, one message per round trip.
+/// Reads pages of a recipient's messages from the stream's leader.
+///
+/// The leader returns one message per request: the recipient's first from a given sequence number. While those
+/// messages are close together, a round trip asks from several consecutive numbers at once.
 final class MailboxScanner: Sendable {
+    private typealias Reply = Result<StoredMessage?, ReadFailure>
+
     /// After this time, a page ends early with `more` set.
     private static let timeMax = Duration.seconds(1)
     /// Pages also end early while all unfinished pages together hold this many bytes.
     private static let heldBytesMax = 64 << 20
+
+    /// The maximum number of requests in one round trip.
+    private static let widthMax = 16
 
     private let logger: Logger
     private let heldBytes = Atomic(0)
@@ -63,7 +71,7 @@ final class MailboxScanner: Sendable {
         scan.completion(deleted.map { builder.page.reporting(deletedThrough: $0, for: query) })
     }
 
-    private func step(_ scan: Scan) {
+    private func step(_ scan: Scan, width: Int = 1) {
         guard let ids = scan.page.withLock({ $0.builder.isDone ? nil : $0.builder.remaining }) else {
             return finish(scan)
         }
@@ -73,20 +81,41 @@ final class MailboxScanner: Sendable {
             scan.page.withLock { $0.builder.skip(to: ids.upperBound) }
             return finish(scan)
         }
+        // One message beyond the limit tells whether there are more.
+        let wanted = scan.query.limit - scan.page.withLock { $0.builder.ids.count }
+        let count = Int(min(UInt64(min(width - 1, wanted)), partition.sequence(through: ids.upperBound) - next)) + 1
         let before = scan.stream.knownInfo
-        scan.stream.message(next, orNextOf: scan.mailbox.subject) { [self] result in
-            switch result {
-            case .failure(let failure): finish(scan, .failure(failure))
-            case .success(nil): confirmEnd(of: scan, at: ids.upperBound, before: before)
-            case .success(let stored?):
-                add(stored, within: ids, to: scan)
-                proceed(scan)
-            }
+        let replies = Collector<Reply>(count: count) { [self] replies in
+            add((0..<count).compactMap { replies[$0] }, from: next, to: scan, before: before)
+        }
+        for index in 0..<count {
+            scan.stream.message(next + UInt64(index), orNextOf: scan.mailbox.subject) { replies.add($0, at: index) }
         }
     }
 
-    private func proceed(_ scan: Scan) {
-        if .now < scan.end, heldBytes.load(ordering: .relaxed) < Self.heldBytesMax { step(scan) } else { finish(scan) }
+    /// - Parameter replies: for consecutive sequence numbers from `first` on.
+    private func add(_ replies: [Reply], from first: UInt64, to scan: Scan, before: StreamInfo?) {
+        var next = first
+        var smallMessages = 0
+        // Use a reply only if it continues exactly where the previous message ended. The others repeat a message.
+        for (sequence, reply) in zip(first..., replies) where sequence == next {
+            guard let ids = scan.page.withLock({ $0.builder.isDone ? nil : $0.builder.remaining }) else { break }
+            switch reply {
+            case .failure(let failure): return finish(scan, .failure(failure))
+            case .success(nil): return confirmEnd(of: scan, at: ids.upperBound, before: before)
+            case .success(let stored?):
+                add(stored, within: ids, to: scan)
+                next = max(sequence, stored.sequence) + 1
+                if stored.data.count < LargeReplyLimit.largeBytes { smallMessages += 1 }
+            }
+        }
+        let isDense: Bool = 3 * UInt64(smallMessages) >= next - first
+        proceed(scan, width: isDense ? min(4 * replies.count, Self.widthMax) : 1)
+    }
+
+    private func proceed(_ scan: Scan, width: Int = 1) {
+        let mayContinue: Bool = .now < scan.end && heldBytes.load(ordering: .relaxed) < Self.heldBytesMax
+        if mayContinue { step(scan, width: width) } else { finish(scan) }
     }
 
     /// Confirms that no message follows. A new leader reports unapplied messages as missing, so "not found" is trusted
@@ -109,10 +138,7 @@ final class MailboxScanner: Sendable {
         let id = partition.id(of: stored.sequence)
         guard ids.contains(id) else { return scan.page.withLock { $0.builder.skip(to: ids.upperBound) } }
         let message = stored.message(in: partition)
-        if message == nil {
-            let place: Logger.Metadata = ["stream": "\(partition.stream)", "sequence": "\(stored.sequence)"]
-            logger.warning("skipped an invalid message that another NATS client published", metadata: place)
-        }
+        if message == nil { logger.logInvalidMessage(stored.sequence, in: partition) }
         scan.page.withLock { page in
             guard let message, page.builder.wants(message) else { return page.builder.skip(to: id) }
             page.builder.take(message)
@@ -134,5 +160,12 @@ extension QueryResult {
             scannedThrough: through,
             forgottenThrough: deleted
         )
+    }
+}
+
+extension Logger {
+    func logInvalidMessage(_ sequence: UInt64, in partition: Partition) {
+        let place: Metadata = ["stream": "\(partition.stream)", "sequence": "\(sequence)"]
+        warning("skipped an invalid message that another NATS client published", metadata: place)
     }
 }

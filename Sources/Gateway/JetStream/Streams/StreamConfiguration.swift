@@ -1,5 +1,3 @@
-import FoundationEssentials
-
 /// The settings of a stream that the gateway relies on. Operators may change all others, such as `max_age`.
 struct StreamConfiguration: Codable, Sendable {
     var name: String
@@ -11,8 +9,14 @@ struct StreamConfiguration: Codable, Sendable {
     var numReplicas = 3
     var allowDirect: Bool? = true
     var noAck: Bool?
+    var subjectTransform: [String: String]?
     /// Must be unset: this limit deletes from the middle of a stream, and readers could not detect the gap.
     var maxMsgsPerSubject: Int64?
+    /// Must not be `new`. Each replica decides by itself whether a message exceeds the limits, and one that replays its
+    /// log decides differently. From then on, the replicas have different messages under the same sequence numbers.
+    var discard: String?
+    /// Must be unset, because a publisher could then delete a recipient's messages.
+    var allowRollupHdrs: Bool?
     /// Nanoseconds.
     var duplicateWindow: Int64?
 
@@ -20,12 +24,6 @@ struct StreamConfiguration: Codable, Sendable {
         name = partition.stream
         description = "Tandem partition \(partition.number) of \(count)"
         subjects = [partition.subjects]
-    }
-
-    func encoded() throws -> [UInt8] {
-        let encoder = JSONEncoder()
-        encoder.keyEncodingStrategy = .convertToSnakeCase
-        return Array(try encoder.encode(self))
     }
 
     /// Checks a stream's settings. New streams are checked too, because NATS ignores settings that it does not know.
@@ -46,7 +44,9 @@ struct StreamConfiguration: Codable, Sendable {
             (storage == "file", "file storage"),
             (retention == "limits", "the retention policy limits"), (numReplicas >= 3, "at least 3 replicas"),
             (allowDirect == true, "allow_direct (NATS 2.9 or newer)"), (noAck != true, "acknowledgements"),
-            (maxMsgsPerSubject ?? 0 <= 0, "no max_msgs_per_subject"),
+            (maxMsgsPerSubject ?? 0 <= 0, "no max_msgs_per_subject"), (allowRollupHdrs != true, "no allow_rollup_hdrs"),
+            (discard != "new", "discard: old, because discard: new makes its replicas diverge"),
+            (subjectTransform == nil, "no subject_transform"),
         ]
         guard let broken = rules.first(where: { !$0.isMet }) else { return }
         throw SetupError("the stream \(name) must have \(broken.setting): change it with the NATS tools")

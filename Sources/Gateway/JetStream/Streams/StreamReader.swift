@@ -4,7 +4,10 @@ import MessageQueries
 import Synchronization
 import Threads
 
-/// Reads one partition's stream. It creates no consumers, so readers cost the NATS cluster no replicated state.
+/// Reads one partition's stream from its leader.
+///
+/// NATS's faster ways to read are not authoritative. Any replica or mirror may answer a direct get, with or without a
+/// batch, and an ephemeral consumer reads from any replica. A mirror can lack messages, and a replica can diverge.
 final class StreamReader: Sendable {
     typealias Completion<Value> = @Sendable (Result<Value, ReadFailure>) -> Void
 
@@ -12,30 +15,57 @@ final class StreamReader: Sendable {
         /// The latest reply.
         var info: StreamInfo?
         var isAvailable = false
+        /// Why the stream is unsafe to use, according to the latest reply.
+        var fault: String?
+        var divergence: Divergence?
         /// The callers that arrived after the current request started, and so wait for the next one. Nil if no request
         /// is in flight.
         var waiting: [Completion<StreamInfo>]?
     }
 
+    private struct Divergence {
+        /// The leader when it was found. The messages of this server are those that readers have seen.
+        let leader: String
+        /// The comparisons since the last difference.
+        var agreements = 0
+    }
+
+    /// After this many agreements in a row, diverged replicas count as repaired.
+    private static let agreementsMin = 30
     /// The timeout for one reply, after which the request is retried.
-    private static let replyTimeout = Duration.seconds(2)
+    static let replyTimeout = Duration.seconds(2)
 
     let partition: Partition
+    private let wanted: StreamConfiguration
     private let client: NATSClient
+    /// Shared by all streams. It can mistake a slow server for a stuck one, so each stream also has a strict limit.
     private let largeReplies: LargeReplyLimit
+    private let ownLargeReplies = LargeReplyLimit(reclaims: false)
     private let hold: Duration
     private let state = Mutex(State())
 
     /// - Parameter hold: for how long a request is retried.
-    init(_ partition: Partition, client: NATSClient, largeReplies: LargeReplyLimit, hold: Duration) {
+    init(_ partition: Partition, of count: Int, client: NATSClient, largeReplies: LargeReplyLimit, hold: Duration) {
         self.partition = partition
+        wanted = StreamConfiguration(partition, of: count)
         self.client = client
         self.largeReplies = largeReplies
         self.hold = hold
     }
 
-    /// The latest known state, unless the leader has failed to respond since.
-    var knownInfo: StreamInfo? { state.withLock { $0.isAvailable ? $0.info : nil } }
+    /// The latest known state, unless the leader has failed to respond since, or the stream is unsafe.
+    var knownInfo: StreamInfo? { state.withLock { $0.isAvailable && $0.fault == nil ? $0.info : nil } }
+
+    /// Why the stream must not be used now.
+    var fault: String? { state.withLock { $0.fault } }
+
+    /// Set while the replicas are known to differ, even if the leader can still be used.
+    var divergence: String? { state.withLock { $0.divergence == nil ? nil : divergenceText } }
+
+    private var divergenceText: String {
+        "The replicas of \(partition.stream) have diverged. Move its leader to the server with the right messages, "
+            + "then lower the stream to one replica and raise it to three again."
+    }
 
     var unavailability: String {
         guard client.isConnected else { return client.disconnection }
@@ -55,33 +85,56 @@ final class StreamReader: Sendable {
 
     private func requestInfo(for callers: [Completion<StreamInfo>]) {
         askLeader("INFO", [], until: .now + hold, parse: \.info) { [self] result in
-            let next = state.withLock { state in
+            let (next, fault) = state.withLock { state in
                 let info = try? result.get()
                 let next = state.waiting ?? []
                 (state.info, state.isAvailable) = (info ?? state.info, info != nil)
+                if let info { state.fault = self.fault(in: info, divergence: state.divergence) }
                 state.waiting = next.isEmpty || info == nil ? nil : []
-                return next
+                return (next, state.fault)
             }
-            for caller in callers { caller(result) }
+            let checked = result.flatMap { info in fault.map { .failure(.unavailable($0)) } ?? .success(info) }
+            for caller in callers { caller(checked) }
             // On failure, also fail the callers that arrived meanwhile, so that they don't wait for a second timeout.
             guard case .success = result else { return next.forEach { $0(result) } }
             if !next.isEmpty { requestInfo(for: next) }
         }
     }
 
+    private func fault(in info: StreamInfo, divergence: Divergence?) -> String? {
+        do { try info.config.check(against: wanted) } catch {
+            return "The partition is unsafe to use, because \(error)."
+        }
+        return divergence.flatMap { $0.leader == info.leader ? nil : divergenceText }
+    }
+
+    /// Compares the leader's last message with that of a random replica. A difference moves all later messages, so
+    /// the last one reveals it.
+    func compareReplicas() {
+        guard let info = state.withLock({ $0.isAvailable ? $0.info : nil }), info.state.messages > 0 else { return }
+        directGet(info.state.lastSeq) { [self] copy in
+            guard let copy else { return }
+            message(copy.sequence) { [self] result in
+                guard let original = try? result.get() else { return }
+                state.withLock { state in
+                    guard original.stamp == copy.stamp else {
+                        return state.divergence = Divergence(leader: state.divergence?.leader ?? info.leader)
+                    }
+                    state.divergence?.agreements += 1
+                    if state.divergence?.agreements == Self.agreementsMin { state.divergence = nil }
+                }
+            }
+        }
+    }
+
     /// Gets the message with this sequence number or, with a subject, the first such message from there on.
-    ///
-    /// - Parameter bytes: its size, if known.
-    func message(
-        _ sequence: UInt64,
-        orNextOf subject: String? = nil,
-        bytes: Int = .max,
-        completion: @escaping Completion<StoredMessage?>
-    ) {
-        guard bytes >= LargeReplyLimit.largeBytes else { return get(sequence, subject, completion) }
-        largeReplies.acquire(until: .now + max(hold, Self.replyTimeout)) { [self] release in
+    func message(_ sequence: UInt64, orNextOf subject: String? = nil, completion: @escaping Completion<StoredMessage?>)
+    {
+        let next = subject.map { #","next_by_subj":"\#($0)""# } ?? ""
+        let body = Array(#"{"seq":\#(sequence)\#(next)}"#.utf8)
+        acquirePermit { [self] release in
             guard let release else { return completion(.failure(.overloaded)) }
-            get(sequence, subject) { result in
+            askLeader("MSG.GET", body, until: .now + hold, parse: Self.message(in:)) { result in
                 let bytes = (try? result.get())?.data.count ?? 0
                 // Release the permit asynchronously. Without a connection, each waiting read fails at once and releases
                 // its own permit, so the calls would recurse.
@@ -91,14 +144,36 @@ final class StreamReader: Sendable {
         }
     }
 
-    private func get(_ sequence: UInt64, _ subject: String?, _ completion: @escaping Completion<StoredMessage?>) {
-        let next = subject.map { #","next_by_subj":"\#($0)""# } ?? ""
-        let body = Array(#"{"seq":\#(sequence)\#(next)}"#.utf8)
-        let start = MonotonicInstant.now
-        // Try a direct get, which any replica may serve. Only the leader can confirm that there is no message.
-        client.request("$JS.API.DIRECT.GET.\(partition.stream)", body, until: start + Self.replyTimeout / 4) { [self] in
-            if let found = (try? $0.get()).flatMap(StoredMessage.init(direct:)) { return completion(.success(found)) }
-            askLeader("MSG.GET", body, until: start + hold, parse: Self.message(in:), completion: completion)
+    /// Calls `start` with a permit for a large reply, or with nil if none becomes free in time.
+    func acquirePermit(_ start: @escaping @Sendable (LargeReplyLimit.Release?) -> Void) {
+        let deadline: MonotonicInstant = .now + max(hold, Self.replyTimeout)
+        ownLargeReplies.acquire(until: deadline) { [self] own in
+            guard let own else { return start(nil) }
+            largeReplies.acquire(until: deadline) { shared in
+                guard let shared else {
+                    own(0)
+                    return start(nil)
+                }
+                start { bytes in
+                    shared(bytes)
+                    own(bytes)
+                }
+            }
+        }
+    }
+
+    /// Gets a message that was just stored with this data. Any replica will do if it has the same data.
+    func readBack(_ sequence: UInt64, data: [UInt8], completion: @escaping Completion<StoredMessage?>) {
+        guard data.count < LargeReplyLimit.largeBytes else { return message(sequence, completion: completion) }
+        directGet(sequence) { [self] copy in
+            if copy?.data == data { completion(.success(copy)) } else { message(sequence, completion: completion) }
+        }
+    }
+
+    private func directGet(_ sequence: UInt64, completion: @escaping @Sendable (StoredMessage?) -> Void) {
+        let body = Array(#"{"seq":\#(sequence)}"#.utf8)
+        client.request("$JS.API.DIRECT.GET.\(partition.stream)", body, until: .now + Self.replyTimeout / 4) { [self] in
+            completion((try? $0.get()).flatMap { StoredMessage(direct: $0, of: partition) })
         }
     }
 

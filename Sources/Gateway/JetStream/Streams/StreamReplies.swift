@@ -7,6 +7,7 @@ struct APIReply: Decodable {
     struct Failure: Decodable {
         static let streamNotFound = 10059
         static let messageNotFound = 10037
+        static let duplicateInProcess = 10158
 
         let errCode: Int?
         let description: String?
@@ -23,18 +24,24 @@ struct APIReply: Decodable {
     let config: StreamConfiguration?
     let state: StreamInfo.State?
     let cluster: StreamInfo.Cluster?
+    /// The server's time. NATS 2.10 added it, and no other field tells the version.
+    let ts: String?
 
     init?(_ reply: NATSMessage) {
-        let decoder = JSONDecoder()
-        decoder.keyDecodingStrategy = .convertFromSnakeCase
-        guard let decoded = try? decoder.decode(Self.self, from: Data(reply.data)) else { return nil }
+        guard let decoded = Self(apiJSON: reply.data) else { return nil }
         self = decoded
     }
 
     /// Nil during an election, when every replica responds with its own state.
     var info: StreamInfo? {
         guard let config, let state, let leader = cluster?.leader else { return nil }
-        return StreamInfo(config: config, state: state, leader: leader, followers: cluster?.replicas ?? [])
+        return StreamInfo(
+            config: config,
+            state: state,
+            leader: leader,
+            followers: cluster?.replicas ?? [],
+            isFromOldServer: ts == nil
+        )
     }
 }
 
@@ -44,6 +51,8 @@ struct StreamInfo: Sendable {
         let bytes: UInt64
         let firstSeq: UInt64
         let lastSeq: UInt64
+        /// The messages that were deleted between the first and the last.
+        let numDeleted: UInt64?
 
         /// Messages up to this sequence number were deleted.
         var deletedThrough: UInt64 { max(firstSeq, 1) - 1 }
@@ -63,26 +72,51 @@ struct StreamInfo: Sendable {
     let state: State
     let leader: String
     let followers: [Cluster.Replica]
+    /// Whether the leader runs NATS 2.9.
+    let isFromOldServer: Bool
+}
+
+extension Decodable {
+    init?(apiJSON bytes: [UInt8]) {
+        let decoder = JSONDecoder()
+        decoder.keyDecodingStrategy = .convertFromSnakeCase
+        guard let decoded = try? decoder.decode(Self.self, from: Data(bytes)) else { return nil }
+        self = decoded
+    }
+}
+
+extension Encodable {
+    func apiJSON() throws -> [UInt8] {
+        let encoder = JSONEncoder()
+        encoder.keyEncodingStrategy = .convertToSnakeCase
+        return Array(try encoder.encode(self))
+    }
 }
 
 /// The reply to a published message. It is the most frequent one, so it avoids Foundation's decoder.
 enum PublishReply {
     case stored(sequence: UInt64, isDuplicate: Bool)
+    /// NATS has seen the message's key, but has stored no message with it. The earlier message is being replicated, or
+    /// was rejected: NATS does not tell which.
+    case keyPending
     /// Nil if the reply is not understood.
     case failed(APIReply.Failure?)
 
     init(_ reply: NATSMessage) {
         guard case .object(let members)? = try? JSONScanner.document(reply.data, membersMax: 8),
             !members.contains(where: { $0.name == "error" }),
-            let sequence = members.first(where: { $0.name == "seq" })?.value.wholeNumber, sequence > 0
+            let sequence = members.first(where: { $0.name == "seq" })?.value.wholeNumber
         else {
-            self = .failed(APIReply(reply)?.error)
+            let error = APIReply(reply)?.error
+            self = error?.errCode == APIReply.Failure.duplicateInProcess ? .keyPending : .failed(error)
             return
         }
-        self = .stored(
-            sequence: sequence,
-            isDuplicate: members.contains(.init(name: "duplicate", value: .boolean(true)))
-        )
+        let isDuplicate: Bool = members.contains(.init(name: "duplicate", value: .boolean(true)))
+        guard sequence > 0 else {
+            self = isDuplicate ? .keyPending : .failed(nil)
+            return
+        }
+        self = .stored(sequence: sequence, isDuplicate: isDuplicate)
     }
 }
 
@@ -96,18 +130,22 @@ struct StoredMessage: Sendable {
     init?(sequence: UInt64, time: String, data: [UInt8]) {
         guard let timestamp = Timestamp(lenient: time) else { return nil }
         let digits = time.utf8.drop { $0 != UInt8(ascii: ".") }.dropFirst().prefix { (0x30...0x39).contains($0) }
-        let nanoseconds = (Array(digits) + repeatElement(0x30, count: 9))[3..<9].reduce(0) {
-            10 * $0 + UInt64($1 - 0x30)
-        }
-        let millisecond = HybridTimestamp(millisecondsSinceEpoch: timestamp.millisecondsSinceEpoch)
+        let fraction = (Array(digits) + repeatElement(0x30, count: 9))[3..<9].reduce(0) { 10 * $0 + UInt64($1 - 0x30) }
+        self.init(sequence: sequence, milliseconds: timestamp.millisecondsSinceEpoch, nanoseconds: fraction, data: data)
+    }
+
+    /// - Parameter nanoseconds: the part of the time below a millisecond.
+    init(sequence: UInt64, milliseconds: UInt64, nanoseconds: UInt64, data: [UInt8]) {
+        let millisecond = HybridTimestamp(millisecondsSinceEpoch: milliseconds)
         stamp = HybridTimestamp(rawValue: millisecond.rawValue + (nanoseconds << 16) / 1_000_000)
         self.sequence = sequence
         self.data = data
     }
 
-    /// Reads the reply to a direct get; nil if it has no message.
-    init?(direct reply: NATSMessage) {
-        guard let sequence = reply.header("Nats-Sequence").flatMap({ UInt64($0) }),
+    /// Reads the reply to a direct get; nil if it has no message, or comes from a mirror.
+    init?(direct reply: NATSMessage, of partition: Partition) {
+        guard reply.header("Nats-Stream") == partition.stream,
+            let sequence = reply.header("Nats-Sequence").flatMap({ UInt64($0) }),
             let time = reply.header("Nats-Time-Stamp")
         else { return nil }
         self.init(sequence: sequence, time: time, data: reply.data)
@@ -115,11 +153,25 @@ struct StoredMessage: Sendable {
 
     /// Nil if another NATS client has published something that is not a valid message.
     func message(in partition: Partition) -> Message? {
+        guard let draft = plainDraft ?? deadLetter, draft.violation(contentBytesMax: .max) == nil else { return nil }
+        return Message(draft, id: partition.id(of: sequence), hlc: stamp)
+    }
+
+    private var plainDraft: Draft? {
         var fields = MessageFields()
         var json = JSONScanner(data)
-        guard (try? fields.read(from: &json)) != nil, (try? json.end()) != nil, let draft = try? fields.draft(),
-            draft.violation(contentBytesMax: .max) == nil
+        guard (try? fields.read(from: &json)) != nil, (try? json.end()) != nil else { return nil }
+        return try? fields.draft()
+    }
+
+    /// The copy of a dead letter also has the field `dead`, which senders can't set.
+    private var deadLetter: Draft? {
+        guard case .object(let members)? = try? JSONScanner.document(data, membersMax: MessageFields.names.count + 2),
+            case .object(let source)? = members.first(where: { $0.name == "dead" })?.value,
+            let origin = DeadLetter(apiJSON: Array(source)),
+            var draft = try? MessageFields(.object(members.filter { $0.name != "dead" })).draft()
         else { return nil }
-        return Message(draft, id: partition.id(of: sequence), hlc: stamp)
+        draft.dead = origin
+        return draft
     }
 }

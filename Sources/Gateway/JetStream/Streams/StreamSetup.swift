@@ -30,7 +30,7 @@ struct StreamSetup: Sendable {
         call("INFO", [], for: wanted, number) { reply in
             guard reply.error?.errCode == APIReply.Failure.streamNotFound else { return check(reply, wanted, number) }
             do {
-                call("CREATE", try wanted.encoded(), for: wanted, number) { reply in
+                call("CREATE", try wanted.apiJSON(), for: wanted, number) { reply in
                     if reply.error == nil { logger.notice("created a stream", metadata: ["stream": "\(wanted.name)"]) }
                     check(reply, wanted, number)
                 }

@@ -4,7 +4,7 @@ package import MessageQueries
 
 /// Serves `/messages` from any `MessageLog`.
 package final class MessageHandler: Sendable {
-    let configuration: APIConfiguration
+    package let configuration: APIConfiguration
     package let bodyLimits: MessageBody.Limits
     let log: any MessageLog
     package let origins: OriginPolicy

@@ -10,35 +10,19 @@ struct EngineReports: Sendable {
     let lifecycle: Lifecycle
     let http: HTTPMetrics
 
-    private struct Report: Encodable {
-        let engine = "jetstream"
-        let version: String
-        let uptimeSeconds: Int64
-        let connected: Bool
-        let partitions: [EngineStatus.Partition]
-        let problems: [String]
-    }
-
     func status(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let status = engine.status
-        let report = Report(
+        let report = GatewayStatus(
+            engine: "jetstream",
             version: version,
-            uptimeSeconds: lifecycle.uptime.components.seconds,
+            uptimeSeconds: UInt64(lifecycle.uptime.components.seconds),
             connected: status.isConnected,
             partitions: status.partitions,
-            problems: (status.unreadiness.map { [$0] } ?? status.partitions.compactMap(Self.problem))
-                + credentials.problems.map(\.detail)
+            problems: status.problems + credentials.problems.map(\.detail),
+            warnings: status.warnings
         )
         call.exchange.respond(.json(report))
-    }
-
-    private static func problem(of partition: EngineStatus.Partition) -> String? {
-        guard partition.available else {
-            return "The stream \(partition.stream) has no leader, or was deleted. Check its NATS servers."
-        }
-        guard let lagging = partition.lagging, !lagging.isEmpty else { return nil }
-        return "Replicas of \(partition.stream) are offline or behind. Check \(lagging.joined(separator: ", "))."
     }
 
     func metrics(_ call: RoutedRequest) throws(Problem) {
@@ -53,13 +37,13 @@ struct EngineReports: Sendable {
             "Whether the gateway is ready to serve requests.",
             status.unreadiness == nil ? 1 : 0
         )
-        func add(_ name: String, _ help: String, _ value: (EngineStatus.Partition) -> Double?) {
+        func add(_ name: String, _ help: String, _ value: (GatewayStatus.Partition) -> Double?) {
             metrics.begin(name, .gauge, help)
             for partition in status.partitions {
                 if let value = value(partition) { metrics.add(name, ["stream": partition.stream], value) }
             }
         }
-        add("partition_available", "Whether the partition's leader responds.") { $0.available ? 1 : 0 }
+        add("partition_available", "Whether the partition serves requests.") { $0.available ? 1 : 0 }
         add("partition_messages", "Messages retained in the partition.") { $0.messages.map { Double($0) } }
         add("partition_bytes", "The size of the partition on each of its servers.") { $0.bytes.map { Double($0) } }
         add("partition_lagging_replicas", "Replicas that are offline or behind.") {
@@ -73,6 +57,7 @@ struct EngineReports: Sendable {
             Tandem \(version), a gateway to NATS JetStream
 
             /messages?recipient=NAME: the messages of a recipient
+            /consumers: the work queues
             /status: the connection and the partitions
             /openapi.yaml: the API specification
 

@@ -4,6 +4,8 @@ package import Messaging
 package protocol ExternalEngine: MessageLog, TokenAuthority {
     /// The latest known state. It does not block.
     var status: EngineStatus { get }
+    /// The routes below `/consumers` that the engine supports.
+    func consumerRoutes(messages: MessageHandler, authorizer: Authorizer?) -> [Route]
 }
 
 extension ExternalEngine {
@@ -14,28 +16,24 @@ extension ExternalEngine {
 private let noRevocations = KnownRevocations(isComplete: true)
 
 package struct EngineStatus: Sendable {
-    package struct Partition: Encodable, Sendable {
-        let stream: String
-        /// Whether the engine's leader responds. If not, the other fields are nil.
-        package var available = false
-        package var messages: UInt64?
-        package var bytes: UInt64?
-        package var keyWindowSeconds: Int64?
-        package var leader: String?
-        package var replicas: [String]?
-        package var lagging: [String]?
-
-        package init(stream: String) { self.stream = stream }
-    }
-
     let isConnected: Bool
     /// Why no request can be served; nil if some can.
     let unreadiness: String?
-    let partitions: [Partition]
+    let partitions: [GatewayStatus.Partition]
+    let problems: [String]
+    let warnings: [String]
 
-    package init(isConnected: Bool, unreadiness: String?, partitions: [Partition]) {
+    package init(
+        isConnected: Bool,
+        unreadiness: String?,
+        partitions: [GatewayStatus.Partition],
+        problems: [String],
+        warnings: [String]
+    ) {
         self.isConnected = isConnected
         self.unreadiness = unreadiness
         self.partitions = partitions
+        self.problems = problems
+        self.warnings = warnings
     }
 }

@@ -35,7 +35,7 @@ package final class StatelessGateway: Sendable {
         )
         let health = HealthHandler(lifecycle: lifecycle) { [.init(name: "nats", failure: engine.status.unreadiness)] }
         let routes =
-            Self.routes(of: messages) + [
+            Self.routes(of: messages) + engine.consumerRoutes(messages: messages, authorizer: authorizer) + [
                 Route(.get, "/status", needs: .scope(.status), reports.status),
                 Route(.get, "/metrics", needs: .scope(.status), reports.metrics),
                 Route(.get, "/", needs: .nothing, reports.home),

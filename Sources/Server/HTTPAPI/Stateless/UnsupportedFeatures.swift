@@ -8,7 +8,6 @@ import TandemAPI
 enum UnsupportedFeatures {
     /// The unsupported endpoints, keyed by the first segment of the path.
     private static let endpoints: [Substring: (feature: String, advice: String?)] = [
-        "consumers": ("/consumers", "Use NATS consumers."),
         "backlogs": ("/backlogs", natsTools),
         "scheduled": ("/scheduled", nil), "recurring": ("/recurring", nil),
         "hooks": ("/hooks", nil),
@@ -17,6 +16,13 @@ enum UnsupportedFeatures {
         "usage": ("/usage", "The audit log names the subjects that exceed a limit."),
         "revocations": ("/revocations", "Use short-lived tokens, or rotate the secret."),
         "console": ("The web console", nil),
+    ]
+    /// The same for the last segment of `/consumers/NAME/ACTION`.
+    private static let consumerActions: [Substring: (feature: String, advice: String?)] = [
+        "open": ("Listing open messages", "To see dead letters, read the recipient in deadTo."),
+        "redrive": ("A redrive", "Read the recipient in deadTo, and send its messages again."),
+        "seek": ("A seek", "Remove the consumer, and create it with after."),
+        "groups": ("Listing groups", nil), "activity": ("A consumer's activity", natsTools),
     ]
     private static let natsTools = "Use the NATS tools."
 
@@ -28,7 +34,10 @@ enum UnsupportedFeatures {
         if segments.count == 2, segments[0] == "messages", request.method == .delete {
             return .notOnThisEngine("Deleting a message", advice: natsTools)
         }
-        return segments.first.flatMap { endpoints[$0] }.map { .notOnThisEngine($0.feature, advice: $0.advice) }
+        let isConsumerAction: Bool = segments.count >= 3 && segments[0] == "consumers"
+        let endpoint =
+            isConsumerAction ? segments.last.flatMap { consumerActions[$0] } : segments.first.flatMap { endpoints[$0] }
+        return endpoint.map { .notOnThisEngine($0.feature, advice: $0.advice) }
     }
 
     static func check(_ query: Query) throws(Problem) {

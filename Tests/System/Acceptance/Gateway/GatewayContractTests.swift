@@ -28,13 +28,13 @@ final class GatewayContractTests: CommandTestCase {
         }
     }
 
-    func testGatewayFiltersByAttributeAndKeepsGroupAndPriority() async throws {
+    func testGatewayFiltersByAttribute() async throws {
         for kind in ["new", "paid"] {
-            let extra: String = #","group":"g","priority":7,"attributes":{"kind":"\#(kind)"}"#
+            let extra: String = #","attributes":{"kind":"\#(kind)"}"#
             _ = try await node.expect(201, "POST /messages", message("1", extra: extra))
         }
         let found = try await node.expect(200, "GET /messages?recipient=\(party)&attribute=kind=paid").messages.items
-        XCTAssertEqual(found.map { "\($0.group) \($0.priority) \($0.attributes.kind)" }, ["g 7 paid"])
+        XCTAssertEqual(found.map { "\($0.attributes.kind)" }, ["paid"])
     }
 
     func testIdempotencyKeyDeduplicatesAcrossGateways() async throws {
@@ -58,7 +58,10 @@ final class GatewayContractTests: CommandTestCase {
             if reply.status != 422 || !reply.text.contains("not-on-this-engine") { served.append(operation.name) }
         }
         let reads = "/ /livez /messages /messages/{id} /metrics /openapi.yaml /problems/{name} /readyz /status /version"
-        XCTAssertEqual(served, reads.split(separator: " ").map { "GET \($0)" } + ["OPTIONS /readyz", "POST /messages"])
+        let actions: [String] = ["lease", "ack", "nack", "release", "extend"].map { "POST /consumers/{name}/\($0)" }
+        let settings: [String] = ["GET", "PUT", "PATCH", "DELETE"].map { "\($0) /consumers/{name}" }
+        let others: [String] = ["OPTIONS /readyz", "POST /messages", "GET /consumers"]
+        XCTAssertEqual(Set(served), Set(reads.split(separator: " ").map { "GET \($0)" } + actions + settings + others))
     }
 
     func testUnsupportedOptionsAreRejectedByName() async throws {
@@ -70,6 +73,11 @@ final class GatewayContractTests: CommandTestCase {
             (read + "consistency=linearizable", "", "linearizable"), ("GET /messages?sender=a", "", "recipient=NAME"),
             ("GET /messages?follow=true", "", "recipient=NAME"), (read + "recipient=b", "", "several recipients"),
             ("GET /messages?recipientPrefix=a", "", "recipientPrefix"),
+            ("POST /messages", message("1", extra: #","group":"g""#), "group"),
+            ("POST /messages", message("1", extra: #","priority":7"#), "priority"),
+            ("PUT /consumers/a", #"{"recipient":"a","ordered":true}"#, "ordered"),
+            ("POST /consumers/a/ack", #"{"leases":["1-1"],"send":[\#(message("1"))]}"#, "ack and send"),
+            ("POST /consumers/a/ack", #"{"through":1}"#, "through"), ("POST /consumers/a/seek", "{}", "seek"),
         ] {
             let problem = try await node.expect(422, request, body)
             XCTAssertEqual("\(problem.type)", "/problems/not-on-this-engine")
@@ -145,10 +153,43 @@ final class GatewayContractTests: CommandTestCase {
         }
     }
 
+    func testAJobIsLeasedOnOneGatewayAndAcknowledgedOnAnother() async throws {
+        let (one, other) = (TandemClient(urls: [node.url]), TandemClient(urls: [nodes[1].url]))
+        defer { [one, other].forEach { $0.close() } }
+        try await one.consumer(party).set(.init(recipient: party))
+        var sent: [Message] = []
+        for content in ["first", "second"] { sent.append(try await one.send(from: "a", to: party, content: content)) }
+        let leased = try await one.consumer(party).lease(wait: .seconds(20))
+        var next = try await other.consumer(party).ackAndLease(leased)
+        if next.isEmpty { next = try await other.consumer(party).lease(wait: .seconds(20)) }
+        XCTAssertEqual((leased + next).map(\.message), sent)
+        let status = try await other.consumer(party).status()
+        XCTAssertEqual([status.leased, status.unread], [1, 0])
+    }
+
+    func testTheWorkCommandRetriesAJobAndMovesItToDeadTo() async throws {
+        let script: String = """
+            "$TANDEM" consumer set \(party) --to \(party) --attempts 2 --backoff 10ms --dead-to \(party).dead >/dev/null
+            for job in good bad; do "$TANDEM" send --from a --to \(party) $job >/dev/null; done
+            "$TANDEM" work \(party) --until-empty -- sh -c 'grep good || { echo no disk >&2; exit 1; }'
+            """
+        let result = try shell(script)
+        XCTAssertEqual(result.status, 0, result.errors)
+        XCTAssertEqual(result.output, "good\n")
+        let dead = try await nodes[1].expect(200, "GET /messages?recipient=\(party).dead").messages.items
+        XCTAssertEqual(dead.map { "\($0.content) \($0.dead.attempts)" }, ["bad 2"])
+        XCTAssertTrue(dead.allSatisfy { "\($0.dead.reason)".contains("no disk") }, "\(dead)")
+    }
+
+    func testTheStatusCommandListsGatewaysAndPartitions() throws {
+        let output: String = try tandem("status").output
+        XCTAssertTrue(output.contains(/connected +4\/4/) && output.contains(/TANDEM_3 +nats-\d/), output)
+    }
+
     func testTheCommandSendsAndReceives() throws {
         XCTAssertEqual(try tandem("send", "--from", "a", "--to", party, "hello").errors, "")
         XCTAssertEqual(try contents(tandem("receive", "--to", party, "--json", "--since", "1h").output), ["hello"])
-        for arguments in ["status", "receive --to \(party) --last 1", "consumer list"] {
+        for arguments in ["usage", "receive --to \(party) --last 1", "member list"] {
             let result = try shell(#""$TANDEM" \#(arguments)"#)
             XCTAssertNotEqual(result.status, 0)
             XCTAssertTrue((result.output + result.errors).contains("NATS JetStream"), result.output + result.errors)

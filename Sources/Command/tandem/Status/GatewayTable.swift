@@ -1,0 +1,49 @@
+import HTTPAPI
+
+/// Gateways and their partitions as human-readable tables.
+struct GatewayTable {
+    let reports: [NodeReport]
+
+    var text: String {
+        let gateways: [[String]] = [["NATS", "PARTITIONS", "VERSION", "UP", "GATEWAY"]] + reports.map(Self.row)
+        let partitions: [[String]] = [["STREAM", "LEADER", "MESSAGES", "DISK", "REPLICAS"]] + partitions.map(Self.row)
+        return ([StatusTable.aligned(gateways), "", StatusTable.aligned(partitions)] + problems).joined(separator: "\n")
+    }
+
+    /// All gateways use the same streams, so this takes them from the gateway that reaches the most.
+    private var partitions: [GatewayStatus.Partition] {
+        reports.compactMap(\.gateway?.partitions).max { $0.count(where: \.available) < $1.count(where: \.available) }
+            ?? []
+    }
+
+    private var problems: [String] {
+        let lines: [String] = reports.flatMap { report in
+            let problems: [String] = report.gateway?.problems ?? report.error.map { [$0] } ?? []
+            let warnings: [String] = (report.gateway?.warnings ?? []).map { "warning: \($0)" }
+            return (problems + warnings).map { "\(report.url): \($0)" }
+        }
+        return lines.isEmpty ? [] : [""] + lines
+    }
+
+    private static func row(_ report: NodeReport) -> [String] {
+        guard let status = report.gateway else {
+            return [report.denial == nil ? "no answer" : "no access", "-", "-", "-", report.url]
+        }
+        return [
+            status.connected ? "connected" : "unreachable",
+            "\(status.partitions.count(where: \.available))/\(status.partitions.count)",
+            status.version, StatusTable.duration(status.uptimeSeconds), report.url,
+        ]
+    }
+
+    private static func row(_ partition: GatewayStatus.Partition) -> [String] {
+        guard partition.available else { return [partition.stream, "unavailable", "-", "-", "-"] }
+        let replicas: [String] = (partition.replicas ?? []).map {
+            partition.lagging?.contains($0) == true ? "\($0) (behind)" : $0
+        }
+        return [
+            partition.stream, partition.leader ?? "-", "\(partition.messages ?? 0)",
+            StatusTable.bytes(partition.bytes ?? 0), replicas.joined(separator: ", "),
+        ]
+    }
+}

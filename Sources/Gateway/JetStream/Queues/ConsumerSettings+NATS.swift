@@ -1,0 +1,47 @@
+import Coding
+import Consumers
+import HTTPAPI
+import Messaging
+
+extension ConsumerSettings {
+    private static let supported: Set<String> = [
+        "recipient", "lease", "attempts", "backoff", "maxLeased", "paused", "deadTo", "labels",
+    ]
+    private static let deadToAdvice: String = "NATS can't list dead letters, so set deadTo."
+
+    /// Applies the body of a `PUT` or a `PATCH`, and rejects what NATS can't guarantee.
+    ///
+    /// - Parameter base: the settings that a `PATCH` changes; nil for a `PUT`.
+    init(_ body: JSONFields, changing base: ConsumerSettings?) throws(Problem) {
+        self = try SettingsPatch(body).applied(to: base ?? ConsumerSettings())
+        let given: JSONFields = body.omittingNulls
+        // NATS counts messages that wait for a retry as leased, so a low default would let failing jobs stop a queue.
+        if given["maxLeased"] == nil, base == nil || body["maxLeased"] != nil { maxLeased = ConsumerLimits.openMax }
+        if deadTo == nil, given["attempts"] == nil { attempts = 0 }
+        // A flag may be false, because the response to a `GET` has them all.
+        for field in Self.table.map(\.name) where !Self.supported.contains(field) {
+            guard let value = given[field], value != .boolean(false) else { continue }
+            throw .notOnThisEngine("The setting \(field)", .init(field: field))
+        }
+        guard recipient != nil else {
+            throw .notOnThisEngine("A consumer of all recipients", .init(field: "recipient"), advice: "Set recipient.")
+        }
+        guard lease > .zero else { throw .notOnThisEngine("A lease of 0s", .init(field: "lease")) }
+        guard attempts == 0 || deadTo != nil else {
+            throw .notOnThisEngine("attempts without deadTo", .init(field: "attempts"), advice: Self.deadToAdvice)
+        }
+    }
+
+    func requireDeadTo() throws(Problem) {
+        guard deadTo == nil else { return }
+        throw .notOnThisEngine("dead without deadTo", .init(field: "dead"), advice: Self.deadToAdvice)
+    }
+
+    /// Whether no further attempt may follow this one.
+    func isLast(attempt: Int) -> Bool { attempts > 0 && attempt >= attempts }
+
+    /// The delay after a failed attempt, with up to 20 % of jitter.
+    func backoff(after attempt: Int) -> Duration {
+        (backoff.prefix(attempt).last ?? .zero) * Int.random(in: 1000...1200) / 1000
+    }
+}

@@ -1,0 +1,170 @@
+import Consumers
+import HTTPAPI
+import HTTPTransport
+import Logging
+import Messaging
+import Synchronization
+import Threads
+
+extension QueueBroker {
+    struct LeaseRequest: Sendable {
+        let count: Int
+        let duration: Duration?
+        var hangUp: CancellationToken?
+    }
+
+    private enum Outcome {
+        case jobs([LeasedMessage])
+        case empty
+        /// Only messages that no worker gets were available. More may follow.
+        case skipped
+        case interrupted
+    }
+
+    /// The expiry of a pull that is not meant to wait. An empty queue takes this long to respond.
+    private static let briefExpiry: Duration = .milliseconds(100)
+    private static let nextExpiry: Duration = .milliseconds(10)
+    /// A long poll is a series of pulls, so that it notices a new leader, changed settings and a shutdown.
+    private static let waitingExpiry: Duration = .seconds(1)
+    /// A batch that is likely to be larger needs a permit.
+    private static let largeBatchBytes: UInt64 = 256 << 10
+
+    /// Leases the available jobs, or waits for one.
+    ///
+    /// - Parameter find: returns the consumer with its latest settings.
+    func lease(_ request: LeaseRequest, wait: Duration, from find: () async throws(Problem) -> Queue)
+        async throws(Problem) -> (Queue, [LeasedMessage])
+    {
+        let begun = MonotonicInstant.now
+        var lastReply: MonotonicInstant = begun
+        var isWaiting = false
+        while true {
+            let queue: Queue = try await find()
+            // Wait for a single message. At `max_ack_pending`, NATS would hold a partial batch until the pull expires.
+            let expiry: Duration =
+                isWaiting ? min(max(begun + wait - .now, Self.nextExpiry), Self.waitingExpiry) : Self.briefExpiry
+            let outcome: Outcome = try await take(isWaiting ? 1 : request.count, from: queue, expiry: expiry, request)
+            let isOver: Bool = request.hangUp?.isCancelled == true || log.isLeaving.load(ordering: .acquiring)
+            switch outcome {
+            case .jobs(let jobs): return (queue, jobs)
+            case _ where isOver: return (queue, [])
+            case .empty, .skipped:
+                lastReply = .now
+                if case .empty = outcome { isWaiting = true } else { isWaiting = false }
+                guard lastReply < begun + (isWaiting ? wait : max(wait, Self.waitingExpiry)) else { return (queue, []) }
+                if queue.settings.paused { await NATSClient.pause() }
+            case .interrupted:
+                directory.forget(queue.name)
+                guard .now < lastReply + log.hold else { throw log.consumerUnavailability }
+                await NATSClient.pause()
+            }
+        }
+    }
+
+    /// The `next` of an ack. The ack alone decides the response's status, so a failure only leaves it without jobs.
+    func next(_ request: LeaseRequest, from queue: Queue) async -> [LeasedMessage] {
+        guard case .jobs(let jobs)? = try? await take(request.count, from: queue, expiry: Self.nextExpiry, request)
+        else {
+            return []
+        }
+        return jobs
+    }
+
+    private func take(_ count: Int, from queue: Queue, expiry: Duration, _ request: LeaseRequest) async throws(Problem)
+        -> Outcome
+    {
+        let stream: StreamReader = log.streams[queue.mailbox.partition.number]
+        // A consumer reads from any replica, so the leader's being right is not enough.
+        if let fault = stream.fault ?? stream.divergence ?? queue.fault { throw Problem(.engineUnavailable, fault) }
+        guard !queue.settings.paused else { return .empty }
+        let release: LargeReplyLimit.Release? =
+            expiry > Self.briefExpiry ? nil : try await permit(for: count, of: stream)
+        var (items, end) = await puller.pull(count, from: queue, expiry: expiry, hangUp: request.hangUp)
+        if items.isEmpty, end == .tooLarge {
+            (items, end) = await puller.pull(1, from: queue, expiry: expiry, hangUp: request.hangUp)
+        }
+        release?(items.reduce(0) { $0 + $1.data.count })
+        guard !items.isEmpty else { return end == .interrupted ? .interrupted : .empty }
+        guard items.allSatisfy({ $0.subject == queue.mailbox.subject }) else {
+            // The consumer was created again for another recipient, whom the caller may not read.
+            for item in items { log.client.publish(Signal.redeliver(after: .zero).body, to: item.ackSubject) }
+            return .interrupted
+        }
+        let duration: Duration = request.duration ?? queue.settings.lease
+        let batch = Batch(items, of: queue, leasedFor: duration, logger: log.logger)
+        guard !batch.jobs.isEmpty else {
+            await settleSkipped(batch, of: queue)
+            return .skipped
+        }
+        if batch.jobs.count < items.count { Task { await settleSkipped(batch, of: queue) } }
+        if duration != queue.settings.lease {
+            let deliveries: [Delivery] = try deliveries(of: batch.jobs.map(\.lease), in: queue)
+            // A lease request has no leases to report as lost, so it starts again.
+            do { try await send(.redeliver(after: duration), for: deliveries, of: queue) } catch { return .interrupted }
+        }
+        return .jobs(batch.jobs)
+    }
+
+    /// Nil if the stream's messages are small on average.
+    private func permit(for count: Int, of stream: StreamReader) async throws(Problem) -> LargeReplyLimit.Release? {
+        guard let state = stream.knownInfo?.state,
+            state.bytes / max(1, state.messages) * UInt64(count) >= Self.largeBatchBytes
+        else { return nil }
+        let release: LargeReplyLimit.Release? = await withCheckedContinuation { continuation in
+            stream.acquirePermit { continuation.resume(returning: $0) }
+        }
+        guard let release else { throw .tooManyNATSRequests }
+        return release
+    }
+
+    private func settleSkipped(_ batch: Batch, of queue: Queue) async {
+        await attempt("skip expired or invalid messages", on: queue) { () throws(Problem) in
+            try await send(.handled, for: batch.void, of: queue)
+        }
+        await attempt("move dead jobs to deadTo", on: queue) { () throws(Problem) in
+            try await moveToDeadLetters(batch.dead, of: queue) { ($0.attempt - 1, "lease expired") }
+        }
+    }
+}
+
+/// Pulled messages, sorted by what becomes of them.
+private struct Batch: Sendable {
+    var jobs: [LeasedMessage] = []
+    /// Messages that have expired, or that are not valid.
+    var void: [Delivery] = []
+    /// Jobs whose last attempt has ended without an ack.
+    var dead: [Delivery] = []
+
+    init(_ items: [Puller.Item], of queue: Queue, leasedFor duration: Duration, logger: Logger) {
+        let partition: Partition = queue.mailbox.partition
+        let now: Timestamp = .wallClock
+        let until: Timestamp = Expiry.after(duration).moment(since: now)
+        jobs.reserveCapacity(items.count)
+        for item in items {
+            guard let (delivery, time) = Delivery.parse(ackSubject: item.ackSubject) else {
+                logger.error("NATS delivered a message in an unknown form", metadata: ["reply": "\(item.ackSubject)"])
+                continue
+            }
+            let (milliseconds, fraction) = time.quotientAndRemainder(dividingBy: 1_000_000)
+            let stored = StoredMessage(
+                sequence: delivery.sequence,
+                milliseconds: milliseconds,
+                nanoseconds: fraction,
+                data: item.data
+            )
+            guard let message = stored.message(in: partition), queue.settings.filter.matches(message) else {
+                logger.logInvalidMessage(delivery.sequence, in: partition)
+                void.append(delivery)
+                continue
+            }
+            if message.hasExpired(at: now) {
+                void.append(delivery)
+            } else if queue.settings.isLast(attempt: delivery.attempt - 1) {
+                dead.append(delivery)
+            } else {
+                let lease: Lease = delivery.lease(in: partition)
+                jobs.append(LeasedMessage(lease: lease, attempt: delivery.attempt, until: until, message: message))
+            }
+        }
+    }
+}

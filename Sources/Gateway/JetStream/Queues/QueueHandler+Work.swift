@@ -1,0 +1,128 @@
+import Consumers
+import HTTPAPI
+import HTTPServer
+import HTTPTransport
+import HTTPTypes
+import MessageQueries
+import Messaging
+import Threads
+
+/// The actions on a consumer: lease, ack, nack, release and extend.
+extension QueueHandler {
+    private func queue(_ name: ExactText, for caller: Caller) async throws(Problem) -> Queue {
+        try visible(await broker.directory.recent(name), to: caller)
+    }
+
+    @Sendable func lease(_ call: RoutedRequest) throws(Problem) {
+        let name: ExactText = try call.consumerName()
+        let (count, duration) = try messages.leaseRequest(in: call)
+        let wait: Duration = try call.wait()
+        let hangUp = CancellationToken()
+        let request = QueueBroker.LeaseRequest(count: count, duration: duration, hangUp: hangUp)
+        try serve(call, wait: wait, onHangUp: { hangUp.cancel() }) { [self] () throws(Problem) in
+            let (queue, jobs) = try await broker.lease(request, wait: wait) { () throws(Problem) in
+                try await self.queue(name, for: call.caller)
+            }
+            let memoryWait: Duration = messages.configuration.server.memoryWait
+            guard let response = await response(with: jobs, of: queue, for: call.caller, memoryWait: memoryWait) else {
+                throw Problem(.overloaded, "The gateway has no memory for the response. Retry with backoff.")
+            }
+            return response
+        }
+    }
+
+    @Sendable func acknowledge(_ call: RoutedRequest) throws(Problem) {
+        let name: ExactText = try call.consumerName()
+        let ack: AckRequest = try messages.ackRequest(in: call)
+        guard ack.through == nil else {
+            throw .notOnThisEngine("An ack with through", .init(field: "through"), advice: "Use leases.")
+        }
+        guard ack.send == nil else {
+            let advice: String = "Send the messages with an Idempotency-Key first, and then ack."
+            throw .notOnThisEngine("An atomic ack and send", .init(field: "send"), advice: advice)
+        }
+        let begun = MonotonicInstant.now
+        try serve(call) { [self] () throws(Problem) in
+            let queue: Queue = try await queue(name, for: call.caller)
+            try await broker.send(.handled, for: broker.deliveries(of: ack.leases, in: queue), of: queue)
+            guard let next = ack.next else { return Response(status: .noContent) }
+            // After a slow ack, the client may have given up, and new leases would only cost attempts.
+            let request = QueueBroker.LeaseRequest(count: next.count, duration: next.duration)
+            let jobs: [LeasedMessage] = .now < begun + .seconds(1) ? await broker.next(request, from: queue) : []
+            return await response(with: jobs, of: queue, for: call.caller, memoryWait: .zero) ?? Self.response(with: [])
+        }
+    }
+
+    func changeLeases(_ change: LeaseChange) -> Route.Handler {
+        { [self] call throws(Problem) in
+            let name: ExactText = try call.consumerName()
+            let operation: ConsumerOperation = try messages.operation(change, in: call)
+            try serve(call) { [self] () throws(Problem) in
+                try await perform(operation, on: queue(name, for: call.caller))
+            }
+        }
+    }
+
+    private func perform(_ operation: ConsumerOperation, on queue: Queue) async throws(Problem) -> Response {
+        switch operation {
+        case .nack(let leases, let delay, let reason, let areDead):
+            let deliveries: [Delivery] = try broker.deliveries(of: leases, in: queue)
+            try await broker.reject(deliveries, of: queue, delay: delay, reason: reason, areDead: areDead)
+        case .release(let leases, let delay, _):
+            try await broker.send(
+                .redeliver(after: delay ?? .zero),
+                for: broker.deliveries(of: leases, in: queue),
+                of: queue
+            )
+        case .extend(let leases, let duration):
+            let duration: Duration = duration ?? queue.settings.lease
+            let until: Timestamp = Expiry.after(duration).moment(since: .wallClock)
+            try await broker.send(.redeliver(after: duration), for: broker.deliveries(of: leases, in: queue), of: queue)
+            return .json(text: .object { $0.add("until", until.description) })
+        default: preconditionFailure("not a change of leases")
+        }
+        return Response(status: .noContent)
+    }
+
+    /// The jobs are released unless the response reaches the client. Nil if there is no memory for it.
+    private func response(with jobs: [LeasedMessage], of queue: Queue, for caller: Caller, memoryWait: Duration) async
+        -> Response?
+    {
+        guard !jobs.isEmpty else { return Self.response(with: []) }
+        let leases: [Lease] = jobs.map(\.lease)
+        let receipt = DeliveryReceipt { [broker] in
+            Task {
+                await broker.attempt("release undelivered jobs", on: queue) { () throws(Problem) in
+                    try await broker.send(
+                        .redeliver(after: .zero),
+                        for: broker.deliveries(of: leases, in: queue),
+                        of: queue
+                    )
+                }
+            }
+        }
+        var response: Response = Self.response(with: jobs)
+        response.receipt = receipt
+        let size: Int = response.body.count
+        guard size > MemoryBudget.exemptBytesMax else { return response }
+        let memory: MemoryBudget = messages.configuration.server.memory
+        if let reservation = memory.reserve(size, for: .responses, share: caller.memoryShare) {
+            return response.holding(reservation)
+        }
+        guard memoryWait > .zero else { return nil }
+        let reservation: MemoryReservation? = await withCheckedContinuation { continuation in
+            memory.reserve(size, for: .responses, share: caller.memoryShare, within: memoryWait) {
+                continuation.resume(returning: $0)
+            }
+        }
+        return reservation.map(response.holding)
+    }
+
+    private static func response(with jobs: [LeasedMessage]) -> Response {
+        let json = [UInt8].object { json in
+            json.reserveCapacity(jobs.reduce(32) { $0 + $1.message.content.utf8.count + 256 })
+            json.add("deliveries", objects: jobs) { $0.add($1) }
+        }
+        return .json(text: json)
+    }
+}

@@ -1,0 +1,160 @@
+import Consumers
+package import HTTPAPI
+import HTTPServer
+import HTTPTypes
+import MessageQueries
+import Messaging
+
+extension JetStreamLog {
+    package func consumerRoutes(messages: MessageHandler, authorizer: Authorizer?) -> [Route] {
+        let handler = QueueHandler(broker: QueueBroker(log: self), messages: messages, authorizer: authorizer)
+        let (path, copies): (String, [String]) = ("/consumers/{name}", ["copies"])
+        return [
+            Route(.get, "/consumers", needs: .receive, query: ["prefix", "after", "limit"], handler.list),
+            Route(.put, path, needs: .receive, query: copies, handler.set),
+            Route(.patch, path, needs: .receive, query: copies, handler.set),
+            Route(.get, path, needs: .receive, handler.show),
+            Route(.delete, path, needs: .receive, query: copies, handler.remove),
+            Route(.post, path + "/lease", needs: .receive, query: ["wait"] + copies, mayLast: ["wait"], handler.lease),
+            Route(.post, path + "/ack", needs: .receive, query: copies, handler.acknowledge),
+            Route(.post, path + "/nack", needs: .receive, query: copies, handler.changeLeases(.nack)),
+            Route(.post, path + "/release", needs: .receive, query: copies, handler.changeLeases(.release)),
+            Route(.post, path + "/extend", needs: .receive, query: copies, handler.changeLeases(.extend)),
+        ]
+    }
+}
+
+/// Creates, inspects and removes consumers.
+final class QueueHandler: Sendable {
+    let broker: QueueBroker
+    let messages: MessageHandler
+    private let authorizer: Authorizer?
+
+    init(broker: QueueBroker, messages: MessageHandler, authorizer: Authorizer?) {
+        self.broker = broker
+        self.messages = messages
+        self.authorizer = authorizer
+    }
+
+    private var log: JetStreamLog { broker.log }
+    private var directory: QueueDirectory { broker.directory }
+
+    /// Responds with the result of `body`, or with 504 if that takes too long.
+    func serve(
+        _ call: RoutedRequest,
+        wait: Duration = .zero,
+        onHangUp: (@Sendable () -> Void)? = nil,
+        _ body: @escaping @Sendable () async throws(Problem) -> Response
+    ) throws(Problem) {
+        guard call.query.all("copies").isEmpty else {
+            throw .notOnThisEngine("The parameter copies", .init(parameter: "copies"))
+        }
+        try MediaType.requireAcceptsJSON(call.exchange.request)
+        if let reason = log.unusability { throw Problem(.engineUnavailable, reason) }
+        let guarded: (any Responder)? = wait > .zero ? try authorizer?.guardRead(call, staysOpen: true) : nil
+        let exchange: any Responder = guarded ?? call.exchange
+        messages.park(exchange, longer: wait)
+        if let onHangUp { exchange.onHangUp(onHangUp) }
+        Task {
+            do throws(Problem) { exchange.respond(try await body()) } catch { exchange.refuse(error) }
+        }
+    }
+
+    /// Another user's consumer is reported like a missing one.
+    func visible(_ queue: Queue?, to caller: Caller) throws(Problem) -> Queue {
+        guard let queue, queue.isVisible(to: caller) else { throw Problem(ConsumerError.noSuchConsumer) }
+        return queue
+    }
+
+    /// Handles `PUT` and `PATCH`.
+    @Sendable func set(_ call: RoutedRequest) throws(Problem) {
+        let name: ExactText = try call.consumerName()
+        let isPatch: Bool = call.exchange.request.method == .patch
+        // Report an invalid body before asking NATS.
+        let start = try messages.settingsFields(of: call).position("after") ?? .after(0)
+        try serve(call) { [self] () throws(Problem) in
+            let current: Queue? = try await directory.current(name)
+            let base: ConsumerSettings? = isPatch ? try visible(current, to: call.caller).settings : nil
+            let settings = try ConsumerSettings(messages.settingsFields(of: call), changing: base)
+            if !isPatch { try call.checkPreconditions(of: name, from: current?.settings, to: settings) }
+            try call.caller.requireChange(of: name, from: current?.settings, to: settings)
+            do throws(ConsumerError) { try settings.validate() } catch { throw Problem(error) }
+            if let current, current.settings.filter != settings.filter {
+                throw Problem(ConsumerError.consumerDiffers(current.settings))
+            }
+            let mailbox = Mailbox(of: settings.recipient?.text ?? "", partitions: log.streams.count)
+            let first: UInt64? =
+                current == nil
+                ? try await sequence(after: start, in: mailbox.partition) : current?.info.config.optStartSeq
+            let config = try ConsumerConfiguration(name, settings, mailbox: mailbox, start: first)
+            let queue: Queue = try await directory.store(config, as: name, in: mailbox.partition, isNew: current == nil)
+            return .json(text: .object { add(queue, to: &$0) }, status: current == nil ? .created : .ok)
+        }
+    }
+
+    private func sequence(after start: ConsumerOperation.Position, in partition: Partition) async throws(Problem)
+        -> UInt64
+    {
+        let stream: StreamReader = log.streams[partition.number]
+        let result: Result<StreamInfo, ReadFailure> = await withCheckedContinuation { continuation in
+            stream.info { continuation.resume(returning: $0) }
+        }
+        guard let last = (try? result.get())?.state.lastSeq else {
+            throw Problem(.engineUnavailable, stream.fault ?? stream.unavailability)
+        }
+        guard case .after(let id) = start else { return last + 1 }
+        guard partition.sequence(through: id) <= last else {
+            throw .invalidField("after", "is beyond the last message; use the id of a message of this recipient")
+        }
+        return partition.sequence(through: id) + 1
+    }
+
+    @Sendable func show(_ call: RoutedRequest) throws(Problem) {
+        let name: ExactText = try call.consumerName()
+        try serve(call) { [self] () throws(Problem) in
+            let queue: Queue = try visible(await directory.current(name), to: call.caller)
+            return .json(text: .object { add(queue, withBacklog: true, to: &$0) })
+        }
+    }
+
+    @Sendable func list(_ call: RoutedRequest) throws(Problem) {
+        let prefix = ExactText(try call.caller.prefixForListing(call.query.one("prefix") ?? ""))
+        let after = ExactText(try call.query.one("after") ?? "")
+        let limit: Int = try messages.pageLimit(call)
+        try serve(call) { [self] () throws(Problem) in
+            let found: [Queue] = try await directory.all().filter {
+                $0.name.hasPrefix(prefix) && $0.name > after && $0.isVisible(to: call.caller)
+            }
+            let page: [Queue] = Array(found.prefix(limit))
+            return call.page(after: (page.last?.name ?? after).text, more: found.count > limit) { json in
+                json.add("consumers", objects: page) { add($1, withBacklog: true, to: &$0) }
+            }
+        }
+    }
+
+    @Sendable func remove(_ call: RoutedRequest) throws(Problem) {
+        let name: ExactText = try call.consumerName()
+        try serve(call) { [self] () throws(Problem) in
+            let queue: Queue = try visible(await directory.current(name), to: call.caller)
+            try call.caller.require(.remove, on: queue.settings)
+            try await directory.remove(queue)
+            return Response(status: .noContent)
+        }
+    }
+
+    private func add(_ queue: Queue, withBacklog: Bool = false, to json: inout [UInt8]) {
+        let (info, partition) = (queue.info, queue.mailbox.partition)
+        let start: UInt64 = info.config.optStartSeq ?? 1
+        let deleted: UInt64 = log.streams[partition.number].knownInfo?.state.deletedThrough ?? 0
+        json.add(queue.settings, of: queue.name)
+        json.add("after", partition.id(of: max(info.delivered.streamSeq, start - 1)))
+        // NATS moves the ack floor over deleted messages, so reaching the floor may mean that jobs were deleted.
+        json.add("gap", deleted >= start && deleted >= info.ackFloor.streamSeq)
+        json.add("leased", info.numAckPending)
+        json.add("waiting", 0)
+        json.add("dead", 0)
+        guard withBacklog else { return }
+        json.add("unread", info.numPending)
+        json.add("backlog", info.numPending)
+    }
+}

@@ -1,0 +1,25 @@
+/// The response to `GET /status` of a gateway.
+package struct GatewayStatus: Codable, Sendable {
+    package struct Partition: Codable, Sendable {
+        package let stream: String
+        /// Whether the engine's leader responds, and the stream is safe to use. If not, the other fields are nil.
+        package var available = false
+        package var messages: UInt64?
+        package var bytes: UInt64?
+        package var keyWindowSeconds: Int64?
+        package var leader: String?
+        package var replicas: [String]?
+        package var lagging: [String]?
+
+        package init(stream: String) { self.stream = stream }
+    }
+
+    let engine: String
+    package let version: String
+    package let uptimeSeconds: UInt64
+    package let connected: Bool
+    package let partitions: [Partition]
+    package let problems: [String]
+    /// Risks that don't affect requests now. Version 0.2.0 has none.
+    package let warnings: [String]?
+}

@@ -1,0 +1,54 @@
+import Consumers
+import HTTPAPI
+import Messaging
+import XCTest
+
+@testable import JetStream
+
+final class QueueMappingTests: XCTestCase {
+    private func settings(_ json: String, changing base: ConsumerSettings? = nil) throws -> ConsumerSettings {
+        let fields = try JSONFields(body: Array(json.utf8), names: SettingsPatch.fieldNames, example: "{}")
+        return try ConsumerSettings(fields, changing: base)
+    }
+
+    func testSettingsThatNATSCannotGuaranteeAreRejectedByName() {
+        for (members, name) in [
+            (#""sender":"a""#, "sender"), (#""match":{"a":"b"}"#, "match"), (#""ordered":true"#, "ordered"),
+            (#""keep":true"#, "keep"), (#""maxLeasedPerGroup":1"#, "maxLeasedPerGroup"), (#""push":{}"#, "push"),
+            (#""recipients":["a"]"#, "recipients"), (#""recipientPrefix":"a""#, "recipientPrefix"),
+            (#""delay":"1s""#, "delay"), (#""attempts":3"#, "deadTo"), (#""lease":"0s""#, "lease"),
+        ] {
+            XCTAssertThrowsError(try settings(#"{"recipient":"jobs",\#(members)}"#)) {
+                XCTAssertEqual(($0 as? Problem)?.detail.contains(name), true, "\($0)")
+            }
+        }
+        XCTAssertThrowsError(try settings("{}"))
+    }
+
+    func testAttemptsAreLimitedOnlyWithDeadTo() throws {
+        XCTAssertEqual(try settings(#"{"recipient":"jobs"}"#).attempts, 0)
+        let limited = try settings(#"{"recipient":"jobs","deadTo":"failed","maxLeased":5}"#)
+        XCTAssertEqual([limited.isLast(attempt: 9), limited.isLast(attempt: 10)], [false, true])
+        let patched = try settings(#"{"deadTo":null}"#, changing: limited)
+        XCTAssertEqual([patched.attempts, patched.maxLeased], [0, 5])
+    }
+
+    func testALeaseRestoresTheDeliveryOfEitherAckSubject() throws {
+        let partition = Partition(number: 7)
+        for prefix in ["$JS.ACK", "$JS.ACK.domain.ACCOUNT"] {
+            let subject = "\(prefix).TANDEM_7.tandem-1.3.900.1200.1767225600001500000.42"
+            let (delivery, time) = try XCTUnwrap(Delivery.parse(ackSubject: subject))
+            XCTAssertEqual(delivery, Delivery(sequence: 900, number: 1200, attempt: 3))
+            XCTAssertEqual(time, 1_767_225_600_001_500_000)
+            let lease = try XCTUnwrap(Lease(delivery.lease(in: partition).description))
+            XCTAssertEqual(Delivery(lease, in: partition), delivery)
+            XCTAssertNil(Delivery(lease, in: Partition(number: 6)))
+        }
+        XCTAssertNil(Delivery.parse(ackSubject: "$JS.ACK.TANDEM_7.name.x.1.1.1.1"))
+    }
+
+    func testConsumerNamesMapToFixedNATSNames() {
+        XCTAssertEqual(Queue.durableName(of: ExactText("jobs-1")), "tandem-jobs-1")
+        XCTAssertEqual(Queue.durableName(of: ExactText("a.b")), "tandem_2e7336dc8eba87ef472df568c35482ab")
+    }
+}
