@@ -65,7 +65,8 @@ def main():
     cost.add_argument("--top", type=int, default=0, help="also list this many of the most expensive functions (0)")
     compatible = kinds.add_parser("sqs", help="send, receive and delete through the SQS API and the native one")
     compatible.add_argument("--rounds", type=int, default=5, help="the figures are medians of so many rounds (5)")
-    nats = kinds.add_parser("gateway", help="tandem-gateway and direct NATS clients, on five NATS servers")
+    nats = kinds.add_parser("gateway", help="tandem-gateway and direct NATS clients")
+    nats.add_argument("table", nargs="*", help="send, queue, sync (all)")
     nats.add_argument("--rounds", type=int, default=5, help="the figures are medians of this many rounds (5)")
     for kind in (peers, growth, reads, groups, security, compatible, nats):
         kind.add_argument("--seconds", type=int, default=5, help="how long each measurement takes (5)")
@@ -81,7 +82,7 @@ def main():
         elif options.kind == "sqs":
             lines = sqs.comparison(options.seconds, options.rounds)
         elif options.kind == "gateway":
-            lines = gateway.comparison(Programs(folder), options.seconds, options.rounds)
+            lines = gateway.comparison(Programs(folder), options.table, options.seconds, options.rounds)
         elif options.kind == "security":
             lines = comparison(options.seconds, options.rounds)
         elif options.kind == "routing":

@@ -1,11 +1,12 @@
-"""Compares tandem-gateway with NATS clients that publish to the same streams directly."""
+"""Compares tandem-gateway with clients that use NATS directly."""
 
 import statistics
+import urllib.request
 from collections.abc import Callable, Iterator
 
 import loads
 from peers import Peers
-from servers import Nats, Tandem, ask
+from servers import Failure, Nats, Tandem, ask
 
 PARTITIONS = 8
 
@@ -13,7 +14,7 @@ PARTITIONS = 8
 class Gateway(Nats):
     """One gateway on five NATS servers."""
 
-    numbers = (1, 2, 3, 4, 5)
+    numbers: tuple[int, ...] = (1, 2, 3, 4, 5)
     http = "http://127.0.0.1:14400"
 
     def start(self) -> None:
@@ -34,8 +35,69 @@ class Gateway(Nats):
         return float(max(sum(server.values()) for server in stored) / total)
 
 
-def comparison(programs: loads.Programs, seconds: int, rounds: int) -> Iterator[str]:
-    """Yields a table. The senders alternate, each with new servers."""
+class SmallGateway(Gateway):
+    """One gateway on three NATS servers, so that every server has every message."""
+
+    numbers = (1, 2, 3)
+
+    def create_queue(self) -> None:
+        request = urllib.request.Request(f"{self.http}/consumers/jobs", b'{"recipient":"jobs"}', method="PUT")
+        if not ask(request, seconds=10):
+            raise Failure("the gateway did not create the consumer")
+
+
+def comparison(programs: loads.Programs, names: list[str], seconds: int, rounds: int) -> Iterator[str]:
+    tables = {"send": sending, "queue": queues, "sync": syncing}
+    if unknown := set(names) - set(tables):
+        raise Failure(f"unknown table {min(unknown)}; choose from {', '.join(tables)}")
+    for name in names or tables:
+        yield from tables[name](programs, seconds, rounds)
+        yield ""
+
+
+def rows(label: str, speeds: dict[str, list[loads.Speed]]) -> Iterator[str]:
+    """Each ratio is to the first entry in the same round."""
+    for name, own in speeds.items():
+        speed = Peers.middle(own)
+        pairs = zip(own, next(iter(speeds.values())), strict=True)
+        ratio = statistics.median(one.rate / first.rate for one, first in pairs)
+        yield f"| {name} | {label} | {speed.rate:,.0f} | {ratio:.2f} | {speed.median:.2f}, {speed.p99:.1f} |"
+
+
+def drain(programs: loads.Programs, servers: SmallGateway, batch: int, jobs: int) -> loads.Speed:
+    servers.create_queue()
+    return programs.run("queue", "gateway", servers.http.rsplit(":", 1)[1], loads.WORKERS, batch, jobs)
+
+
+def queues(programs: loads.Programs, seconds: int, rounds: int) -> Iterator[str]:
+    yield f"| 3 NATS servers, {loads.WORKERS} workers | jobs per lease | jobs/s | ratio | p50, p99 (ms) |"
+    yield "|---|---|---|---|---|"
+    for batch, jobs in ((1, 2000 * seconds), (100, 10_000 * seconds)):
+        speeds: dict[str, list[loads.Speed]] = {"NATS clients": [], "gateway": []}
+        for _ in range(rounds):
+            with Nats() as direct:
+                speeds["NATS clients"].append(programs.drain("nats", direct.url, batch, jobs))
+            with SmallGateway() as servers:
+                speeds["gateway"].append(drain(programs, servers, batch, jobs))
+        yield from rows(str(batch), speeds)
+
+
+def syncing(programs: loads.Programs, seconds: int, rounds: int) -> Iterator[str]:
+    yield "| gateway on 3 NATS servers | load | per second | ratio | p50, p99 (ms) |"
+    yield "|---|---|---|---|---|"
+    modes = {"default": False, "`sync_interval: always`": True}
+    sends: dict[str, list[loads.Speed]] = {name: [] for name in modes}
+    jobs: dict[str, list[loads.Speed]] = {name: [] for name in modes}
+    for name in [*modes] * rounds:
+        with SmallGateway(fsync=modes[name]) as servers:
+            sends[name].append(loads.tandem(servers.http, 64, seconds))
+            jobs[name].append(drain(programs, servers, 1, 1000 * seconds))
+    yield from rows("sends, 64 clients", sends)
+    yield from rows(f"jobs, {loads.WORKERS} workers", jobs)
+
+
+def sending(programs: loads.Programs, seconds: int, rounds: int) -> Iterator[str]:
+    """The senders alternate, each with new servers."""
     yield "| 5 NATS servers | clients | messages/s | ratio | latency p50, p99 (ms) | fullest server |"
     yield "|---|---|---|---|---|---|"
     senders: dict[str, Callable[[int], loads.Speed]] = {
@@ -50,11 +112,5 @@ def comparison(programs: loads.Programs, seconds: int, rounds: int) -> Iterator[
             with Gateway() as servers:
                 speeds[name].append(senders[name](clients))
                 shares[name].append(servers.largest_share())
-        for name, own in speeds.items():
-            speed = Peers.middle(own)
-            pairs = zip(own, speeds["NATS clients"], strict=True)
-            ratio = statistics.median(one.rate / direct.rate for one, direct in pairs)
-            yield (
-                f"| {name} | {clients} | {speed.rate:,.0f} | {ratio:.2f} | {speed.median:.2f}, {speed.p99:.1f} "
-                f"| {max(shares[name]):.0%} |"
-            )
+        for name, row in zip(senders, rows(str(clients), speeds), strict=True):
+            yield f"{row} {max(shares[name]):.0%} |"

@@ -2,6 +2,7 @@
 //
 // All protocols use plain sockets, so that no side pays for a client library. Every ack is confirmed.
 //   tandem          drains the consumer `jobs`, which must exist. An ack also leases the next batch.
+//   gateway         the same, but sends the jobs first, one per request, because a gateway has no batches.
 //   nats            fills a stream first. A worker pulls the next batch once its acks are confirmed.
 //   nats-pipelined  the same, but a worker sends its acks and the next pull together.
 #include <arpa/inet.h>
@@ -66,6 +67,7 @@ static char *read_body(struct peer *peer, size_t size) {
 
 static char *http(struct peer *peer, const char *request, const char *body, int may_be_busy) {
     fprintf(peer->out, "%s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n", request);
+    if (!strcmp(request, "POST /messages")) fputs("Prefer: return=minimal\r\n", peer->out);
     fprintf(peer->out, "Content-Length: %zu\r\n\r\n%s", strlen(body), body);
     const int status = atoi(read_line(peer) + strlen("HTTP/1.1 "));
     size_t size = 0;
@@ -107,6 +109,20 @@ static void *tandem_work(void *peer) {
         start = record(count, start);
     }
     return NULL;
+}
+
+static void *gateway_fill(void *peer) {
+    static atomic_int sent;
+    char body[256];
+    sprintf(body, "{\"sender\":\"a\",\"recipient\":\"jobs\",\"content\":\"%s\"}", content);
+    while (atomic_fetch_add(&sent, 1) < jobs) http(peer, "POST /messages", body, 0);
+    return NULL;
+}
+
+static void run_threads(int count, void *(*work)(void *)) {
+    pthread_t threads[WORKERS_MAX];
+    for (int i = 0; i < count; i++) require(!pthread_create(&threads[i], NULL, work, dial()), "can't start a thread");
+    for (int i = 0; i < count; i++) pthread_join(threads[i], NULL);
 }
 
 static void publish(struct peer *peer, const char *subject, const char *body) {
@@ -180,7 +196,7 @@ static int compare(const void *one, const void *other) {
 
 // Prints jobs per second, and the p50 and p99 of a batch in milliseconds.
 int main(int count, char **arguments) {
-    require(count == 6, "usage: queue tandem|nats|nats-pipelined PORT WORKERS BATCH JOBS");
+    require(count == 6, "usage: queue tandem|gateway|nats|nats-pipelined PORT WORKERS BATCH JOBS");
     is_pipelined = !strcmp(arguments[1], "nats-pipelined");
     is_nats = is_pipelined || !strcmp(arguments[1], "nats");
     port = atoi(arguments[2]);
@@ -192,12 +208,10 @@ int main(int count, char **arguments) {
     require((times = calloc(jobs, sizeof *times)) != NULL, "out of memory");
     memset(content, 'x', sizeof content - 1);
     if (is_nats) nats_fill(dial());
+    if (!strcmp(arguments[1], "gateway")) run_threads(WORKERS_MAX / 2, gateway_fill);
 
-    pthread_t threads[WORKERS_MAX];
     const double start = now();
-    for (int i = 0; i < workers; i++)
-        require(!pthread_create(&threads[i], NULL, is_nats ? nats_work : tandem_work, dial()), "can't start a thread");
-    for (int i = 0; i < workers; i++) pthread_join(threads[i], NULL);
+    run_threads(workers, is_nats ? nats_work : tandem_work);
     qsort(times, cycles, sizeof *times, compare);
     printf("%.0f %.3f %.3f\n", jobs / (finished - start), times[cycles / 2] * 1e3, times[cycles * 99L / 100] * 1e3);
 }
