@@ -98,10 +98,13 @@ def test_no_job_is_lost(sandbox, report):
     assert all(worker.poll() is None for worker in workers)
 
     runs = collections.Counter(map(int, handled()))
-    dead = collections.Counter(int(copy["content"]) for copy in queue.dead_letters())
-    assert set(range(JOBS)) - set(runs) - set(dead) == set()
-    assert set(dead) >= set(range(0, JOBS, 100))
+    copies = queue.dead_letters()
+    dead = {int(copy["content"]) for copy in copies}
+    stored = servers.request("$JS.API.STREAM.INFO.TANDEM_0", None)["state"]["messages"] - len(copies)
+    assert set(range(JOBS)) - set(runs) - dead == set()
+    assert dead >= set(range(0, JOBS, 100))
     report(
         f"{JOBS} jobs through {ROUNDS} kills each of a NATS leader, a gateway and a worker: {len(runs)} handled, "
-        f"{runs.total() - len(runs)} repeated runs, {len(dead)} dead letters, {dead.total() - len(dead)} repeated"
+        f"{runs.total() - len(runs)} repeated runs, {len(dead)} dead letters, {stored - JOBS} jobs stored twice, "
+        f"{len(copies) - len({copy['dead']['id'] for copy in copies})} repeated copies"
     )
