@@ -3,7 +3,6 @@
 import asyncio
 import itertools
 import json
-import socket
 import subprocess
 import urllib.parse
 
@@ -11,12 +10,6 @@ import nats
 from harness import CLOSE, TANDEM, TIMEOUT, Node, kill, wait_for_http, wait_until
 
 GATEWAY = f"{TANDEM}-gateway"
-
-
-def is_listening(address):
-    host, port = address.split(":")
-    with socket.socket() as probe:
-        return probe.connect_ex((host, int(port))) == 0
 
 
 class Gateway(Node):
@@ -40,9 +33,6 @@ class Nats:
             own = f'server_name: {server}, listen: "{address}", jetstream {{ store_dir: {server} }}'
             sandbox.write(f"{server}.conf", f"{own}\n{cluster}\n{settings}")
             self.launch(server)
-            # If two servers dial each other at once, NATS 2.10 can close both routes and never form the cluster.
-            if size > 1:
-                wait_until("a NATS server", lambda route=routes[server]: is_listening(route))
 
     def launch(self, name):
         self.processes[name] = self.sandbox.start("nats-server", "--config", f"{name}.conf")
