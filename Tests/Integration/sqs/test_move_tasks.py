@@ -105,9 +105,13 @@ def test_a_confined_key_moves_messages_only_inside_its_prefix_and_is_audited(cap
     assert [each.counts()[0] for each in (own, foreign, dead)] == [2, 0, 1]
     with fails("ResourceNotFoundException", status=404):
         shop.cancel_message_move_task(TaskHandle=handle)
-    log: list[str] = []
-    wait_until("the audit log", lambda: log.append(capfd.readouterr().err) or "CancelMessageMoveTask" in "".join(log))
-    lines = "".join(log).splitlines()
+    lines: list[str] = []
+
+    def has_logged_the_cancellation():
+        lines.extend(capfd.readouterr().err.splitlines())
+        return any("CancelMessageMoveTask" in line for line in lines)
+
+    wait_until("the audit log", has_logged_the_cancellation)
     for action, result in [("Start", "succeeded"), ("Start", "denied"), ("Cancel", "failed")]:
         parts = [f'action="SQS {action}MessageMoveTask"', f"outcome={result}", "subject=shop", f"target={dead.name}"]
         assert any(all(part in line for part in parts) for line in lines), parts

@@ -4,12 +4,15 @@ import json
 import os
 import subprocess
 
+import pytest
 from aws import client
 from harness import recipe
 
 QUEUES = ("orders.fifo", "orders-dead.fifo")
 
 
+# The provider waits about half a minute for each queue, until its attributes are stable.
+@pytest.mark.timeout(600)
 def test_a_second_plan_shows_no_change(sandbox):
     [node] = sandbox.cluster(1, "--sqs-store-attributes")
     sandbox.write("main.tf", recipe("Terraform and OpenTofu", {"127.0.0.1:12345": node.address}, name="sqs"))

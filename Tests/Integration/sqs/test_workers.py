@@ -95,6 +95,7 @@ def test_no_task_is_lost_while_the_primary_is_killed_twice(sandbox, report, fram
     report(f"{framework}: {COUNT} tasks done, {retried} after a retry, {len(runs) - COUNT} repeated")
 
 
+@pytest.mark.timeout(900)
 def test_celery_over_tls_survives_a_restart_of_its_node_and_a_lost_quorum(sandbox, report):
     secret = Secret(sandbox)
     nodes = secret.cluster()
