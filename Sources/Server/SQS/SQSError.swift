@@ -59,6 +59,8 @@ package struct SQSError: ResponseError {
         case (.tlsRequired, _): self.init(.invalidSecurity, detail)
         case (.tokenMissing, _): self = .unknownKey
         case (.tokenExpired, _): self.init(.expiredToken, detail)
+        case (_, 422) where detail.hasPrefix("The field labels "):
+            self.init(.invalidParameterValue, "The queue's tags and policies are too large together. \(detail)")
         case (_, 401): self.init(.invalidClientTokenId, detail)
         case (_, 403): self.init(.accessDenied, detail)
         case (_, 429): self.init(.requestThrottled, detail)

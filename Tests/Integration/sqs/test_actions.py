@@ -110,6 +110,8 @@ def test_queue_tags_can_be_set_and_read(queue):
     for tags in [{"sqs:DelaySeconds": "1"}, {"x" * 129: ""}, {str(number): "" for number in range(48)}]:
         with fails("InvalidParameterValue"):
             queue.tag_queue(Tags=tags)
+    with fails("InvalidParameterValue", "tags and policies are too large.*8192"):
+        queue.tag_queue(Tags={str(number): "x" * 256 for number in range(40)})
     assert queue.list_queue_tags()["Tags"] == dict.fromkeys("bcd", "é")
 
 
