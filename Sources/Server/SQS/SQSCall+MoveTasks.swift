@@ -27,12 +27,20 @@ extension SQSCall {
                     throw SQSError(.invalidParameterValue, "The destination must be another queue of the same type.")
                 }
             }
-            countMessages(of: source, in: snapshot) { count, _ in
-                let definition = MoveTask.Definition(destination: destination, rate: rate, expected: count)
-                call.startMove(definition, of: source, in: snapshot) { result in
-                    respond { $0.add("TaskHandle", result.moveTask.handle(in: name)) }
+            guard snapshot.moveTasks(of: name).first?.status != .running else {
+                throw SQSError(.invalidParameterValue, "SourceArn already has a running task. Wait, or cancel it.")
+            }
+            let start: @Sendable () -> Void = {
+                countMessages(of: source, in: snapshot) { count, _ in
+                    let definition = MoveTask.Definition(destination: destination, rate: rate, expected: count)
+                    call.startMove(definition, of: source, in: snapshot) { result in
+                        respond { $0.add("TaskHandle", result.moveTask.handle(in: name)) }
+                    }
                 }
             }
+            // The source may have a RedrivePolicy too. The messages that wait for that move still belong to it.
+            guard source.settings.deadTo != nil, source.counts.dead > 0 else { return start() }
+            call.perform(try request(.redrive(ids: nil), on: name)) { _, _ in start() }
         }
     }
 

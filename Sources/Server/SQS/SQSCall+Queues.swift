@@ -175,15 +175,28 @@ extension SQSCall {
         let name = try fields.queueName()
         let now = call.now
         call.read { snapshot in
-            try validate(attributes, of: name, in: snapshot)
-            update(name) { queue in
+            let new: ConsumerSettings = try validate(attributes, of: name, in: snapshot).settings
+            let old: ConsumerSettings = try queue(name, snapshot[name]?.settings).settings
+            let change: @Sendable (inout Queue) throws -> Void = { queue in
                 try queue.setAttributes(attributes, storing: storesAttributes)
                 queue.markModified(at: now)
+            }
+            let allowsMoreReceives: Bool = new.deadTo == nil || (old.deadTo != nil && new.attempts > old.attempts)
+            guard attributes["RedrivePolicy"] != nil, allowsMoreReceives else { return update(name, change) }
+            // Messages that have used their receives wait as dead letters, and must become visible again. The first
+            // redrive keeps the order of FIFO groups, and the second finds those that have timed out meanwhile.
+            let redrive: ConsumerRequest = try request(.redrive(ids: nil, discard: false), on: name)
+            call.perform(redrive) { _, _ in
+                update(name, change) { call.perform(redrive) { _, _ in respond() } }
             }
         }
     }
 
-    private func validate(_ attributes: [String: String], of name: ExactText, in snapshot: ConsumerSnapshot) throws {
+    /// Returns a new queue with these attributes.
+    @discardableResult
+    private func validate(_ attributes: [String: String], of name: ExactText, in snapshot: ConsumerSnapshot) throws
+        -> Queue
+    {
         var queue = Queue(new: name, cluster: 0)
         try queue.setAttributes(attributes, storing: storesAttributes)
         if let target = queue.settings.deadTo, visibleQueue(target, snapshot[target]?.settings) == nil {
@@ -192,6 +205,7 @@ extension SQSCall {
                 "The dead-letter queue in RedrivePolicy does not exist. Create it first."
             )
         }
+        return queue
     }
 
     func listTags() throws {
@@ -216,12 +230,20 @@ extension SQSCall {
     }
 
     private func update(_ name: ExactText, _ change: @escaping @Sendable (inout Queue) throws -> Void) {
+        update(name, change) { respond() }
+    }
+
+    private func update(
+        _ name: ExactText,
+        _ change: @escaping @Sendable (inout Queue) throws -> Void,
+        then next: @escaping @Sendable () -> Void
+    ) {
         call.update(name, start: .latest) { current in
             var queue = try queue(name, current)
             try change(&queue)
             return queue.settings
         } then: { _, _ in
-            respond()
+            next()
         }
     }
 }

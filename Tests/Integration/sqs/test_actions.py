@@ -304,6 +304,19 @@ def test_a_late_delete_keeps_a_job_out_of_the_dead_letter_queue(sqs, queue):
     assert source.counts() == queue.counts() == [0, 0, 0]
 
 
+@pytest.mark.parametrize("kind", [{}, {"FifoQueue": "true", "ContentBasedDeduplication": "true"}])
+@pytest.mark.parametrize("count", [None, 10])
+def test_clearing_or_raising_the_receive_limit_frees_the_messages_that_reached_it(sqs, kind, count):
+    dead = Queue(sqs, **kind)
+    source = Queue(sqs, RedrivePolicy=redrive_to(dead), **kind)
+    source.send_message_batch(Entries=entries(*[{"MessageBody": body, "MessageGroupId": "g"} for body in "ab"]))
+    source.receive(MaxNumberOfMessages=1, VisibilityTimeout=1)
+    wait_until("the timeout", lambda: source.counts() == [2, 0, 0])
+    source.set_queue_attributes(Attributes={"RedrivePolicy": redrive_to(dead, count) if count else ""})
+    assert bodies(source.receive()) == ["a", "b"]
+    assert dead.counts() == [0, 0, 0]
+
+
 def test_a_redrive_policy_keeps_its_region_and_account(sqs, queue):
     policy = {"deadLetterTargetArn": f"arn:aws:sqs:eu-west-1:000000000000:{queue.name}", "maxReceiveCount": 3}
     assert json.loads(Queue(sqs, RedrivePolicy=json.dumps(policy)).attributes()["RedrivePolicy"]) == policy

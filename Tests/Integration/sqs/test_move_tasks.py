@@ -55,6 +55,16 @@ def test_a_task_with_a_destination_and_a_rate_can_be_cancelled(sqs, queue):
         sqs.cancel_message_move_task(TaskHandle=handle)
 
 
+def test_a_task_takes_a_message_that_has_used_its_receives_in_the_source(sqs):
+    dead = Queue(sqs, FifoQueue="true", RedrivePolicy=redrive_to(Queue(sqs, FifoQueue="true")))
+    source = fill(dead, 2)
+    dead.receive(MaxNumberOfMessages=1, VisibilityTimeout=1)
+    wait_until("the timeout", lambda: dead.counts() == [2, 0, 0])
+    sqs.start_message_move_task(SourceArn=dead.arn())
+    assert outcome(dead)["ApproximateNumberOfMessagesMoved"] == 2
+    assert bodies(source.receive()) == ["0", "1"]
+
+
 def test_invalid_tasks_are_refused_or_fail(sqs, queue):
     with fails("InvalidParameterValue", "dead-letter queue"):
         sqs.start_message_move_task(SourceArn=queue.arn())
