@@ -39,16 +39,24 @@ package struct ConsumerState: Sendable {
             + recurring.encodedSize + hooks.encodedSize + sentKeys.encodedSize + moveTasks.encodedSize
     }
 
-    subscript(name: ExactText) -> Consumer? { table[name].map(withCounts) }
+    // These accessors are inlined, because a call would make the dispatcher copy the whole state.
+    subscript(name: ExactText) -> Consumer? {
+        @inline(__always) get {
+            guard let consumer = table[name] else { return nil }
+            return withCounts(consumer)
+        }
+    }
 
-    func withCounts(_ consumer: Consumer) -> Consumer {
+    @inline(__always) func withCounts(_ consumer: Consumer) -> Consumer {
         var consumer = consumer
         consumer.counts = open[consumer.name]?.counts ?? OpenCounts()
         return consumer
     }
 
     /// The id after which the consumer's unread messages begin.
-    func unreadAfter(_ consumer: Consumer) -> UInt64 { max(consumer.after, keeping[consumer.name] ?? 0) }
+    @inline(__always) func unreadAfter(_ consumer: Consumer) -> UInt64 {
+        max(consumer.after, keeping[consumer.name] ?? 0)
+    }
 
     /// The id after which the consumer's unread messages in one lane begin.
     func unreadAfter(_ consumer: Consumer, in lane: LaneKey) -> UInt64 {
@@ -56,7 +64,9 @@ package struct ConsumerState: Sendable {
     }
 
     /// The consumer has leased no message after this id.
-    func frontier(of consumer: Consumer) -> UInt64 { max(consumer.after, lanes[consumer.name]?.frontier ?? 0) }
+    @inline(__always) func frontier(of consumer: Consumer) -> UInt64 {
+        max(consumer.after, lanes[consumer.name]?.frontier ?? 0)
+    }
 
     /// The `keep` consumer that is furthest behind. `maxAge` and `maxMessages` may only remove entries up to `after`.
     package var retentionHold: (name: ExactText, after: UInt64)? {
