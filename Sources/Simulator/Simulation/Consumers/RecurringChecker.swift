@@ -29,8 +29,8 @@ struct RecurringChecker {
     private mutating func apply(_ entry: Entry, latestTime: Timestamp) {
         index = entry.index.rawValue
         if let message = Message(entry), ExactText(message.sender) == ExactText(RecurringWorkload.sender) {
-            // A dead letter is a copy, and not another occurrence.
-            if message.dead == nil { unclaimed.append(message) }
+            // Dead letters and the messages of a move task are copies, and not further occurrences.
+            if message.recipient != ConsumerHistory.deadRecipient { unclaimed.append(message) }
         } else if entry.kind == .membership {
             format = MembershipCoding.format(of: entry.payload)
         } else if entry.kind == .record, !Carry.isCarry(entry.payload) {
