@@ -114,6 +114,16 @@ final class LaneTests: XCTestCase {
         XCTAssertEqual(try lease(from: queue), "a2")
     }
 
+    func testDelayDoesNotBlockJobsAfterTheClockIsSetBack() throws {
+        let queue = try ConsumerFixture { $0.delay = .seconds(5) }
+        try send("a1", to: queue)
+        queue.replica.wallOffset = -3_600_000_000
+        try queue.settle(after: .seconds(30))
+        try send("b1", to: queue)
+        try queue.settle(after: .seconds(11))
+        XCTAssertEqual(try lease(from: queue), "a1 b1")
+    }
+
     func testGroupLimitAppliesToNewJobsRetriesAndResumedLeasesAndCanBeRaised() throws {
         let queue = try ConsumerFixture { ($0.maxLeasedPerGroup, $0.backoff) = (2, [.seconds(10)]) }
         try send("a1 a2 a3 a4 a5 b1", to: queue)

@@ -88,8 +88,8 @@ extension ConsumerDispatcher {
     func endOfDelay(of message: Message, for consumer: Consumer) -> Timestamp? {
         guard let delay = consumer.settings.delay else { return nil }
         let end: Timestamp = message.timestamp.adding(delay)
-        // A clock that was a day ahead must not block a group for a day.
-        let isFromTheFuture: Bool = message.timestamp > latestNow.adding(Self.clockTolerance)
+        // Timestamps never go back. If the clock was ahead or is set back, a group must not wait until it catches up.
+        let isFromTheFuture: Bool = message.timestamp > now.adding(max(delay, Self.clockTolerance))
         return end <= now || isFromTheFuture ? nil : end
     }
 
