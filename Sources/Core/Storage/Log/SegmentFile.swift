@@ -13,8 +13,8 @@ final class SegmentFile: Sendable {
     /// Creates a zero-filled segment, so that later syncs need not update the file's size or extents. On success, the
     /// file and its name are durable. On failure, the segment does not exist.
     ///
-    /// - Parameter skipsFilling: whether to allocate the remaining space without filling it. An append that waits for the
-    ///   segment requires this, because filling can take long enough for a primary to step down.
+    /// - Parameter skipsFilling: whether to allocate the remaining space without filling it. An append that waits for
+    ///   the segment requires this, because filling can take long enough for a primary to step down.
     static func create(
         _ header: SegmentHeader,
         on disk: any Disk,

@@ -56,7 +56,7 @@ final class SegmentPreparer: Sendable {
         state.withLock { $0.failure }
     }
 
-    /// Filling a segment doubles the bytes written, and makes each later sync cheaper. That pays only for small batches.
+    /// Filling a segment doubles the bytes written, and makes each sync cheaper. That pays only for small batches.
     func expectBatches(ofBytes bytes: Int) { hasLargeBatches.store(bytes >= 64 << 10, ordering: .relaxed) }
 
     /// Starts to preallocate this segment, unless it is in use, ready or scheduled, or a recent attempt failed. Any
