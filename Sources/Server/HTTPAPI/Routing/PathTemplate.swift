@@ -36,14 +36,16 @@ struct PathTemplate: Hashable, Sendable, CustomStringConvertible {
 
     func match(_ parts: [Part]) -> [String: String]? {
         guard parts.count == segments.count else { return nil }
-        var values: [String: String] = [:]
         // Templates differ mostly in their last segment.
         for index in parts.indices.reversed() {
             switch segments[index] {
-            case .literal(let text):
-                guard parts[index] == text else { return nil }
-            case .variable(let name):
-                guard !parts[index].isEmpty else { return nil }
+            case .literal(let text): if parts[index] != text { return nil }
+            case .variable: if parts[index].isEmpty { return nil }
+            }
+        }
+        var values: [String: String] = [:]
+        for index in parts.indices {
+            if case .variable(let name) = segments[index] {
                 values[name] = String(decoding: parts[index], as: UTF8.self)
             }
         }

@@ -26,10 +26,6 @@ package protocol ProtocolAdapter: Sendable {
 }
 
 extension ProtocolAdapter {
-    func claims(_ request: Request, routedTo route: Route?) -> Bool {
-        (route == nil || request.path == "/") && recognizes(request)
-    }
-
     /// The exchange with its request normalized; nil if the request was rejected.
     func adapt(_ exchange: any Responder, now: Timestamp, audit: AuditLog?) -> (any Responder)? {
         // The forwarding node has already normalized the request, and will translate the response.

@@ -67,7 +67,7 @@ package struct Router: Sendable {
         let found = find(request)
         let method = request.routedMethod
         let route = found?.routes.first { $0.method == method }
-        guard let (adapter, adapterRoute, now) = adapted, adapter.claims(request, routedTo: route) else {
+        guard isForAdapter(request, route), let (adapter, adapterRoute, now) = adapted else {
             return try dispatch(exchange, to: route, found, received: request)
         }
         guard let exchange = adapter.adapt(exchange, now: now(), audit: audit) else { return }
@@ -76,6 +76,11 @@ package struct Router: Sendable {
         } catch {
             exchange.refuse(error)
         }
+    }
+
+    /// The adapter gets the requests that it recognizes, if they match no route or the home page.
+    private func isForAdapter(_ request: Request, _ route: Route?) -> Bool {
+        (route == nil || request.path == "/") && adapted?.adapter.recognizes(request) == true
     }
 
     /// - Parameter received: the request as it arrived, before an adapter normalized it.
@@ -172,7 +177,7 @@ package struct Router: Sendable {
         let method = head.routedMethod
         let found = find(head)
         let route = found?.routes.first { $0.method == method }
-        if let adapter = adapted?.adapter, adapter.claims(head, routedTo: route) {
+        if isForAdapter(head, route), let adapter = adapted?.adapter {
             return adapter.admit(head, by: authorizer, audit: audit)
         }
         do throws(Problem) {

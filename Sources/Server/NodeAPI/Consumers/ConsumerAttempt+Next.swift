@@ -74,11 +74,19 @@ private final class Rendezvous<First: Sendable, Second: Sendable>: Sendable {
 
     init(_ body: @escaping @Sendable (First, Second) -> Void) { self.body = body }
 
-    func provide(first: First? = nil, second: Second? = nil) {
-        let known = values.withLock { values in
-            values = (first ?? values.first, second ?? values.second)
-            return values
+    func provide(first: First) {
+        let second: Second? = values.withLock { values in
+            if values.second == nil { values.first = first }
+            return values.second.take()
         }
-        if let first = known.first, let second = known.second { body(first, second) }
+        if let second { body(first, second) }
+    }
+
+    func provide(second: Second) {
+        let first: First? = values.withLock { values in
+            if values.first == nil { values.second = second }
+            return values.first.take()
+        }
+        if let first { body(first, second) }
     }
 }
