@@ -21,7 +21,7 @@ extension ConsumerDispatcher {
     }
 
     /// The consumer has no unread message up to this id.
-    func unreadFloor(of consumer: Consumer) -> UInt64 { max(state.unreadAfter(consumer), log.keptAfter) }
+    func unreadFloor(of consumer: Consumer) -> UInt64 { max(unreadAfter(consumer), log.keptAfter) }
 
     /// Removes the first cached messages, if the consumer no longer needs them.
     func refresh(_ lane: Lane, floor: UInt64) {
@@ -68,6 +68,6 @@ extension ConsumerDispatcher {
     }
 
     func isPassedByRetention(_ consumer: Consumer) -> Bool {
-        state.unreadAfter(consumer) < log.lastRemoved(for: consumer.settings)
+        unreadAfter(consumer) < log.lastRemoved(for: consumer.settings)
     }
 }

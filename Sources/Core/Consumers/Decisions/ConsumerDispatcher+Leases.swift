@@ -14,7 +14,7 @@ extension ConsumerDispatcher {
     package func withdraw(_ call: UInt64, from name: ExactText) -> Bool { queues[name]?.waiters.remove(call) != nil }
 
     func serve(_ queue: DeliveryQueue) {
-        guard var consumer = state[queue.name] else { return }
+        guard var consumer = self[queue.name] else { return }
         let isLeasing: Bool = queue.isMovingDead || !queue.waiters.isEmpty
         if let recipient = consumer.settings.deadTo, isLeasing || !consumer.settings.movesDeadOnLease {
             moveDead(of: queue, to: recipient)
@@ -26,7 +26,7 @@ extension ConsumerDispatcher {
         let hadWaiters = !queue.waiters.isEmpty
         while let (call, waiter) = queue.waiters.first {
             guard !batch.isFull else { return queues.wake(queue) }
-            let plan: LeasePlan? = select(for: waiter, state.withCounts(consumer), queue)
+            let plan: LeasePlan? = select(for: waiter, withCounts(consumer), queue)
             guard let plan, !plan.messages.isEmpty else {
                 let laneCount: Int = queue.lanes.count
                 savePosition(of: &consumer, queue)
@@ -51,7 +51,7 @@ extension ConsumerDispatcher {
 
     func lease(_ messages: [Message], to consumer: Consumer, for duration: Duration?) -> [LeasedMessage] {
         let name = consumer.name
-        let frontier = state.frontier(of: consumer)
+        let frontier = self.frontier(of: consumer)
         let stamp = environment.stamp()
         let until = now.adding(duration ?? consumer.settings.lease)
         let opened = messages.map { message in

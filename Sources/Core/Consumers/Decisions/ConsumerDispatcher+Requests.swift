@@ -34,7 +34,7 @@ extension ConsumerDispatcher {
     {
         switch request {
         case .consumer(let name, let operation, let isVisible):
-            guard let consumer = state[name] else {
+            guard let consumer = self[name] else {
                 guard case .set(let start, let update) = operation else { throw .noSuchConsumer }
                 let settings = try update(nil).get()
                 let after = try resolve(start, for: settings)
@@ -123,7 +123,7 @@ extension ConsumerDispatcher {
             return nil
         case .ack(let leases, let payloads):
             // A repeated ack succeeds, unless it carries messages to send, which would be stored twice.
-            try acknowledge(leases, of: consumer, closedThrough: payloads.isEmpty ? state.frontier(of: consumer) : 0)
+            try acknowledge(leases, of: consumer, closedThrough: payloads.isEmpty ? frontier(of: consumer) : 0)
             return send(payloads, call)
         case .ackThrough(let through, let from, let payloads):
             try acknowledge(through: through, from: from, of: consumer)
@@ -246,7 +246,7 @@ extension ConsumerDispatcher {
     ) throws(ConsumerError) -> [OpenMessage] {
         let open = state.open[consumer.name]
         let removed = max(log.keptAfter, log.contents.lastRemoved(matching: consumer.settings.filter))
-        let closedThrough = closedThrough ?? min(state.frontier(of: consumer), removed)
+        let closedThrough = closedThrough ?? min(frontier(of: consumer), removed)
         var messages: [OpenMessage] = []
         var lost: [Lease] = []
         var seen: Set<Lease> = []

@@ -39,24 +39,16 @@ package struct ConsumerState: Sendable {
             + recurring.encodedSize + hooks.encodedSize + sentKeys.encodedSize + moveTasks.encodedSize
     }
 
-    // These accessors are inlined, because a call would make the dispatcher copy the whole state.
-    subscript(name: ExactText) -> Consumer? {
-        @inline(__always) get {
-            guard let consumer = table[name] else { return nil }
-            return withCounts(consumer)
-        }
-    }
+    subscript(name: ExactText) -> Consumer? { table[name].map(withCounts) }
 
-    @inline(__always) func withCounts(_ consumer: Consumer) -> Consumer {
+    func withCounts(_ consumer: Consumer) -> Consumer {
         var consumer = consumer
         consumer.counts = open[consumer.name]?.counts ?? OpenCounts()
         return consumer
     }
 
     /// The id after which the consumer's unread messages begin.
-    @inline(__always) func unreadAfter(_ consumer: Consumer) -> UInt64 {
-        max(consumer.after, keeping[consumer.name] ?? 0)
-    }
+    func unreadAfter(_ consumer: Consumer) -> UInt64 { max(consumer.after, keeping[consumer.name] ?? 0) }
 
     /// The id after which the consumer's unread messages in one lane begin.
     func unreadAfter(_ consumer: Consumer, in lane: LaneKey) -> UInt64 {
@@ -64,9 +56,7 @@ package struct ConsumerState: Sendable {
     }
 
     /// The consumer has leased no message after this id.
-    @inline(__always) func frontier(of consumer: Consumer) -> UInt64 {
-        max(consumer.after, lanes[consumer.name]?.frontier ?? 0)
-    }
+    func frontier(of consumer: Consumer) -> UInt64 { max(consumer.after, lanes[consumer.name]?.frontier ?? 0) }
 
     /// The `keep` consumer that is furthest behind. `maxAge` and `maxMessages` may only remove entries up to `after`.
     package var retentionHold: (name: ExactText, after: UInt64)? {
