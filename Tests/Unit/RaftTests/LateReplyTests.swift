@@ -30,6 +30,21 @@ final class LateReplyTests: XCTestCase {
         XCTAssertEqual(b(node)?.match, 3)
     }
 
+    func testAppendThatOvertookItsPredecessorIsResentAtOnce() {
+        let node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 4))
+        Fixture.elect(node)
+        node.receive(accepted(2), from: "b")
+        for ticket in 1...2 as ClosedRange<UInt64> {
+            node.step(.propose(Proposal(ticket: Ticket(ticket), payloads: [[1]])), now: .zero)
+        }
+        node.persistAll(now: .zero)
+        XCTAssertEqual(b(node)?.next, 5, "entries 3 and 4 are in flight")
+        node.receive(accepted(3), from: "b")
+        let hint = EntryID(term: 2, index: 2)
+        node.receive(.appendEntries(.init(term: 2, outcome: .conflict(rejected: 3, hint: hint))), from: "b")
+        XCTAssertEqual(b(node)?.next, 4, "entry 4 is sent again")
+    }
+
     /// A9: an append that was reported lost is acknowledged while the leader probes the peer.
     func testA9NextIndexStaysAboveMatchIndexAfterALateAcknowledgement() {
         let node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 4))

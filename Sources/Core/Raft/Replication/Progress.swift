@@ -145,6 +145,9 @@ final class Progress {
         }
     }
 
+    /// Whether the rejected append only overtook its predecessor, which the peer has accepted since.
+    func wasReordered(rejected: LogIndex) -> Bool { phase == .replicating && rejected == match && !flights.isEmpty }
+
     /// Resumes probing after `common`, the highest index at which the logs can match.
     func backUp(to common: LogIndex) {
         phase = .probing

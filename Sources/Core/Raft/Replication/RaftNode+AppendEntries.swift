@@ -179,6 +179,10 @@ extension RaftNode {
             leadership?.copiesMayHaveGrown = true
             advanceLeaderCommit()
         case .conflict(let rejected, let hint):
+            // Resend at once. Otherwise the entries would wait until the append is considered stalled.
+            if let peer = leadership?.peers[place], peer.wasReordered(rejected: rejected) {
+                return peer.backUp(to: rejected)
+            }
             guard leadership?.peers[place].isCurrentConflict(rejected: rejected) == true else { return }
             // §5.3: "After a rejection, the leader decrements nextIndex", here to the last index that can match.
             if rejected <= log.base.index { leadership?.peers[place].lacksBase(); return }
