@@ -32,7 +32,7 @@ final class LargeReplyLimit: Sendable {
     private let state = Mutex(State())
     private let reclaims: Bool
 
-    /// - Parameter reclaims: whether to take permits back from requests that seem stuck, so that others can go on.
+    /// - Parameter reclaims: whether to take permits back from requests that seem stuck, so that others can proceed.
     init(reclaims: Bool) { self.reclaims = reclaims }
 
     /// Calls `start` with a permit, or with nil after the deadline.
