@@ -35,6 +35,9 @@ final class ConsumerDecisionTests: XCTestCase {
         let ids = try queue.send(3)
         try queue.run(.ackThrough(ids[1]))
         let told = queue.start(.lease(max: 10))
+        // The first read discovers the lanes, and the second one gets the messages.
+        XCTAssertTrue(try queue.completeRead())
+        XCTAssertEqual(queue.replica.shell.reads.count, 1)
         try queue.run(.seek(.after(0)))
         XCTAssertEqual(told.leased?.map(\.lease.id), ids)
     }
@@ -217,6 +220,18 @@ final class ConsumerDecisionTests: XCTestCase {
         XCTAssertNil(queue.replica.shell.consumers.retentionHolder)
         XCTAssertEqual(queue.consumer?.after, 0)
         XCTAssertEqual(queue.consumer?.gap, false)
+    }
+
+    func testKeepConsumerHoldsTheLogAtItsFirstUnreadMessageInFormat3() throws {
+        let queue = try ConsumerFixture(retention: RetentionPolicy(maxMessages: 1), format: .third) { $0.keep = true }
+        try queue.send(3, to: "other")
+        let ids = try queue.send(1)
+        for _ in 1...4 {
+            try queue.send(1, to: "other")
+            try queue.settle(after: .seconds(1))
+        }
+        XCTAssertEqual(queue.replica.core.applier.broker.firstID, ids[0])
+        XCTAssertEqual(try queue.lease().map(\.id), ids)
     }
 
     func testRetentionSetsTheGapFlagUntilTheNextAck() throws {

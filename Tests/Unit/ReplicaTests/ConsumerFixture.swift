@@ -64,8 +64,8 @@ final class ConsumerFixture {
             try replica.writeAll()
             if let work = replica.shell.work.popLast() {
                 replica.turn(.diskWork(work.run(in: replica.directory) {}))
-            } else if let (read, token) = replica.shell.reads.popLast() {
-                replica.turn(.consumers(.candidates(token: token, try candidates(read))))
+            } else if try completeRead() {
+                continue
             } else if replica.core.nextDeadline <= replica.now {
                 replica.turn()
             } else {
@@ -73,6 +73,13 @@ final class ConsumerFixture {
             }
         }
         XCTFail("the replica never becomes idle")
+    }
+
+    /// Returns false if no read is pending.
+    func completeRead() throws -> Bool {
+        guard let (read, token) = replica.shell.reads.popLast() else { return false }
+        replica.turn(.consumers(.candidates(token: token, try candidates(read))))
+        return true
     }
 
     func record(_ number: UInt64) throws -> [UInt8]? {
