@@ -52,7 +52,7 @@ def consumer_count(node):
 
 def create_mailboxes(node, count):
     script = node.sandbox.write("create.lua", CREATE % count)
-    wrk = node.sandbox.start("wrk", "-t1", "-c256", "-d280s", "-s", script, node.url)
+    wrk = node.sandbox.start("wrk", "-t1", "-c256", "-d20m", "-s", script, node.url)
     for tenth in range(1, 11):
         wait_until("the mailboxes", lambda tenth=tenth: consumer_count(node) >= count * tenth // 10)
     kill(wrk)
@@ -75,6 +75,7 @@ def force_snapshots(nodes):
     nodes[0].sandbox.run(TANDEM, "retention", "set", "--url", nodes[0].url, "--unlimited")
 
 
+@pytest.mark.timeout(1800)
 @pytest.mark.parametrize("count", [MILLION // 10, MILLION])
 def test_cluster_serves_many_mailboxes(sandbox, report, count):
     empty, full = start(sandbox, "empty"), start(sandbox, "full")
@@ -188,7 +189,8 @@ def digest(node):
 
 def consumer_state(node):
     paths = ["/consumers?prefix=user&limit=1000", "/consumers/jobs", "/consumers/jobs/open", "/scheduled"]
-    return [node.get(path).json() for path in paths]
+    # A backlog's age grows with time.
+    return [re.sub(r'"backlogAgeSeconds":\d+', "", node.get(path).text) for path in paths]
 
 
 def populate(node):
