@@ -224,7 +224,7 @@ groups:
           runbook_url: docs/operate/alerts.md#tandempushfailing
 
       - alert: TandemConsumerStateFilling
-        expr: max by (job) (tandem_consumer_state_bytes) > 64 * 1024 * 1024
+        expr: max by (job) (tandem_consumer_state_bytes) >= 60 * 1024 * 1024
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -312,7 +312,7 @@ tests:
   - name: TandemConsumerStateFilling
     interval: 1m
     input_series:
-      - { series: 'tandem_consumer_state_bytes{job="tandem",instance="a"}', values: 70000000x20 }
+      - { series: 'tandem_consumer_state_bytes{job="tandem",instance="a"}', values: 62914560x20 }
       - { series: 'tandem_consumer_state_bytes{job="healthy",instance="a"}', values: 60000000x20 }
     alert_rule_test: [{ alertname: TandemConsumerStateFilling, eval_time: 9m, exp_alerts: [] }]
     promql_expr_test:
