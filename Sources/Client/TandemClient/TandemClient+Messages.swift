@@ -95,7 +95,7 @@ extension TandemClient {
         }
     }
 
-    /// Hides a message from all readers and consumers. Its bytes stay on disk until retention removes them.
+    /// Hides a message from all readers and consumers. Its bytes stay on disk until compaction removes them.
     ///
     /// - Throws: `.rejected` with status 404 if the message never existed.
     public func deleteMessage(id: UInt64) async throws(TandemError) {

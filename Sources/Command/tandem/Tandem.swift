@@ -9,7 +9,7 @@ struct Tandem: AsyncParsableCommand {
         commandName: "tandem",
         abstract: "A fault-tolerant messaging server with an HTTP/JSON API.",
         discussion: """
-            Every option has an environment variable, such as TANDEM_MAX_MESSAGE for --max-message. The command line \
+            Most options have an environment variable, such as TANDEM_MAX_MESSAGE for --max-message. The command line \
             takes precedence. In a variable, separate repeated values with commas, and set flags to 1 or 0.
             Durations: 50ms, 1.5s, 5m, 1h30m, 7d. Sizes: a number of bytes, or 64KiB, 1MiB, 2GiB.
 

@@ -202,9 +202,23 @@ public struct TandemConsumer: Sendable {
     /// - Returns: The number of dead letters affected.
     @discardableResult
     public func redrive(ids: [UInt64]? = nil, discard: Bool = false) async throws(TandemError) -> Int {
+        try await redrive(Body(ids: ids, discard: discard))
+    }
+
+    /// Sends the dead letters that this consumer moved to `deadTo` back to their original recipients, as new messages.
+    /// With `discard`, deletes them instead.
+    ///
+    /// - Parameter ids: The IDs of the copies in `deadTo`; nil for all.
+    /// - Returns: The number of dead letters affected.
+    @discardableResult
+    public func redriveMoved(ids: [UInt64]? = nil, discard: Bool = false) async throws(TandemError) -> Int {
+        try await redrive(Body(ids: ids, discard: discard, moved: true))
+    }
+
+    private func redrive(_ body: Body) async throws(TandemError) -> Int {
         struct Response: Decodable { let count: Int }
-        if ids == [] { return 0 }
-        let call = try write(.post, "/redrive", Body(ids: ids, discard: discard), isIdempotent: false)
+        if body.ids == [] { return 0 }
+        let call = try write(.post, "/redrive", body, isIdempotent: false)
         return try await (client.result(of: call) as Response).count
     }
 }
@@ -223,6 +237,7 @@ extension TandemConsumer {
         var dead: Bool?
         var ids: [UInt64]?
         var discard: Bool?
+        var moved: Bool?
         var next: Next?
     }
 

@@ -11,7 +11,7 @@ struct Bench: AsyncParsableCommand {
 
             Each client sends one request at a time to the primary, or to one of the given gateways. The \
             benchmark writes real messages to the recipient tandem-bench, and unfiltered subscribers receive them. \
-            They expire after a minute, but use disk space until all older messages are deleted.
+            They expire after a minute.
             """
     )
 

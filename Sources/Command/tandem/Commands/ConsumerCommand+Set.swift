@@ -39,7 +39,7 @@ extension ConsumerCommand {
         @Option("Deliver one message of each group at a time.", valueName: "true|false")
         var ordered: Bool?
 
-        @Option("Protect unhandled messages from age and count limits.", valueName: "true|false")
+        @Option("Protect unhandled messages from retention.", valueName: "true|false")
         var keep: Bool?
 
         @Option("Stop leases and pushes.", valueName: "true|false")

@@ -175,9 +175,16 @@ extension ConsumerCommand {
         @Flag(help: "Mark the messages as handled instead.")
         var discard = false
 
+        @Flag(help: "Act on the copies that --dead-to has moved. The ids are those of the copies.")
+        var moved: Bool = false
+
         func run() async throws {
             try await target.withConsumer { consumer in
-                let count = try await consumer.redrive(ids: ids.isEmpty ? nil : ids, discard: discard)
+                let selected: [UInt64]? = ids.isEmpty ? nil : ids
+                let count: Int =
+                    moved
+                    ? try await consumer.redriveMoved(ids: selected, discard: discard)
+                    : try await consumer.redrive(ids: selected, discard: discard)
                 try StandardOutput.print("\(count)")
             }
         }

@@ -5,7 +5,7 @@ import TandemClient
 struct Delete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Delete a message, or cancel a scheduled one.",
-        discussion: "Readers no longer get a deleted message. Its bytes stay on disk until retention removes them."
+        discussion: "Readers no longer get a deleted message. Its bytes stay on disk until compaction removes them."
     )
 
     @OptionGroup(title: "Cluster") var cluster: ClientOptions

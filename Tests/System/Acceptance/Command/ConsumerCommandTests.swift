@@ -35,6 +35,21 @@ final class ConsumerCommandTests: CommandTestCase {
         )
     }
 
+    func testRedriveReturnsMovedDeadLetters() throws {
+        try expect(
+            #"""
+            t consumer set $PARTY --dead-to $PARTY-dead >log
+            send job >log
+            t work $PARTY --until-empty -- false
+            curl -fsS --noproxy '*' -o log "${TANDEM_URL%%,*}/messages?recipient=$PARTY-dead&wait=20s"
+            t consumer redrive $PARTY
+            t consumer redrive $PARTY --moved
+            t work $PARTY --until-empty -- cat
+            """#,
+            prints: ["0", "1", "job"]
+        )
+    }
+
     func testConsumerSetTakesFiltersAndWarnsIfThereIsNone() throws {
         try expect(
             #"""

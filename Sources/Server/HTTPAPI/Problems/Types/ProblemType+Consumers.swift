@@ -22,7 +22,7 @@ extension ProblemType {
         "consumer-differs",
         .conflict,
         "The consumer has another filter",
-        means: "A consumer with this name exists, and its `recipient` or `sender` differs. A filter can't change.",
+        means: "A consumer with this name exists, and has another filter. A filter can't change.",
         remedy: "Repeat the existing filter, choose another name, or remove the consumer first."
     )
 

@@ -17,7 +17,7 @@ extension ProblemType {
         means: "The body field named in `field` is missing, unknown, duplicated, read-only, too long or of the wrong "
             + "type.",
         remedy: "See `detail`. `sender` and `recipient` must be 1 to 256 bytes without control characters, and "
-            + "`content` a string of up to `--max-message` bytes. The server assigns `id`, `timestamp` and `hlc`."
+            + "`content` at most `--max-message` bytes. The server assigns `id`, `timestamp` and `hlc`."
     )
 
     package static let keyReused = ProblemType(

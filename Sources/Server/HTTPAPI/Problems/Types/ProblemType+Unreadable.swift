@@ -81,10 +81,10 @@ extension ProblemType {
         "no-longer-kept",
         .gone,
         "The message is no longer kept",
-        means: "The message expired or was deleted by the retention policy (`GET /retention`). For a list, messages "
+        means: "The message expired or was removed by retention (`GET /retention`). For a list, messages "
             + "between `after` and `firstId` were deleted. If `after` is beyond the end of the log, the cluster has "
             + "lost messages and will reuse their ids.",
-        remedy: "Resume from `firstId`, or omit `after`. To avoid gaps, read more often or increase retention."
+        remedy: "Set `after` to `firstId` minus 1, or omit it. To avoid gaps, read more often or increase retention."
     )
 
     static let noSuchProblem = ProblemType(
