@@ -14,8 +14,18 @@ package struct FakeConsumers: Sendable {
     /// The completions of the requests that got no response.
     package var unanswered: [@Sendable (ConsumerOutcome) -> Void] = []
     package var cancelled: [UInt64] = []
+    /// The schedules that only the log has in full. They repeat in this order.
+    var logged: [Schedule] = []
 
     package mutating func apply(_ change: ConsumerChange) { state.apply(ConsumerRecord([change]), at: 1) }
+
+    /// Adds the schedules 1 to `count`, for these recipients, in turns.
+    package mutating func logSchedules(count: Int, for recipients: [String]) {
+        logged = recipients.map { Schedule(Draft(sender: $0, recipient: $0, content: "x"), due: .latest) }
+        for number in 1...count {
+            state.apply(.schedule(logged[number % logged.count], isLogged: true), at: UInt64(number))
+        }
+    }
 
     package mutating func addDeadLetter(_ id: UInt64, to name: ExactText) { open(id...id, of: name, as: .dead) }
 
@@ -84,7 +94,11 @@ extension FakeReplica {
     ) {
         if let failure = read(\.readFailure) { return completion(.failure(failure)) }
         let inline = read(\.consumers.state).schedules.inline
-        let record: RecordLookup = { inline[$0].map { RecordPayload.unstamped(ConsumerRecord([.schedule($0)]).body) } }
+        let logged: [Schedule] = read(\.consumers.logged)
+        let record: RecordLookup = { number in
+            let schedule: Schedule? = logged.isEmpty ? inline[number] : logged[Int(number) % logged.count]
+            return schedule.map { RecordPayload.unstamped(ConsumerRecord([.schedule($0)]).body) }
+        }
         completion(Result { try query(record) }.mapError { .storage("\($0)") })
     }
 

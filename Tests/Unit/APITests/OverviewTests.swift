@@ -200,10 +200,11 @@ final class OverviewTests: APITestCase {
     func testOnlyIdleConsumersLoseTheirHistoryToNewOnes() {
         let histories = ConsumerHistories()
         func work(_ name: String, at seconds: UInt64) {
-            histories.record(.ack([Lease(id: 1, stamp: .zero)]), .done, of: ExactText(name), at: time(seconds))
+            let ack = ConsumerOperation.ack([Lease(id: 1, stamp: .zero)])
+            histories.record(ack, .done, of: ExactText(name), holder: nil, at: time(seconds))
         }
-        for number in 0...ConsumerHistories.consumersMax { work("\(number)", at: 0) }
-        XCTAssertNil(histories[ExactText("\(ConsumerHistories.consumersMax)")])
+        for number in 0...500 { work("\(number)", at: 0) }
+        XCTAssertNil(histories["500"])
         work("0", at: 200)
         work("new", at: 400)
         XCTAssertEqual(["0", "1", "new"].map { histories[ExactText($0)] != nil }, [true, false, true])

@@ -13,12 +13,25 @@ extension ConsumerSnapshot {
 
     /// The sum of `progressBytes(of:)`. Takes time in proportion to the number of consumers that have any.
     package func progressBytes(inside prefix: ExactText) -> Int {
-        func sum<Value>(_ map: SortedMap<ExactText, Value>, _ size: (Value) -> Int) -> Int {
-            let longer = map.elements(after: prefix).lazy.prefix { $0.key.hasPrefix(prefix) }
-            return longer.reduce(0) { $0 + size($1.value) }
-        }
-        let others: Int = sum(state.open, \.progressBytes) + sum(state.lanes, \.byteCount)
-        return progressBytes(of: prefix) + others + 8 * sum(state.moved, \.count)
+        let open: Int = state.open.sum(inside: prefix, \.progressBytes)
+        return open + state.lanes.sum(inside: prefix, \.byteCount) + 8 * state.moved.sum(inside: prefix, \.count)
+    }
+
+    /// The size of the keys of `sendOnce`. Takes time in proportion to the number of consumers that have any.
+    package func sentKeyBytes(inside prefix: ExactText) -> Int {
+        state.sentKeys.byConsumer.sum(inside: prefix, \.encodedSize)
+    }
+
+    /// Whether `sendOnce` would treat a message with this key as a duplicate.
+    package func hasSentKey(_ key: UInt128, to name: ExactText) -> Bool {
+        state.sentKeys.byConsumer[name]?.ids[key] != nil
+    }
+}
+
+extension SortedMap where Key == ExactText {
+    fileprivate func sum(inside prefix: ExactText, _ size: (Value) -> Int) -> Int {
+        let longer = elements(after: prefix).lazy.prefix { $0.key.hasPrefix(prefix) }
+        return longer.reduce(self[prefix].map(size) ?? 0) { $0 + size($1.value) }
     }
 }
 

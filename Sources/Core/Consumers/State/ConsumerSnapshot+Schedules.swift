@@ -67,6 +67,15 @@ extension ConsumerSnapshot {
         }
         return count
     }
+
+    /// The size of the schedules that `sampleScheduledRecipients` draws from.
+    package var scheduleBytes: Int { state.schedules.logged.encodedSize }
+
+    /// The recipients of about `size` pending schedules. The state itself has only their hashes.
+    package func sampleScheduledRecipients(size: Int, record: RecordLookup) throws -> [ExactText] {
+        let numbers: [UInt64] = state.schedules.logged.sample(size: size)
+        return try numbers.compactMap { try record($0).flatMap(Schedule.init(record:)).map { ExactText($0.recipient) } }
+    }
 }
 
 extension ConsumerState {

@@ -80,6 +80,22 @@ struct PackedIDs: Sendable {
         return .max
     }
 
+    /// About `size` ids, spread evenly over the set.
+    func sample(size: Int) -> [UInt64] {
+        let stride: Int = max(1, count / size)
+        // The offset within a stride follows the golden ratio, so that a periodic order does not bias the sample.
+        func position(_ number: Int) -> Int { number * stride + (number * 40_503 % 65_536) * stride / 65_536 }
+        var ids: [UInt64] = []
+        var skipped: Int = 0
+        for (start, page) in pages {
+            while position(ids.count) < skipped + page.words.count {
+                ids.append(Self.row(page.words[position(ids.count) - skipped], in: start).id)
+            }
+            skipped += page.words.count
+        }
+        return ids
+    }
+
     /// Returns up to `limit` rows in time order, starting at the row `first`, with times no later than `last`.
     func earliest(from first: Row = Row(second: 0, id: 0), through last: UInt32, limit: Int) -> [Row] {
         var found: [Row] = []

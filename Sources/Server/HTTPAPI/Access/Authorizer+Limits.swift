@@ -27,8 +27,10 @@ extension Authorizer {
     package func charge(_ call: RoutedRequest, storedBytes: Int, messages: Int) throws(Problem) {
         guard call.caller.token?.attachment != nil else { return }
         let request: Request = call.exchange.request
+        let hasKey: Bool = request.header(.idempotencyKey) != nil
+        if hasKey { try paceKey(of: call.caller) }
         guard !request.isForwardedByPeer else { return }
-        if request.header(.idempotencyKey) != nil { try take(1, of: .keys, from: call.caller) }
+        if hasKey { try take(1, of: .keys, from: call.caller) }
         try take(storedBytes + messages * Self.messageOverheadBytes, of: .stored, from: call.caller)
     }
 
@@ -39,17 +41,37 @@ extension Authorizer {
         do throws(Problem) {
             try account.take(amount, of: quota, limits: allowances(of: quota, for: token), now: now)
         } catch {
-            quotaRejections.add(1, ordering: .relaxed)
-            account.count(now: now) { $0.rejections += 1 }
+            countQuotaRejection(of: account)
             throw error
         }
+    }
+
+    /// Forwarded requests count too, so that the primary limits a confined application's keys for the whole cluster.
+    private func paceKey(of caller: Caller) throws(Problem) {
+        guard let token = caller.token, token.claims.prefix != nil, let account = token.account else { return }
+        let limit: Int = allowances(of: .keys, for: token).issuer
+        guard limit > 0 else { return }
+        do throws(Problem) {
+            try account.issuer.paceKey(perDay: limit, burst: limits.keyBurst, now: uptime)
+        } catch {
+            countQuotaRejection(of: account)
+            throw error
+        }
+    }
+
+    private func countQuotaRejection(of account: SubjectAccount) {
+        quotaRejections.add(1, ordering: .relaxed)
+        account.count(now: uptime) { $0.rejections += 1 }
     }
 
     /// Charges a webhook to the token that set its hook, even if it was forwarded: a witness knows no hooks.
     package func charge(webhookBytes bytes: Int, hasKey: Bool, to claims: TokenClaims) throws(Problem) {
         let token: VerifiedToken = verifier.standIn(for: claims)
         try charge(RateLimiter.cost(bodyBytes: bytes), paid: 0, isSpent: false, to: token)
-        if hasKey { try take(1, of: .keys, from: .token(token)) }
+        if hasKey {
+            try paceKey(of: .token(token))
+            try take(1, of: .keys, from: .token(token))
+        }
         try take(bytes + Self.messageOverheadBytes, of: .stored, from: .token(token))
     }
 

@@ -13,6 +13,9 @@ package struct SubjectLimits: Sendable {
     package var quotasPerSubject: [Quota: Int] = [:]
     /// The same for all subjects of an issuer together. No claim raises them.
     package var quotasPerIssuer: [Quota: Int] = [:]
+    /// How far a confined application may get ahead of its allowance of keys. With the default allowance, it then uses
+    /// less than half of the cluster's million keys in ten minutes.
+    package var keyBurst: Int = 150_000
 
     package init() {}
 }

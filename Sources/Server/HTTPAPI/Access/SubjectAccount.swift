@@ -7,8 +7,23 @@ import TandemAPI
 final class IssuerAccount: Sendable {
     let memory: MemoryShare
     let allowances = Mutex<[DailyAllowance]>(Quota.allCases.map { _ in DailyAllowance() })
+    private let recentKeys: Mutex<DailyAllowance> = Mutex(DailyAllowance())
 
     init(memory: MemoryShare) { self.memory = memory }
+
+    /// Spreads the issuer's daily allowance of idempotency keys over the day, so that it can't displace recent ones.
+    func paceKey(perDay limit: Int, burst: Int, now: Duration) throws(Problem) {
+        let wait: Int = recentKeys.withLock { keys in
+            let wait: Int = keys.wait(for: 1, limit: limit, burst: burst, now: now.components.seconds)
+            if wait == 0 { keys.take(1) }
+            return wait
+        }
+        guard wait > 0 else { return }
+        let detail: String =
+            "The token's issuer uses idempotency keys faster than its allowance of \(limit) a day refills. "
+            + "Send more slowly, or in batches."
+        throw .rateLimited(detail, policy: "issuer-keys", limit: limit, retryAfter: wait)
+    }
 }
 
 /// What one subject uses on this node. Its cached tokens refer to it.
@@ -37,8 +52,8 @@ final class SubjectAccount: Sendable {
 
     let memory: MemoryShare
     let reads = ReadTurns()
+    let issuer: IssuerAccount
     private let names: (issuer: String, subject: String)
-    private let issuer: IssuerAccount
     private let state = Mutex(State())
 
     init(_ claims: TokenClaims, issuer: IssuerAccount, memoryLimit: Int) {

@@ -49,7 +49,7 @@ extension Caller {
     }
 
     /// Limits the open messages of a confined application. The consumer's own are left out, because it has a share too.
-    func requireShareOfProgress(for name: ExactText, in snapshot: ConsumerSnapshot, meter: ProgressMeter)
+    func requireShareOfProgress(for name: ExactText, in snapshot: ConsumerSnapshot, meter: ShareMeter)
         throws(Problem)
     {
         let limit: Int = snapshot.shareOfPrefix(below: ConsumerLimits.stateBytesMax)
@@ -61,6 +61,17 @@ extension Caller {
             "The open messages of the other consumers in the token's prefix have used their share of the state. "
             + "Finish some, or discard dead letters."
         throw .rateLimited(detail, policy: "open", limit: limit, retryAfter: 60)
+    }
+
+    /// Limits the deduplication IDs in all FIFO queues of a confined application.
+    func requireShareOfSentKeys(in snapshot: ConsumerSnapshot, meter: ShareMeter) throws(Problem) {
+        let limit: Int = snapshot.shareOfPrefix(below: ConsumerLimits.stateBytesWarning)
+        guard let prefix, snapshot.state.encodedSize >= limit, meter.bytes(inside: prefix, of: snapshot) >= limit
+        else { return }
+        let detail: String =
+            "The deduplication IDs of the queues in the token's prefix have used their share of the state. "
+            + "Retry later: an ID lasts five minutes."
+        throw Problem(.stateFull, detail)
     }
 
     /// Gives all consumers of a prefix scope together as many open messages as a single one can have.
@@ -92,7 +103,7 @@ extension Caller {
 extension ConsumerSnapshot {
     /// A third of the free space, which is a quarter of what the others leave. The minimum keeps a small application
     /// working while others fill the state.
-    fileprivate func shareOfPrefix(below limit: Int) -> Int { max((limit - state.encodedSize) / 3, 1 << 20) }
+    func shareOfPrefix(below limit: Int) -> Int { max((limit - state.encodedSize) / 3, 1 << 20) }
 }
 
 extension ConsumerSettings {

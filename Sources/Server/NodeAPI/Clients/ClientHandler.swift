@@ -1,3 +1,4 @@
+import Consumers
 import HTTPAPI
 import HTTPServer
 import HTTPTypes
@@ -20,7 +21,9 @@ final class ClientHandler: Sendable {
     let log: ReplicaLog
     let messages: MessageHandler
     let unverifiedRate: UnverifiedRate = UnverifiedRate()
-    let progressMeter: ProgressMeter = ProgressMeter()
+    let progressMeter: ShareMeter = ShareMeter { $0.progressBytes(inside: $1) }
+    let sentKeyMeter: ShareMeter = ShareMeter { $0.sentKeyBytes(inside: $1) }
+    let scheduleSample: ScheduleSample = ScheduleSample()
 
     init(
         relay: Relay,

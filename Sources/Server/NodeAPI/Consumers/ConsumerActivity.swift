@@ -18,36 +18,34 @@ final class ConsumerActivity: Sendable {
     let counts = Mutex(Counts())
     let histories = ConsumerHistories()
     /// The consumers that workers have leased from. The replicated state does not distinguish them from mailboxes.
-    private let leasedFrom = Mutex<Set<ExactText>>([])
+    private let leasedFrom = Mutex(MonitoringSlots<Void>())
     private let changedAt = Mutex(ContinuousClock.now)
 
     /// Whether `recentConsumers` may still have outdated settings.
     var hasRecentChange: Bool { changedAt.withLock { .now < $0 + .seconds(1) } }
 
-    static let workQueuesMax = 500
-
     /// The consumers that workers have leased from on this node, except those that always have their own metrics.
     func workQueues(in snapshot: ConsumerSnapshot) -> Set<ExactText> {
         // A replica turn takes this lock too, so the lookups happen outside it.
-        let removed = leasedFrom.withLock { $0 }.filter { snapshot[$0]?.isMonitored ?? true }
-        return leasedFrom.withLock { names in
-            names.subtract(removed)
-            return names
-        }
+        let names = Set(leasedFrom.withLock { $0.values }.keys)
+        let removed: Set<ExactText> = names.filter { snapshot[$0]?.isMonitored ?? true }
+        if !removed.isEmpty { leasedFrom.withLock { $0.removeAll { name, _ in removed.contains(name) } } }
+        return names.subtracting(removed)
     }
 
-    func record(_ request: ConsumerRequest, _ outcome: ConsumerOutcome, at now: Timestamp) {
+    /// - Parameter holder: whose share of the `MonitoringSlots` the consumer uses.
+    func record(_ request: ConsumerRequest, _ outcome: ConsumerOutcome, holder: String?, at now: Timestamp) {
         guard case .consumer(let name, let operation, _) = request, case .success(let result, _) = outcome else {
             return
         }
         // An ack that schedules messages counts like any other.
         let counted: ConsumerOperation = if case .scheduling(_, with: let ack) = operation { ack } else { operation }
-        histories.record(counted, result, of: name, at: now)
+        histories.record(counted, result, of: name, holder: holder, at: now)
         switch (counted, result) {
         case (.set, .consumer(_, isNew: false)), (.remove, _): changedAt.withLock { $0 = .now }
         case (_, .leased(let deliveries)):
             counts.withLock { $0.leased += deliveries.count }
-            leasedFrom.withLock { if $0.count < Self.workQueuesMax { $0.insert(name) } }
+            leasedFrom.withLock { $0.insert((), for: name, holder: holder) }
         case (.ack(let leases, _), _): counts.withLock { $0.acknowledged += leases.count }
         case (.nack(let leases, _, _, _), _): counts.withLock { $0.rejected += leases.count }
         default: break

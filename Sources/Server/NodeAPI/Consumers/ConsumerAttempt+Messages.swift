@@ -112,7 +112,14 @@ extension ConsumerAttempt {
         then next: @escaping @Sendable ([UInt64]) throws -> Void
     ) throws(Problem) {
         if let problem = drafts.lazy.compactMap({ caller.denial(of: $0.draft) }).first { throw problem }
-        if caller.isTenant { try caller.requireUnreservedSpace(in: replica.recentConsumers) }
+        if caller.isTenant {
+            let snapshot: ConsumerSnapshot = replica.recentConsumers
+            // A duplicate needs no space, and a rejection would suggest that its original was not stored.
+            if !drafts.allSatisfy({ snapshot.hasSentKey($0.key, to: name) }) {
+                try caller.requireUnreservedSpace(in: snapshot)
+                try caller.requireShareOfSentKeys(in: snapshot, meter: handler.sentKeyMeter)
+            }
+        }
         admit(bytes: drafts.reduce(0) { $0 + $1.draft.contentBytes }) { admission in
             let payloads = drafts.map { (key: $0.key, payload: Command.unstampedPayload(of: $0.draft)) }
             perform(.consumer(name, .sendOnce(payloads))) { result, _ in
@@ -134,8 +141,7 @@ extension ConsumerAttempt {
         by request: @escaping @Sendable ([(draft: Draft, deliver: Expiry)]) -> ConsumerRequest = { .schedule($0) },
         reply: @escaping @Sendable (ConsumerAttempt, [ScheduledDraft], _ copies: Int, _ isReplay: Bool) throws -> Void
     ) {
-        charge(caller.isLimited ? daysOfDelay(of: drafts) : 0, of: .schedules) {
-            if caller.isTenant { try caller.requireUnreservedSpace(in: replica.recentConsumers) }
+        let submit: @Sendable () -> Void = {
             admit(bytes: drafts.reduce(0) { $0 + $1.contentBytes }) { admission in
                 let change: ConsumerRequest = request(drafts.map { ($0, $0.deliver ?? .after(.zero)) })
                 acknowledge(change, key: key, next: lease) { step, result, copies in
@@ -147,6 +153,9 @@ extension ConsumerAttempt {
                     readRepeated(numbers, of: drafts) { try reply(step, $0, copies, true) }
                 }
             }
+        }
+        charge(caller.isLimited ? daysOfDelay(of: drafts) : 0, of: .schedules) {
+            try requireShareOfSchedules(then: submit)
         }
     }
 

@@ -6,6 +6,7 @@ import HTTPTypes
 import MessageQueries
 import Messaging
 import Replica
+import Security
 import Synchronization
 
 /// `next` in an ack.
@@ -31,7 +32,7 @@ extension ConsumerAttempt {
             run { try reply(amended, acknowledged.result, acknowledged.copies) }
         }
         let lease = NextLease(next) { outcome in
-            handler.activity.record(.consumer(name, next), outcome, at: now)
+            handler.activity.record(.consumer(name, next), outcome, holder: caller.token?.claims.slotHolder, at: now)
             let deliveries: [LeasedMessage] = if case .success(.leased(let leased), _) = outcome { leased } else { [] }
             results.provide(second: amendment(adding: deliveries, of: name))
         }

@@ -184,7 +184,7 @@ package struct ConsumerAttempt: Sendable {
     ) {
         authorize(change, alsoLeases: lease != nil) {
             let id = replica.perform(change, key: key, copies: copies, hold: pending.hold, next: lease) { outcome in
-                handler.activity.record(change, outcome, at: now)
+                handler.activity.record(change, outcome, holder: caller.token?.claims.slotHolder, at: now)
                 switch outcome {
                 case .success(let result, let copies): run { try next(result, copies) }
                 case .failure(.stateFull): run { throw Problem(stateFull: replica.recentConsumers) }

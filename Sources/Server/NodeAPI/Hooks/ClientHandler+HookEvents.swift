@@ -22,7 +22,7 @@ extension ClientHandler {
         do throws(Problem) {
             if localEvent == nil { call.exchange = try unverifiedRate.admit(call.exchange) }
         } catch {
-            if case .failure(let cause)? = verified { recordHook(.rejected(cause.detail), of: name) }
+            if let known, case .failure(let cause)? = verified { recordHook(.rejected(cause.detail), of: known) }
             throw error
         }
         if let localEvent { try charge(localEvent) }
@@ -35,7 +35,7 @@ extension ClientHandler {
                     if localEvent == nil { try charge(event) }
                     store(event, step)
                 case .failure(let problem):
-                    recordHook(.rejected(problem.detail), of: name)
+                    recordHook(.rejected(problem.detail), of: hook)
                     throw problem
                 }
             }
@@ -63,7 +63,7 @@ extension ClientHandler {
         do throws(Problem) {
             try authorizer?.charge(webhookBytes: event.payload.count, hasKey: event.key != nil, to: owner.claims)
         } catch {
-            recordHook(.rejected(error.detail), of: event.hook.name)
+            recordHook(.rejected(error.detail), of: event.hook)
             throw error
         }
     }
@@ -75,14 +75,14 @@ extension ClientHandler {
             {
                 [self] outcome in
                 admission?.correct(to: 0)
-                finish(outcome, of: event.hook.name, step)
+                finish(outcome, of: event.hook, step)
             }
         }
     }
 
-    private func finish(_ outcome: WriteOutcome, of name: ExactText, _ step: ConsumerAttempt) {
+    private func finish(_ outcome: WriteOutcome, of hook: Hook, _ step: ConsumerAttempt) {
         func respond(id: UInt64, isDuplicate: Bool, copies: Int) {
-            recordHook(isDuplicate ? .duplicate : .accepted, of: name)
+            recordHook(isDuplicate ? .duplicate : .accepted, of: hook)
             step.respond {
                 let json = [UInt8].object {
                     $0.add("id", id)
@@ -96,14 +96,14 @@ extension ClientHandler {
         case .repeated(let ids, let copies): respond(id: ids.lowerBound, isDuplicate: true, copies: copies)
         case .notAccepted(let reason):
             switch reason {
-            case .diskFull, .recipientFull: recordHook(.rejected(Problem(reason).detail), of: name)
+            case .diskFull, .recipientFull: recordHook(.rejected(Problem(reason).detail), of: hook)
             default: break
             }
             relay.settle(step.pending, after: reason)
         }
     }
 
-    private func recordHook(_ result: HookActivity.Result, of name: ExactText) {
-        activity.hooks.record(result, of: name, at: replica.time)
+    private func recordHook(_ result: HookActivity.Result, of hook: Hook) {
+        activity.hooks.record(result, of: hook, at: replica.time)
     }
 }

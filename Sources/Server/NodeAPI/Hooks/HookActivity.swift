@@ -1,6 +1,7 @@
 import Consumers
 import HTTPAPI
 import Messaging
+import Security
 import Synchronization
 
 /// Counts the requests to each hook that this node has decided. The counts are not replicated, because a forged request
@@ -39,25 +40,24 @@ final class HookActivity: Sendable {
     private struct State {
         var byHook: [ExactText: Counts] = [:]
         /// The hooks that have their own metrics.
-        var monitored: Set<ExactText> = []
+        var monitored: MonitoringSlots<Void> = MonitoringSlots()
         var unmonitored: Counts = Counts()
     }
-
-    private static let monitoredMax: Int = 500
 
     private let state: Mutex<State> = Mutex(State())
 
     subscript(name: ExactText) -> Counts { state.withLock { $0.byHook[name] } ?? Counts() }
 
-    func record(_ result: Result, of name: ExactText, at time: Timestamp) {
+    func record(_ result: Result, of hook: Hook, at time: Timestamp) {
+        let name: ExactText = hook.name
         state.withLock { state in
             if state.byHook[name] == nil {
                 // Only the primary learns of removals, so start over once most entries must be of removed hooks.
                 if state.byHook.count >= 2 * Hook.countMax { state = State() }
-                if state.monitored.count < Self.monitoredMax { state.monitored.insert(name) }
+                state.monitored.insert((), for: name, holder: hook.owner?.claims.slotHolder)
             }
             state.byHook[name, default: Counts()].add(result, at: time)
-            if !state.monitored.contains(name) { state.unmonitored.add(result, at: time) }
+            if state.monitored.values[name] == nil { state.unmonitored.add(result, at: time) }
         }
     }
 
@@ -71,7 +71,7 @@ final class HookActivity: Sendable {
     func add(to metrics: inout MetricsText, of hooks: HookTable) {
         metrics.add("hooks", .gauge, "Hooks in the cluster.", Double(hooks.count))
         metrics.begin("hook_requests_total", .counter, "Incoming webhooks that this node has decided.")
-        let (names, others) = state.withLock { ($0.monitored, $0.unmonitored) }
+        let (names, others) = state.withLock { ($0.monitored.values.keys, $0.unmonitored) }
         let series: [(String, Counts)] = names.filter { hooks[$0] != nil }.sorted().map { ($0.text, self[$0]) }
         for (name, counts) in [("", others)] + series {
             let results = [

@@ -244,7 +244,7 @@ actor Pusher {
             _ completion: @escaping @Sendable (ConsumerOutcome) -> Void
         ) -> @Sendable (ConsumerOutcome) -> Void {
             { [activity, replica] outcome in
-                activity.record(.consumer(name, operation), outcome, at: replica.time)
+                activity.record(.consumer(name, operation), outcome, holder: nil, at: replica.time)
                 completion(outcome)
             }
         }

@@ -101,6 +101,73 @@ final class ConsumerShareTests: SecuredTestCase {
         XCTAssertEqual(try call("b.other", "lease", as: application("b.")), "waiting")
     }
 
+    func testSchedulesOfAConfinedApplicationStopOnlyItsOwn() throws {
+        func schedule(to prefix: ExactText) throws -> String {
+            let body = #"{"sender":"\#(prefix.text)","recipient":"\#(prefix.text)new","content":"x","deliver":"1h"}"#
+            return try post("/messages", application(prefix), body).outcome
+        }
+        // Ten of the schedules in a row are for a., and then one for b. Together they use 1.2 MiB.
+        replica.update { $0.consumers.logSchedules(count: 160_000, for: (1...10).map { "a.\($0)" } + ["b.1"]) }
+        XCTAssertEqual(try schedule(to: "a."), "waiting")
+        fill("z", mebibytes: 50)
+        XCTAssertEqual(try ["a.", "b.", "a."].map(schedule), ["state-full", "waiting", "state-full"])
+    }
+
+    func testSampleOfSchedulesIsNotBiasedByAPeriodicOrder() {
+        for period in [2, 3, 4, 5, 10] {
+            var ids = PackedIDs()
+            for id in 1...12_000 { ids.insert(PackedIDs.Row(second: 0, id: UInt64(id))) }
+            let sample: [UInt64] = ids.sample(size: 200)
+            XCTAssertEqual(Set(sample).count, 200)
+            for remainder in 0..<period {
+                XCTAssertEqual(sample.count { Int($0) % period == remainder }, 200 / period, accuracy: 15)
+            }
+        }
+        XCTAssertEqual(PackedIDs().sample(size: 200), [])
+    }
+
+    func testDeduplicationIDsInAllQueuesOfAConfinedApplicationStopOnlyItsOwn() throws {
+        let keys: [SentKey] = (1...9000).map { SentKey(key: UInt128($0), id: $0, since: .latest) }
+        for name: ExactText in ["a.", "a.1", "a.2", "a.3", "b.1"] {
+            create(name)
+            replica.update { $0.consumers.apply(.rememberKeys(name, keys)) }
+        }
+        let meter = ShareMeter { $0.sentKeyBytes(inside: $1) }
+        func maySend(_ prefix: ExactText) throws -> Bool {
+            let sender: Caller = try caller { ($0.scopes, $0.prefix) = ([.send(nil)], prefix) }
+            return (try? sender.requireShareOfSentKeys(in: replica.recentConsumers, meter: meter)) != nil
+        }
+        XCTAssertTrue(try maySend("a."))
+        fill("z", mebibytes: 50)
+        XCTAssertEqual(try ["a.", "b."].map(maySend), [false, true])
+    }
+
+    func testFullMonitoringSlotsAreSharedEvenlyBetweenApplications() {
+        var slots = MonitoringSlots<Void>()
+        func counts(afterAdding count: Int, of holder: String) -> [Int] {
+            for number in 1...count { slots.insert((), for: ExactText("\(holder)\(number)"), holder: holder) }
+            return ["a", "b"].map { prefix in slots.values.keys.count { $0.text.hasPrefix(prefix) } }
+        }
+        XCTAssertEqual(counts(afterAdding: 600, of: "a"), [500, 0])
+        XCTAssertEqual(counts(afterAdding: 10, of: "b"), [490, 10])
+        XCTAssertEqual(counts(afterAdding: 600, of: "a"), [490, 10])
+        XCTAssertEqual(counts(afterAdding: 600, of: "b"), [250, 250])
+        slots.removeAll { name, _ in name.hasPrefix("a") }
+        XCTAssertEqual(counts(afterAdding: 600, of: "b"), [0, 500])
+    }
+
+    func testApplicationWithManyQueuesDoesNotTakeAllMetrics() throws {
+        configuration.subjectLimits.rate = 0
+        let job = Message(Draft(sender: "a.1", recipient: "a.1", content: "job"), id: 1, hlc: .zero)
+        let (busy, other) = (try application("a."), try application("b."))
+        for name in (1...500).map({ "a.\($0)" }) + ["b.jobs"] {
+            create(ExactText(name))
+            replica.update { $0.consumers.outcomes = [.leased(job)] }
+            XCTAssertEqual(try call(name, "lease", as: name == "b.jobs" ? other : busy), "200")
+        }
+        try assertMetric(#"consumer_attempts_total{consumer="b.jobs",result="success"} 0"#)
+    }
+
     func testLastPartOfTheStateIsReservedForTheOperator() throws {
         let draft = #""sender":"a.x","recipient":"a.x","content":"x""#
         func outcomes(as headers: HTTPFields) throws -> [String] {

@@ -138,6 +138,24 @@ final class QuotaTests: SecuredTestCase {
         XCTAssertEqual(try usage(by: "keys").map { [$0.keys, $0.deletions] }, [[1, 1]])
     }
 
+    func testConfinedApplicationCannotUseItsDailyKeysAtOnceThroughAnyNode() throws {
+        configuration.subjectLimits.quotasPerIssuer[.keys] = 100
+        configuration.subjectLimits.keyBurst = 2
+        func send(as name: String, of issuer: String, prefix: ExactText?, key: String? = "k") throws -> String {
+            var headers: HTTPFields = try user(name) { ($0.issuer, $0.prefix) = (issuer, prefix) }
+            headers[.idempotencyKey] = key
+            headers[.forwardedBy] = transport == .peer ? "b" : nil
+            return limit(of: try post("/messages", headers, #"{"sender":"\#(name)","recipient":"a/","content":"x"}"#))
+        }
+        XCTAssertEqual(try send(as: "a/1", of: "shop", prefix: "a/"), "201")
+        transport = .peer
+        XCTAssertEqual(try ["a/2", "a/3"].map { try send(as: $0, of: "shop", prefix: "a/") }, ["201", "issuer-keys"])
+        transport = .tls
+        XCTAssertEqual(try send(as: "a/3", of: "shop", prefix: "a/", key: nil), "201")
+        XCTAssertEqual(try send(as: "a/4", of: "blog", prefix: "a/"), "201")
+        XCTAssertEqual(try (5...7).map { try send(as: "a/\($0)", of: "old", prefix: nil) }, ["201", "201", "201"])
+    }
+
     func testScheduleCostsEachStartedDayOfItsDelay() throws {
         configuration.subjectLimits.quotasPerSubject[.schedules] = 4
         func schedule(_ delay: String, as name: String) throws -> String {

@@ -2,9 +2,9 @@ import Consumers
 import Messaging
 import Synchronization
 
-/// Remembers the size of each prefix's open messages, because measuring it for every lease would be too slow. Only an
+/// Remembers how much of the state each prefix uses, because measuring it for every request would be too slow. Only an
 /// operator can create a prefix, which bounds their number.
-final class ProgressMeter: Sendable {
+final class ShareMeter: Sendable {
     private struct Sample {
         let bytes: Int
         let stateBytes: Int
@@ -16,6 +16,9 @@ final class ProgressMeter: Sendable {
     private static let driftBytesMax: Int = 256 << 10
 
     private let samples: Mutex<[ExactText: Sample]> = Mutex([:])
+    private let measure: @Sendable (ConsumerSnapshot, _ prefix: ExactText) -> Int
+
+    init(measure: @escaping @Sendable (ConsumerSnapshot, _ prefix: ExactText) -> Int) { self.measure = measure }
 
     func bytes(inside prefix: ExactText, of snapshot: ConsumerSnapshot) -> Int {
         let stateBytes: Int = snapshot.state.encodedSize
@@ -24,7 +27,7 @@ final class ProgressMeter: Sendable {
         {
             return sample.bytes
         }
-        let sample = Sample(bytes: snapshot.progressBytes(inside: prefix), stateBytes: stateBytes)
+        let sample = Sample(bytes: measure(snapshot, prefix), stateBytes: stateBytes)
         samples.withLock { $0[prefix] = sample }
         return sample.bytes
     }
