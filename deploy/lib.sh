@@ -39,6 +39,8 @@ build_packages=(
     binutils curl gcc git libc6-dev libcurl4-gnutls-dev libgnutls28-dev libmicrohttpd-dev libsqlite3-dev
     libstdc++-12-dev pkg-config tzdata zlib1g-dev
 )
+# What deploy/package needs in addition.
+packaging_packages=(build-essential debhelper libnats-dev patchelf)
 
 has_apt() { hash dpkg-query apt-get 2>/dev/null; }
 
@@ -79,6 +81,9 @@ need_swift() {
     fail "Swift 6.3 or newer is required; found: ${found:-an unknown version}.
 Install it from https://www.swift.org/install/linux/ and check that \`swift --version\` works."
 }
+
+# Prints the toolchain's usr directory. The path of `swift` does not tell, because it can be a proxy such as swiftly's.
+swift_toolchain() { swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p'; }
 
 # Installs or checks everything that a build requires.
 need_build_tools() {

@@ -4,7 +4,7 @@
 FROM docker.io/library/swift:6.3-bookworm AS build
 WORKDIR /src
 COPY deploy/lib.sh deploy/
-RUN bash -c 'source deploy/lib.sh && need_packages "${build_packages[@]}" build-essential debhelper libnats-dev'
+RUN bash -c 'source deploy/lib.sh && need_packages "${build_packages[@]}" "${packaging_packages[@]}"'
 COPY . .
 # The version of the packages. By default, deploy/package chooses one.
 ARG VERSION
@@ -20,7 +20,7 @@ COPY --from=build /dist/tandem*.deb /tmp/
 # The slim image would discard the licenses in /usr/share/doc. New volumes inherit the owner of their mount point.
 RUN apt-get update && \
     DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
-        -o 'DPkg::Options::=--path-include=/usr/share/doc/tandem/*' ca-certificates curl /tmp/tandem*.deb && \
+        -o 'DPkg::Options::=--path-include=/usr/share/doc/tandem*/*' ca-certificates curl /tmp/tandem*.deb && \
     apt-get clean && rm -rf /var/lib/apt/lists/* /tmp/tandem*.deb && \
     groupmod --gid 10001 tandem && usermod --uid 10001 tandem && \
     install -d -o tandem -g tandem -m 750 /var/lib/tandem /etc/tandem
