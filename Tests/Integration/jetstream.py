@@ -1,6 +1,7 @@
 """NATS servers and tandem-gateway processes for one test."""
 
 import asyncio
+import contextlib
 import itertools
 import json
 import subprocess
@@ -22,7 +23,7 @@ class Gateway(Node):
 
 
 class Nats:
-    def __init__(self, sandbox, size=3, settings="", host="127.0.0.1", name="nats"):
+    def __init__(self, sandbox, size=3, settings="", host="127.0.0.1", name="nats", launch=True):
         self.sandbox = sandbox
         self.addresses = {f"{name}-{number}": f"{host}:{sandbox.port()}" for number in range(size)}
         routes = {server: f"127.0.0.1:{sandbox.port()}" for server in self.addresses}
@@ -32,10 +33,22 @@ class Nats:
             cluster = f'cluster {{ name: test, listen: "{routes[server]}", routes: {urls} }}' if size > 1 else ""
             own = f'server_name: {server}, listen: "{address}", jetstream {{ store_dir: {server} }}'
             sandbox.write(f"{server}.conf", f"{own}\n{cluster}\n{settings}")
-            self.launch(server)
+            if launch:
+                self.launch(server)
 
     def launch(self, name):
-        self.processes[name] = self.sandbox.start("nats-server", "--config", f"{name}.conf")
+        # With several threads, a race at startup can leave NATS 2.10.27 unable to send Raft messages.
+        self.processes[name] = self.sandbox.start("nats-server", "--config", f"{name}.conf", env={"GOMAXPROCS": "1"})
+
+    def wait_for_all(self):
+        """Waits until NATS can place a stream on every server."""
+        probe = {"name": "PROBE", "num_replicas": len(self.addresses)}
+
+        def is_placed():
+            with contextlib.suppress(OSError, nats.errors.Error):
+                return "error" not in self.reply("$JS.API.STREAM.CREATE.PROBE", probe, timeout=3)
+
+        wait_until("all NATS servers", is_placed)
 
     def flags(self, prefix="nats://", partitions=4):
         return [*(f"--nats={prefix}{address}" for address in self.addresses.values()), f"--partitions={partitions}"]
@@ -58,13 +71,13 @@ class Nats:
         assert process.returncode == status, error
         return error
 
-    def reply(self, subject, body, headers=None):
+    def reply(self, subject, body, headers=None, timeout=30):
         """Calls NATS as an operator's tool or another application does."""
 
         async def call():
             async with await nats.connect(list(self.addresses.values())) as client:
                 data = json.dumps(body).encode() if body else b""
-                return json.loads((await client.request(subject, data, timeout=30, headers=headers)).data)
+                return json.loads((await client.request(subject, data, timeout=timeout, headers=headers)).data)
 
         return asyncio.run(call())
 

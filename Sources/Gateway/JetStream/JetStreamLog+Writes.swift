@@ -47,11 +47,6 @@ extension JetStreamLog {
         // Encode the key, because NATS would trim the spaces around it.
         let key: String? = write.key.map { "\($0.scope).\(JWT.base64URL(Array($0.text.utf8)))" }
         let publication = Publication(drafts[0], key: key, partitions: streams.count, begun: write.begun)
-        let limit = client.payloadBytesMax - Self.headerBytesMax
-        guard publication.data.count <= limit else {
-            let detail = "As JSON, the message has more than \(limit) bytes. Shorten it, or raise max_payload in NATS."
-            throw Problem(.messageTooLarge, detail, .init(field: "content", limit: limit))
-        }
         publish(publication) { [self] in
             switch $0 {
             case .success(let stored): respond(to: write, publication, stored.sequence, stored.isDuplicate)
@@ -74,6 +69,11 @@ extension JetStreamLog {
             completion(.failure(isKeyPending ? Self.keyPending(in: stream) : $0))
         }
         if let fault = stream.fault { return fail(Problem(.engineUnavailable, fault)) }
+        let limit = client.payloadBytesMax - Self.headerBytesMax
+        guard publication.data.count <= limit else {
+            let detail = "As JSON, the message has more than \(limit) bytes. Shorten it, or raise max_payload in NATS."
+            return fail(Problem(.messageTooLarge, detail, .init(field: "content", limit: limit)))
+        }
         client.request(mailbox.subject, publication.data, headers: publication.headers, until: begun + requestTimeout) {
             [self] in
             func retry(isKeyPending: Bool, otherwise problem: Problem) {

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import requests
-from harness import TIMEOUT, kill, wait_until
+from harness import TIMEOUT, kill, wait_for_http, wait_until
 from jetstream import Nats
 
 RECIPIENTS = [f"user-{number}" for number in range(8)]
@@ -142,6 +142,18 @@ def test_an_unreachable_nats_gives_503_and_an_unknown_outcome_504(sandbox):
         each.wait_for_leaders()
     assert post(gateway, "unknown", key="unknown").ok
     assert late.contents("bob") == ["before", "unknown"]
+
+
+def test_a_gateway_that_starts_before_nats_names_what_is_missing_and_becomes_ready(sandbox):
+    servers = Nats(sandbox, launch=False)
+    gateway = servers.gateway()
+    wait_for_http(f"{gateway.url}/livez")
+    for name, remedy in zip(servers.addresses, ["Check the servers", "has a quorum", "at least three"], strict=True):
+        wait_until(f"the remedy {remedy!r}", lambda remedy=remedy: remedy in gateway.status()["problems"][0])
+        assert_problem(post(gateway, "refused"), 503, "not-accepted")
+        servers.launch(name)
+    gateway.wait_for_leaders()
+    assert post(gateway, "stored").ok and gateway.contents("bob") == ["stored"]
 
 
 def test_a_gateway_on_an_isolated_server_is_not_ready(sandbox):

@@ -53,8 +53,6 @@ def send(gateways, jobs, is_running):
 @pytest.mark.timeout(900)
 def test_no_job_is_lost(sandbox, report):
     servers = Nats(sandbox)
-    if servers.is_old:
-        pytest.skip("with NATS 2.9, the workers drain a large backlog too slowly")
     gateways = [servers.ready_gateway(*servers.flags(partitions=1)) for _ in range(2)]
     queue = Queue(gateways, "jobs")
     # A kill costs the leased jobs an attempt, so this many keep healthy jobs from dying.

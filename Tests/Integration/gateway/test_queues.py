@@ -22,7 +22,8 @@ def servers(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def gateways(servers):
-    return [servers.ready_gateway(), servers.ready_gateway()]
+    # On a busy machine, a debug build takes seconds to parse the largest job.
+    return [servers.ready_gateway(*servers.flags(), "--hold=20s") for _ in range(2)]
 
 
 @pytest.fixture
@@ -98,6 +99,20 @@ def test_a_job_stays_while_its_dead_letter_is_rejected(sandbox):
     servers.configure(max_msg_size=-1)
     [copy] = wait_until("the move", lambda: queue.lease(wait="200ms") or queue.dead_letters())
     assert copy["content"] == "x" * 100
+
+
+def test_errors_of_nats_reach_the_worker_with_their_cause(sandbox):
+    servers = Nats(sandbox, settings="max_payload: 4096")
+    queue = Queue([servers.ready_gateway(*servers.flags(partitions=1))], "jobs")
+    queue.create(deadTo=queue.dead_to)
+    queue.send("x" * 3000)
+    [delivery] = queue.lease(wait="20s")
+    # JSON escapes make the dead letter larger than max_payload.
+    nack = queue.request("POST", "/nack", {"leases": [delivery["lease"]], "dead": True, "reason": "\x01" * 256})
+    assert nack.status_code == 413 and "max_payload" in nack.text, nack.text
+    assert queue.show()["leased"] == 1
+    servers.request("$JS.API.STREAM.DELETE.TANDEM_0", None)
+    wait_until("the cause", lambda: "stream not found" in queue.request("GET", "").text)
 
 
 def test_a_made_up_lease_is_lost_and_reveals_no_other_message(gateways, queue):

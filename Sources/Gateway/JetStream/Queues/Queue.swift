@@ -48,6 +48,11 @@ struct Queue: Sendable {
 
     private static let simpleBytes: Set<UInt8> = Set("abcdefghijklmnopqrstuvwxyz0123456789-_".utf8)
 
+    /// How many new jobs could be leased when NATS was asked.
+    var availableJobs: Int {
+        min(Int(clamping: info.numPending), settings.maxLeased - Int(clamping: info.numAckPending))
+    }
+
     func isVisible(to caller: Caller) -> Bool { caller.mayUse(name: name) && caller.mayConsume(settings.filter) }
 
     /// Why leasing could lose jobs, after a change with the NATS tools.

@@ -26,6 +26,10 @@ extension QueueBroker {
     private static let nextExpiry: Duration = .milliseconds(10)
     /// A long poll is a series of pulls, so that it notices a new leader, changed settings and a shutdown.
     private static let waitingExpiry: Duration = .seconds(1)
+    /// NATS 2.9 drops a pull without a reply if it expires while jobs are available, and the gateway then waits for
+    /// `Puller.grace`. Its count of a large backlog, which each lookup triggers, outlasts a short expiry.
+    private static let backlogExpiry: Duration = .milliseconds(500)
+    private static let largeBacklog: Int = 1000
     /// A batch that is likely to be larger needs a permit.
     private static let largeBatchBytes: UInt64 = 256 << 10
 
@@ -79,6 +83,8 @@ extension QueueBroker {
         guard !queue.settings.paused else { return .empty }
         let release: LargeReplyLimit.Release? =
             expiry > Self.briefExpiry ? nil : try await permit(for: count, of: stream)
+        let isSlowToPull: Bool = stream.knownInfo?.isFromOldServer == true && queue.availableJobs >= Self.largeBacklog
+        let expiry: Duration = isSlowToPull ? max(expiry, Self.backlogExpiry) : expiry
         var (items, end) = await puller.pull(count, from: queue, expiry: expiry, hangUp: request.hangUp)
         if items.isEmpty, end == .tooLarge {
             (items, end) = await puller.pull(1, from: queue, expiry: expiry, hangUp: request.hangUp)

@@ -170,16 +170,21 @@ final class QueueDirectory: Sendable {
         parse: (Reply, [UInt8]) throws(Problem) -> Value?
     ) async throws(Problem) -> Value {
         let begun = MonotonicInstant.now
+        var refusal: Problem?
         while true {
             let deadline: MonotonicInstant = isChange ? begun + log.requestTimeout : .now + StreamReader.replyTimeout
             switch await log.client.data(from: "$JS.API.CONSUMER.\(operation)", body, until: deadline) {
             case .success(let data):
-                if let reply = Reply(apiJSON: data), let value = try parse(reply, data) { return value }
+                guard let reply = Reply(apiJSON: data) else { break }
+                if let value = try parse(reply, data) { return value }
+                refusal = reply.error?.description.map {
+                    Problem(.engineUnavailable, "NATS rejected CONSUMER.\(operation): \($0). Retry, or check /status.")
+                }
             case .failure(.overloaded): throw .tooManyNATSRequests
             case .failure(.noReply) where isChange: throw Self.unconfirmed
             case .failure: break
             }
-            guard .now < begun + log.hold else { throw log.consumerUnavailability }
+            guard .now < begun + log.hold else { throw refusal ?? log.consumerUnavailability }
             await NATSClient.pause()
         }
     }

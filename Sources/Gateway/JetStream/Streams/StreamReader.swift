@@ -34,6 +34,9 @@ final class StreamReader: Sendable {
     private static let agreementsMin = 30
     /// The timeout for one reply, after which the request is retried.
     static let replyTimeout = Duration.seconds(2)
+    /// Decodes large replies and runs their callers. On the thread that delivers all replies, that would delay the
+    /// acknowledgements of writes. The permits bound its backlog.
+    private static let largeReplyQueue = DispatchQueue(label: "tandem.large-replies")
 
     let partition: Partition
     private let wanted: StreamConfiguration
@@ -130,11 +133,9 @@ final class StreamReader: Sendable {
     /// Gets the message with this sequence number or, with a subject, the first such message from there on.
     func message(_ sequence: UInt64, orNextOf subject: String? = nil, completion: @escaping Completion<StoredMessage?>)
     {
-        let next = subject.map { #","next_by_subj":"\#($0)""# } ?? ""
-        let body = Array(#"{"seq":\#(sequence)\#(next)}"#.utf8)
         acquirePermit { [self] release in
             guard let release else { return completion(.failure(.overloaded)) }
-            askLeader("MSG.GET", body, until: .now + hold, parse: Self.message(in:)) { result in
+            leaderGet(sequence, orNextOf: subject) { result in
                 let bytes = (try? result.get())?.data.count ?? 0
                 // Release the permit asynchronously. Without a connection, each waiting read fails at once and releases
                 // its own permit, so the calls would recurse.
@@ -144,9 +145,11 @@ final class StreamReader: Sendable {
         }
     }
 
+    private var permitTimeout: Duration { max(hold, Self.replyTimeout) }
+
     /// Calls `start` with a permit for a large reply, or with nil if none becomes free in time.
     func acquirePermit(_ start: @escaping @Sendable (LargeReplyLimit.Release?) -> Void) {
-        let deadline: MonotonicInstant = .now + max(hold, Self.replyTimeout)
+        let deadline: MonotonicInstant = .now + permitTimeout
         ownLargeReplies.acquire(until: deadline) { [self] own in
             guard let own else { return start(nil) }
             largeReplies.acquire(until: deadline) { shared in
@@ -166,8 +169,19 @@ final class StreamReader: Sendable {
     func readBack(_ sequence: UInt64, data: [UInt8], completion: @escaping Completion<StoredMessage?>) {
         guard data.count < LargeReplyLimit.largeBytes else { return message(sequence, completion: completion) }
         directGet(sequence) { [self] copy in
-            if copy?.data == data { completion(.success(copy)) } else { message(sequence, completion: completion) }
+            // A small message needs no permit, so a send does not wait behind large reads.
+            if copy?.data == data { completion(.success(copy)) } else { leaderGet(sequence, completion: completion) }
         }
+    }
+
+    private func leaderGet(
+        _ sequence: UInt64,
+        orNextOf subject: String? = nil,
+        completion: @escaping Completion<StoredMessage?>
+    ) {
+        let next = subject.map { #","next_by_subj":"\#($0)""# } ?? ""
+        let body = Array(#"{"seq":\#(sequence)\#(next)}"#.utf8)
+        askLeader("MSG.GET", body, until: .now + hold, parse: Self.message(in:), completion: completion)
     }
 
     private func directGet(_ sequence: UInt64, completion: @escaping @Sendable (StoredMessage?) -> Void) {
@@ -193,14 +207,21 @@ final class StreamReader: Sendable {
         parse: @escaping @Sendable (APIReply) -> Value?,
         completion: @escaping Completion<Value>
     ) {
-        client.request("$JS.API.STREAM.\(operation).\(partition.stream)", body, until: .now + Self.replyTimeout) {
-            [self] in
-            if case .failure(.overloaded) = $0 { return completion(.failure(.overloaded)) }
-            if let value = (try? $0.get()).flatMap(APIReply.init).flatMap(parse) { return completion(.success(value)) }
+        let finish: @Sendable ([UInt8]?) -> Void = { [self] reply in
+            if let value = reply.flatMap(APIReply.init(apiJSON:)).flatMap(parse) { return completion(.success(value)) }
             guard .now < deadline else { return completion(.failure(.unavailable(unavailability))) }
             DispatchQueue.global().asyncAfter(deadline: .now() + NATSClient.retryPause) { [self] in
                 askLeader(operation, body, until: deadline, parse: parse, completion: completion)
             }
+        }
+        client.request("$JS.API.STREAM.\(operation).\(partition.stream)", body, until: .now + Self.replyTimeout) {
+            [self] in
+            if case .failure(.overloaded) = $0 { return completion(.failure(.overloaded)) }
+            let reply: [UInt8]? = try? $0.get().data
+            guard reply?.count ?? 0 >= LargeReplyLimit.largeBytes else { return finish(reply) }
+            // Shed the reads that would time out anyway, so that their callers get 503 and later ones succeed.
+            let latestStart: MonotonicInstant = .now + permitTimeout / 2
+            Self.largeReplyQueue.async { .now < latestStart ? finish(reply) : completion(.failure(.overloaded)) }
         }
     }
 }

@@ -23,6 +23,11 @@ struct StreamSetup: Sendable {
         10113: "lift the account's max_bytes_required",
     ]
 
+    private static let noPeers: Int = 10005
+    /// A new NATS 2.10 cluster sometimes forms without one of its servers, and does not recover by itself.
+    private static let noPeersAdvice: String =
+        "Start at least three NATS servers with JetStream and free storage. If they are running, restart each in turn."
+
     /// Sets up the partitions in order, so that a wrong partition count is detected before any stream is created.
     func run(from number: Int = 0) {
         guard number < partitions else { return report(.done) }
@@ -58,7 +63,8 @@ struct StreamSetup: Sendable {
         guard let config = reply.config, reply.error == nil else {
             let reason = reply.error?.description ?? "an unexpected reply"
             guard let remedy = reply.error?.errCode.flatMap({ Self.remedies[$0] }) else {
-                return retry(number, because: "NATS can't provide the stream \(wanted.name) yet: \(reason).")
+                let advice: String = reply.error?.errCode == Self.noPeers ? Self.noPeersAdvice : "Check its servers."
+                return retry(number, because: "NATS can't provide the stream \(wanted.name) yet: \(reason). \(advice)")
             }
             return report(.failed(SetupError("can't create the stream \(wanted.name) (\(reason)): \(remedy)")))
         }
