@@ -15,6 +15,7 @@ def send(gateway, recipient, content):
 
 def test_no_server_of_five_holds_all_messages(sandbox, report):
     servers = Nats(sandbox, size=5)
+    servers.wait_for_all()
     gateway = servers.ready_gateway(*servers.flags(partitions=32))
     recipients = [f"user-{number}" for number in range(200)]
     for recipient in recipients:

@@ -36,7 +36,9 @@ package final class GatewayCluster: Sendable {
             let file = directory.appendingPathComponent("nats-\(number).conf")
             try Data(settings.utf8).write(to: file)
             let debian = "/usr/sbin/nats-server"
-            commands.append([FileManager.default.fileExists(atPath: debian) ? debian : "nats-server", "-c", file.path])
+            let binary: String = FileManager.default.fileExists(atPath: debian) ? debian : "nats-server"
+            // With several threads, a race at startup can leave NATS 2.10.27 unable to send Raft messages.
+            commands.append(["env", "GOMAXPROCS=1", binary, "-c", file.path])
         }
         processes = try await commands.enumerated().asyncMap { [directory] number, command in
             try await NodeProcess.start(command, log: "\(directory.path)/\(number).log")
