@@ -133,9 +133,11 @@ final class StreamReader: Sendable {
     /// Gets the message with this sequence number or, with a subject, the first such message from there on.
     func message(_ sequence: UInt64, orNextOf subject: String? = nil, completion: @escaping Completion<StoredMessage?>)
     {
+        // The wait for a permit counts, so that the read fails before its HTTP request times out.
+        let deadline: MonotonicInstant = .now + hold
         acquirePermit { [self] release in
             guard let release else { return completion(.failure(.overloaded)) }
-            leaderGet(sequence, orNextOf: subject) { result in
+            leaderGet(sequence, orNextOf: subject, until: deadline) { result in
                 let bytes = (try? result.get())?.data.count ?? 0
                 // Release the permit asynchronously. Without a connection, each waiting read fails at once and releases
                 // its own permit, so the calls would recurse.
@@ -145,11 +147,9 @@ final class StreamReader: Sendable {
         }
     }
 
-    private var permitTimeout: Duration { max(hold, Self.replyTimeout) }
-
     /// Calls `start` with a permit for a large reply, or with nil if none becomes free in time.
     func acquirePermit(_ start: @escaping @Sendable (LargeReplyLimit.Release?) -> Void) {
-        let deadline: MonotonicInstant = .now + permitTimeout
+        let deadline: MonotonicInstant = .now + max(hold, Self.replyTimeout)
         ownLargeReplies.acquire(until: deadline) { [self] own in
             guard let own else { return start(nil) }
             largeReplies.acquire(until: deadline) { shared in
@@ -169,19 +169,21 @@ final class StreamReader: Sendable {
     func readBack(_ sequence: UInt64, data: [UInt8], completion: @escaping Completion<StoredMessage?>) {
         guard data.count < LargeReplyLimit.largeBytes else { return message(sequence, completion: completion) }
         directGet(sequence) { [self] copy in
+            if copy?.data == data { return completion(.success(copy)) }
             // A small message needs no permit, so a send does not wait behind large reads.
-            if copy?.data == data { completion(.success(copy)) } else { leaderGet(sequence, completion: completion) }
+            leaderGet(sequence, until: .now + hold, completion: completion)
         }
     }
 
     private func leaderGet(
         _ sequence: UInt64,
         orNextOf subject: String? = nil,
+        until deadline: MonotonicInstant,
         completion: @escaping Completion<StoredMessage?>
     ) {
         let next = subject.map { #","next_by_subj":"\#($0)""# } ?? ""
         let body = Array(#"{"seq":\#(sequence)\#(next)}"#.utf8)
-        askLeader("MSG.GET", body, until: .now + hold, parse: Self.message(in:), completion: completion)
+        askLeader("MSG.GET", body, until: deadline, parse: Self.message(in:), completion: completion)
     }
 
     private func directGet(_ sequence: UInt64, completion: @escaping @Sendable (StoredMessage?) -> Void) {
@@ -215,12 +217,11 @@ final class StreamReader: Sendable {
             }
         }
         client.request("$JS.API.STREAM.\(operation).\(partition.stream)", body, until: .now + Self.replyTimeout) {
-            [self] in
             if case .failure(.overloaded) = $0 { return completion(.failure(.overloaded)) }
             let reply: [UInt8]? = try? $0.get().data
             guard reply?.count ?? 0 >= LargeReplyLimit.largeBytes else { return finish(reply) }
             // Shed the reads that would time out anyway, so that their callers get 503 and later ones succeed.
-            let latestStart: MonotonicInstant = .now + permitTimeout / 2
+            let latestStart: MonotonicInstant = deadline + Self.replyTimeout / 2
             Self.largeReplyQueue.async { .now < latestStart ? finish(reply) : completion(.failure(.overloaded)) }
         }
     }
