@@ -47,3 +47,19 @@ def test_hook_uses_the_allowance_of_its_token_through_any_node_and_ends_with_it(
     sandbox.run(TANDEM, "token", "revoke", "worker", "--url", primary.url, "--secret", secret.path)
     wait_until("the revocation", lambda: {deliver(node) for node in nodes} == {401})
     assert primary.get("/hooks/shop.in").json()["revoked"]
+
+
+def test_primary_limits_the_keys_that_an_application_sends_through_all_nodes(sandbox):
+    secret = Secret(sandbox)
+    nodes = secret.cluster("--quota-per-issuer=keys=6")
+    now = int(time.time())
+
+    def send(node, name, key):
+        claims = {"iss": name, "sub": key, "iat": now, "exp": now + 600, "scope": ["send"], "tandem_prefix": name}
+        token = jwt.encode(claims, secret.token("key", name, f"--prefix={name}"))
+        headers = {"Authorization": f"Bearer {token}", "Idempotency-Key": key}
+        message = {"sender": name, "recipient": name, "content": "hello"}
+        return node.request("POST", "/messages", auth=None, headers=headers, json=message).status_code
+
+    assert [send(node, "shop", str(number)) for number, node in enumerate(nodes * 3)] == [201] * 6 + [429] * 3
+    assert send(nodes[0], "blog", "1") == 201
