@@ -4,12 +4,8 @@ import XCTest
 
 /// Messages of the maximum size.
 final class LargeMessageTests: ChaosTestCase {
-    #if DEBUG
-        /// Checksums and JSON are a hundred times slower in a debug build.
-        private let contentBytes = 128 << 10
-    #else
-        private let contentBytes = 16 << 20
-    #endif
+    /// Checksums and JSON are a hundred times slower without optimization.
+    private let contentBytes = _isDebugAssertConfiguration() ? 128 << 10 : 16 << 20
 
     /// Heartbeats and small messages must get through while a large message is replicated.
     func testLargeMessagesAreStoredAndReadWithoutAnElection() async throws {
