@@ -1,5 +1,6 @@
 """Clusters of Tandem and of comparable systems on this machine, each in a folder of its own that goes with it."""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -49,11 +50,14 @@ class Servers:
         return self
 
     def __exit__(self, *_):
+        self.kill_all()
+        shutil.rmtree(self.folder, ignore_errors=True)
+
+    def kill_all(self) -> None:
         for process in self.processes.values():
             if process.poll() is None:
                 process.kill()
             process.wait()
-        shutil.rmtree(self.folder, ignore_errors=True)
 
     def run(self, name, *arguments, **options):
         """Starts a process, whose output goes to a file of its name."""
@@ -62,9 +66,9 @@ class Servers:
                 [str(argument) for argument in arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log, **options
             )
 
-    def wait(self, condition):
+    def wait(self, condition, seconds=START_SECONDS_MAX):
         """Waits for a condition, and returns what it gives."""
-        end = time.monotonic() + START_SECONDS_MAX
+        end = time.monotonic() + seconds
         while time.monotonic() < end:
             for name, process in self.processes.items():
                 if process.poll() is not None:
@@ -72,7 +76,7 @@ class Servers:
             if found := condition():
                 return found
             time.sleep(0.05)
-        raise Failure(f"{type(self).__name__} was not ready within {START_SECONDS_MAX} s")
+        raise Failure(f"{type(self).__name__} was not ready within {seconds} s")
 
 
 class Tandem(Servers):
@@ -166,6 +170,18 @@ class Nats(Servers):
         self.fsync = fsync
 
     def start(self):
+        # NATS 2.10 sometimes forms its cluster without one of the servers, and stores that membership.
+        for _ in range(3):
+            self.launch()
+            with contextlib.suppress(Failure):
+                return self.wait(self.is_ready, seconds=10)
+            self.kill_all()
+            for number in self.numbers:
+                shutil.rmtree(self.folder / str(number), ignore_errors=True)
+        self.launch()
+        return self.wait(self.is_ready)
+
+    def launch(self) -> None:
         sync = ", sync_interval: always" if self.fsync else ""
         routes = ", ".join(f"nats://127.0.0.1:1462{number}" for number in self.numbers)
         for number in self.numbers:
@@ -180,11 +196,10 @@ class Nats(Servers):
                 """
             )
             self.run(f"n{number}", "nats-server", "-c", settings)
-        self.wait(self.is_ready)
 
     def is_ready(self):
-        leader = (ask("http://127.0.0.1:14521/jsz") or {}).get("meta_cluster", {})
-        return leader.get("leader") and leader.get("cluster_size") == len(self.numbers)
+        views = [(ask(f"http://127.0.0.1:1452{number}/jsz") or {}).get("meta_cluster", {}) for number in self.numbers]
+        return all(view.get("leader") and view.get("cluster_size") == len(self.numbers) for view in views)
 
 
 class Redis(Servers):
