@@ -207,14 +207,19 @@ final class ConsumerDecisionTests: XCTestCase {
         XCTAssertEqual(try queue.lease().map(\.id), [ids[4]])
     }
 
-    func testKeepConsumerRetainsOnlyUnhandledMessages() throws {
-        let queue = try ConsumerFixture(retention: RetentionPolicy(maxMessages: 1)) { $0.keep = true }
+    private func sendOneJobAmongOtherMessages(to queue: ConsumerFixture) throws -> [UInt64] {
         try queue.send(3, to: "other")
         let ids = try queue.send(1)
         for _ in 1...4 {
             try queue.send(1, to: "other")
             try queue.settle(after: .seconds(1))
         }
+        return ids
+    }
+
+    func testKeepConsumerRetainsOnlyUnhandledMessages() throws {
+        let queue = try ConsumerFixture(retention: RetentionPolicy(maxMessages: 1)) { $0.keep = true }
+        let ids = try sendOneJobAmongOtherMessages(to: queue)
         XCTAssertEqual(queue.replica.core.applier.broker.firstID, ids[0])
         XCTAssertEqual(queue.replica.core.applier.broker.messageCount, 2)
         XCTAssertNil(queue.replica.shell.consumers.retentionHolder)
@@ -224,12 +229,7 @@ final class ConsumerDecisionTests: XCTestCase {
 
     func testKeepConsumerHoldsTheLogAtItsFirstUnreadMessageInFormat3() throws {
         let queue = try ConsumerFixture(retention: RetentionPolicy(maxMessages: 1), format: .third) { $0.keep = true }
-        try queue.send(3, to: "other")
-        let ids = try queue.send(1)
-        for _ in 1...4 {
-            try queue.send(1, to: "other")
-            try queue.settle(after: .seconds(1))
-        }
+        let ids = try sendOneJobAmongOtherMessages(to: queue)
         XCTAssertEqual(queue.replica.core.applier.broker.firstID, ids[0])
         XCTAssertEqual(try queue.lease().map(\.id), ids)
     }
