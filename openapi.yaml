@@ -62,6 +62,9 @@ info:
 
     **Unknown parameters and fields** are rejected with 400 and 422.
 
+    **Responses can grow.** A later version can add fields, and values to each `x-extensible-enum`. Clients must accept
+    both.
+
     **Server limits.** The server can reject a request before routing it: 400 (invalid HTTP, or too many
     parameters), 408 (not received within 30 s), 411 (no length), 413 (body too large for any endpoint), 414 (URL over
     8 KiB), 431 (more than 100 headers or 16 KiB), 501 (a `Transfer-Encoding` other than `chunked`), 503
@@ -2496,7 +2499,6 @@ paths:
             application/json:
               schema:
                 type: object
-                additionalProperties: false
                 required: [subjects]
                 properties:
                   subjects: { type: array, items: { $ref: '#/components/schemas/SubjectUsage' } }
@@ -2534,7 +2536,6 @@ paths:
             application/json:
               schema:
                 type: object
-                additionalProperties: false
                 required: [revocations]
                 properties:
                   revocations: { type: array, items: { $ref: '#/components/schemas/Revocation' } }
@@ -3470,7 +3471,6 @@ components:
     Draft:
       type: object
       description: A message to send. The server assigns its ID and timestamp.
-      additionalProperties: false
       required: [sender, recipient, content]
       properties:
         sender: { $ref: '#/components/schemas/Party' }
@@ -3515,7 +3515,6 @@ components:
           examples: [10m]
     Message:
       type: object
-      additionalProperties: false
       required: [id, sender, recipient, content, timestamp, hlc]
       properties:
         id:
@@ -3566,7 +3565,6 @@ components:
     DeadLetter:
       type: object
       description: The origin of a message that a consumer moved to its `deadTo` recipient. Requires data format 4.
-      additionalProperties: false
       required: [consumer, id, recipient, attempts]
       properties:
         consumer: { $ref: '#/components/schemas/Party' }
@@ -3577,7 +3575,6 @@ components:
     EmbeddedMessage:
       type: object
       description: A `Message` whose JSON content is the value itself, as in deliveries and with `content=json`.
-      additionalProperties: false
       required: [id, sender, recipient, content, timestamp, hlc]
       properties:
         id: { type: integer, format: int64, minimum: 1 }
@@ -3597,13 +3594,11 @@ components:
         expires: { type: string, format: date-time }
     MessageID:
       type: object
-      additionalProperties: false
       required: [id]
       properties:
         id: { type: integer, format: int64, minimum: 1 }
     MessageList:
       type: object
-      additionalProperties: false
       required: [messages, next, more]
       properties:
         messages:
@@ -3705,7 +3700,6 @@ components:
           - { type: array, minItems: 1, maxItems: 100, items: { type: string } }
     GroupList:
       type: object
-      additionalProperties: false
       required: [total, groups]
       properties:
         total: { type: integer, minimum: 0, description: The number of groups that are known to have work. }
@@ -3713,7 +3707,6 @@ components:
           type: array
           items:
             type: object
-            additionalProperties: false
             required: [group, leased, waiting, unread]
             properties:
               group: { type: [string, 'null'], description: Null stands for the messages without a group. }
@@ -3726,7 +3719,6 @@ components:
       additionalProperties: true
     Push:
       type: object
-      additionalProperties: false
       required: [url]
       properties:
         url:
@@ -3743,7 +3735,7 @@ components:
             `headers` or `secrets` is required.
         body:
           type: string
-          enum: [message, content]
+          x-extensible-enum: [message, content]
           description: The message in JSON (the default), or its bare content.
         rate: { type: integer, minimum: 1, maximum: 10000, description: The maximum number of requests in any second. }
         lastSuccess: { $ref: '#/components/schemas/PushAttempt' }
@@ -3755,7 +3747,6 @@ components:
           description: Signing secrets. Never returned. Omit them to keep those of an existing consumer.
     Consumer:
       type: object
-      additionalProperties: false
       required: [name, after, lease, attempts, backoff, maxLeased, ordered, keep, paused, leased, waiting, dead, gap]
       properties:
         name: { $ref: '#/components/schemas/Party' }
@@ -3801,7 +3792,6 @@ components:
         gap: { type: boolean, description: Retention may have removed unhandled messages since the last ack or seek. }
     ConsumerList:
       type: object
-      additionalProperties: false
       required: [consumers, next, more]
       properties:
         consumers: { type: array, items: { $ref: '#/components/schemas/Consumer' } }
@@ -3819,11 +3809,10 @@ components:
         - `growing`: its backlog is 30 seconds old, and has grown by more than a tenth in about the last minute.
         - `stalled`: its backlog is 5 minutes old.
         - `paused`: it is paused and has a backlog. This replaces `failing`, `growing` and `stalled`.
-      items: { type: string, enum: [blocked, failing, dead, gap, growing, stalled, paused] }
+      items: { type: string, x-extensible-enum: [blocked, failing, dead, gap, growing, stalled, paused] }
     Rates:
       type: object
       description: The number of messages in each step of the last five minutes, oldest first.
-      additionalProperties: false
       required: [end, stepSeconds, leased, acknowledged, failed]
       properties:
         end: { type: string, format: date-time, description: The end of the last step. }
@@ -3836,7 +3825,6 @@ components:
           description: Nacks, failed pushes, and expired leases. An expired lease counts when its message is leased again.
     Activity:
       type: object
-      additionalProperties: false
       required: [consumer, attention, failures, rates]
       properties:
         consumer: { $ref: '#/components/schemas/Consumer' }
@@ -3849,7 +3837,6 @@ components:
         rates: { $ref: '#/components/schemas/Rates' }
     FailedAttempt:
       type: object
-      additionalProperties: false
       required: [id, time]
       properties:
         id: { type: integer, format: int64, minimum: 1, description: The message's ID. }
@@ -3858,7 +3845,6 @@ components:
         reason: { type: string }
     BacklogList:
       type: object
-      additionalProperties: false
       required: [totals, complete, backlogs, rates]
       properties:
         totals: { $ref: '#/components/schemas/BacklogTotals' }
@@ -3874,7 +3860,6 @@ components:
     BacklogTotals:
       type: object
       description: The sums of the selected consumers.
-      additionalProperties: false
       required: [consumers, attention, backlog, leased, waiting, dead]
       properties:
         consumers: { type: integer, format: int64, minimum: 0 }
@@ -3890,7 +3875,6 @@ components:
           description: All scheduled messages, for any recipient. Omitted for a confined token.
     Backlog:
       type: object
-      additionalProperties: false
       required: [consumer, attention]
       properties:
         consumer: { $ref: '#/components/schemas/Consumer' }
@@ -3904,7 +3888,6 @@ components:
         for: { $ref: '#/components/schemas/Duration', description: The default is the `lease` setting. }
     Deliveries:
       type: object
-      additionalProperties: false
       required: [deliveries]
       properties:
         deliveries: { type: array, items: { $ref: '#/components/schemas/Delivery' } }
@@ -3913,7 +3896,6 @@ components:
           description: The cause and remedy, if the list is empty because the consumer has too many open messages.
     Delivery:
       type: object
-      additionalProperties: false
       required: [lease, attempt, until, message]
       properties:
         lease: { type: string, description: 'An opaque value for ack, nack and extend.' }
@@ -3943,7 +3925,6 @@ components:
     AckSchedules: { type: array, items: { $ref: '#/components/schemas/Scheduled' } }
     NextDeliveries:
       type: object
-      additionalProperties: false
       required: [deliveries]
       properties:
         deliveries: { type: array, items: { $ref: '#/components/schemas/Delivery' } }
@@ -3974,7 +3955,6 @@ components:
         for: { $ref: '#/components/schemas/Duration', description: The default is the `lease` setting. }
     LeaseEnd:
       type: object
-      additionalProperties: false
       required: [until]
       properties:
         until: { type: string, format: date-time }
@@ -4002,16 +3982,14 @@ components:
             recipient as a new message. `ids` are the IDs of the copies.
     RedriveResult:
       type: object
-      additionalProperties: false
       required: [count]
       properties:
         count: { type: integer, format: int64, minimum: 0 }
     OpenMessage:
       type: object
-      additionalProperties: false
       required: [state, attempt, until, reason, message]
       properties:
-        state: { type: string, enum: [leased, waiting, dead] }
+        state: { type: string, x-extensible-enum: [leased, waiting, dead] }
         attempt: { type: integer, format: int64, minimum: 0 }
         until: { type: [string, 'null'], format: date-time, description: The end of the lease or the backoff. }
         reason:
@@ -4021,7 +3999,6 @@ components:
         message: { $ref: '#/components/schemas/EmbeddedMessage' }
     OpenList:
       type: object
-      additionalProperties: false
       required: [open, next, more]
       properties:
         open: { type: array, items: { $ref: '#/components/schemas/OpenMessage' } }
@@ -4029,7 +4006,6 @@ components:
         more: { type: boolean }
     Scheduled:
       type: object
-      additionalProperties: false
       required: [scheduled, due]
       properties:
         scheduled:
@@ -4041,7 +4017,6 @@ components:
         message: { $ref: '#/components/schemas/Draft', description: Only in the response to `GET`. }
     ScheduledList:
       type: object
-      additionalProperties: false
       required: [scheduled, next, more]
       properties:
         scheduled: { type: array, items: { $ref: '#/components/schemas/Scheduled' } }
@@ -4049,7 +4024,6 @@ components:
         more: { type: boolean }
     Cancellation:
       type: object
-      additionalProperties: false
       required: [count, next, more]
       properties:
         count: { type: integer, minimum: 0, description: How many messages this request has cancelled. }
@@ -4058,7 +4032,6 @@ components:
     Occurrence:
       type: object
       description: The recurring message that stored this one. Omitted for other messages.
-      additionalProperties: false
       required: [name, due]
       properties:
         name: { $ref: '#/components/schemas/Party' }
@@ -4066,6 +4039,7 @@ components:
     RecurringSettings:
       type: object
       description: Give either `cron` or `every`. The other fields of `Recurring` are ignored.
+      additionalProperties: true
       required: [message]
       properties:
         cron:
@@ -4083,7 +4057,6 @@ components:
           description: At most 64 KiB of content, without `deliver`. `expires` must be a duration.
     Recurring:
       type: object
-      additionalProperties: false
       required: [name, paused, message, state, next, last]
       properties:
         name: { $ref: '#/components/schemas/Party' }
@@ -4106,14 +4079,12 @@ components:
         creator:
           type: object
           description: The token that last set it. Omitted without authentication.
-          additionalProperties: false
           required: [issuer, subject]
           properties:
             issuer: { type: string }
             subject: { type: string }
     PushAttempt:
       type: object
-      additionalProperties: false
       description: A request of the current primary. Only `GET /consumers/NAME` returns it, and writes ignore it.
       required: [time, durationMilliseconds]
       properties:
@@ -4149,20 +4120,19 @@ components:
     Hook:
       type: object
       description: The counts are those of the current primary, since it started.
-      additionalProperties: false
       required: [name, recipient, sender, provider, headers, accepted, duplicates, rejected]
       properties:
         name: { $ref: '#/components/schemas/Party' }
         recipient: { $ref: '#/components/schemas/Party' }
         sender: { $ref: '#/components/schemas/Party' }
-        provider: { type: string, enum: [github, stripe, standard, hmac] }
+        provider: { type: string, x-extensible-enum: [github, stripe, standard, hmac] }
         headers:
           type: array
           maxItems: 16
           items: { type: string }
           description: More request headers to keep as attributes, with their names in lower case.
         signatureHeader: { type: string, description: 'Required for `hmac`: the header with the HMAC-SHA256 of the body.' }
-        encoding: { type: string, enum: [hex, base64], description: 'For `hmac`. The default is `hex`.' }
+        encoding: { type: string, x-extensible-enum: [hex, base64], description: 'For `hmac`. The default is `hex`.' }
         prefix: { type: string, description: 'For `hmac`: the text before the signature.' }
         idHeader: { type: string, description: 'For `hmac`: the header that is the same in a redelivery.' }
         accepted: { type: integer, format: int64, minimum: 0 }
@@ -4171,7 +4141,6 @@ components:
         lastAccepted: { type: string, format: date-time }
         lastRejection:
           type: object
-          additionalProperties: false
           required: [time, reason]
           properties:
             time: { type: string, format: date-time }
@@ -4179,7 +4148,6 @@ components:
         creator:
           type: object
           description: The confined token that last set the hook. Webhooks count towards its rate and allowances.
-          additionalProperties: false
           required: [issuer, subject]
           properties:
             issuer: { type: string }
@@ -4187,7 +4155,6 @@ components:
         revoked: { type: boolean, description: 'With `creator`: whether its revocation has stopped the hook.' }
     HookList:
       type: object
-      additionalProperties: false
       required: [hooks, next, more]
       properties:
         hooks: { type: array, items: { $ref: '#/components/schemas/Hook' } }
@@ -4195,14 +4162,12 @@ components:
         more: { type: boolean }
     HookReceipt:
       type: object
-      additionalProperties: false
       required: [id, duplicate]
       properties:
         id: { type: integer, format: int64, minimum: 1, description: The ID of the message. }
         duplicate: { type: boolean, description: Whether an earlier delivery stored it. }
     RecurringList:
       type: object
-      additionalProperties: false
       required: [recurring, next, more]
       properties:
         recurring: { type: array, items: { $ref: '#/components/schemas/Recurring' } }
@@ -4211,7 +4176,6 @@ components:
     StatusConsumers:
       type: object
       description: Absent on nodes whose version has no consumers.
-      additionalProperties: false
       required: [count, scheduled, stateBytes, holdingRetention]
       properties:
         count: { type: integer, format: int64, minimum: 0 }
@@ -4243,11 +4207,10 @@ components:
             The value of `node.incarnation` in the node's `/status`. To add a member, provide both this field and `url`.
     Member:
       type: object
-      additionalProperties: false
       required: [id, kind, url, incarnation]
       properties:
         id: { type: string }
-        kind: { type: string, enum: [voter, learner, witness] }
+        kind: { type: string, x-extensible-enum: [voter, learner, witness] }
         url: { type: string, format: uri }
         incarnation:
           type: string
@@ -4255,14 +4218,12 @@ components:
           description: A random ID assigned when the node's data directory was created.
     MemberReport:
       type: object
-      additionalProperties: false
       required: [cluster, member]
       properties:
         cluster: { type: [string, 'null'] }
         member: { $ref: '#/components/schemas/Member' }
     MemberList:
       type: object
-      additionalProperties: false
       required: [cluster, members]
       properties:
         cluster: { type: [string, 'null'], description: Null until the cluster is bootstrapped. }
@@ -4292,7 +4253,6 @@ components:
           description: Promote the node even if acknowledged messages may be missing.
     PromotionReport:
       type: object
-      additionalProperties: false
       required: [epoch, mayLackAfter]
       properties:
         epoch: { type: integer, format: int64, minimum: 1, description: The new epoch. }
@@ -4304,28 +4264,25 @@ components:
             Acknowledged messages with higher IDs may be lost, and their IDs may be reused. Null if no message was lost.
     LeaderReport:
       type: object
-      additionalProperties: false
       required: [leader]
       properties:
         leader: { $ref: '#/components/schemas/NodeAddress' }
     NodeAddress:
       type: object
-      additionalProperties: false
       required: [id, url]
       properties:
         id: { type: string }
         url: { type: string, format: uri }
     Status:
       type: object
-      additionalProperties: false
       required:
         [node, cluster, role, state, term, leader, lastIndex, lastTerm, commitIndex, appliedIndex, firstId, lastId,
           messages, idempotencyKeys, degraded, members, clock, storage, problems, notices]
       properties:
         node: { $ref: '#/components/schemas/StatusNode' }
         cluster: { $ref: '#/components/schemas/StatusCluster' }
-        role: { type: string, enum: [primary, backup, learner, witness] }
-        state: { type: string, enum: [leader, follower, candidate, forming] }
+        role: { type: string, x-extensible-enum: [primary, backup, learner, witness] }
+        state: { type: string, x-extensible-enum: [leader, follower, candidate, forming] }
         term: { type: integer, format: int64, minimum: 0 }
         leader:
           description: The primary, or null if this node knows of none.
@@ -4346,12 +4303,11 @@ components:
         security:
           type: object
           description: Absent on nodes whose version has no TLS.
-          additionalProperties: false
           required: [mode, generations]
           properties:
             mode:
               type: string
-              enum: ['off', mixed, 'on']
+              x-extensible-enum: ['off', mixed, 'on']
               description: '`off` without `--secret`; `mixed` with both `--secret` and `--insecure`.'
             generations:
               type: array
@@ -4360,7 +4316,6 @@ components:
         idempotencyKeys:
           type: object
           description: The number of keys that this node remembers, and the number of recent keys that it must retain.
-          additionalProperties: false
           required: [known, limit]
           properties:
             known: { type: integer, minimum: 0 }
@@ -4386,7 +4341,6 @@ components:
           items: { $ref: '#/components/schemas/StatusProblem' }
     StatusNode:
       type: object
-      additionalProperties: false
       required: [id, incarnation, url, kind, version, uptimeSeconds]
       properties:
         id: { type: string }
@@ -4395,12 +4349,11 @@ components:
           pattern: '^[0-9a-f]{16}$'
           description: A random ID assigned when the node's data directory was created.
         url: { type: string, format: uri }
-        kind: { type: string, enum: [voter, learner, witness] }
+        kind: { type: string, x-extensible-enum: [voter, learner, witness] }
         version: { type: string }
         uptimeSeconds: { type: integer, minimum: 0 }
     StatusCluster:
       type: object
-      additionalProperties: false
       required: [id, epoch, format]
       properties:
         id: { type: [string, 'null'], description: 32 hex digits. Null until the cluster is bootstrapped. }
@@ -4413,12 +4366,11 @@ components:
             after the last member is upgraded. Nodes then cannot be rolled back to the earlier version.
     StatusMember:
       type: object
-      additionalProperties: false
       required: [id, url, kind, matchIndex, lagEntries, lastContactMs, clockOffsetMs, reachable]
       properties:
         id: { type: string }
         url: { type: string, format: uri }
-        kind: { type: string, enum: [voter, learner, witness] }
+        kind: { type: string, x-extensible-enum: [voter, learner, witness] }
         matchIndex:
           type: [integer, 'null']
           format: int64
@@ -4437,7 +4389,6 @@ components:
         reachable: { type: [boolean, 'null'] }
     StatusClock:
       type: object
-      additionalProperties: false
       required: [hlc, synchronized, offsetMs, maxErrorMs]
       properties:
         hlc: { type: string, pattern: '^[0-9a-f]{16}$' }
@@ -4452,7 +4403,6 @@ components:
           description: The kernel's bound on the clock error. It grows while the clock is not synchronized.
     StatusStorage:
       type: object
-      additionalProperties: false
       required:
         [bytes, freeBytes, liveBytes, cleaning, oldestIndex, fsyncMsP99, scrubs, damagedEntries, repairedEntries]
       properties:
@@ -4484,13 +4434,12 @@ components:
           description: The number of entries repaired from other nodes since the node started.
     StatusProblem:
       type: object
-      additionalProperties: false
       required: [name, detail]
       properties:
         name:
           type: string
           description: See `/problems/{name}` for an explanation.
-          enum:
+          x-extensible-enum:
             - certificate-expiring
             - cleaning-paused
             - clock-off
@@ -4525,10 +4474,9 @@ components:
     GatewayStatus:
       type: object
       description: The status of `tandem-gateway`. It is refreshed every two seconds.
-      additionalProperties: false
       required: [engine, version, uptimeSeconds, connected, partitions, problems]
       properties:
-        engine: { type: string, enum: [jetstream] }
+        engine: { type: string, x-extensible-enum: [jetstream] }
         version: { type: string }
         uptimeSeconds: { type: integer, minimum: 0 }
         connected: { type: boolean, description: Whether the gateway is connected to NATS. }
@@ -4536,7 +4484,6 @@ components:
           type: array
           items:
             type: object
-            additionalProperties: false
             required: [stream, available]
             properties:
               stream: { type: string }
@@ -4553,14 +4500,12 @@ components:
         warnings: { type: array, items: { type: string }, description: 'Risks, such as an old version of NATS.' }
     Version:
       type: object
-      additionalProperties: false
       required: [name, version]
       properties:
         name: { type: string }
         version: { type: string }
     Retention:
       type: object
-      additionalProperties: false
       required: [maxAge, maxMessages, maxBytes]
       properties:
         maxAge: { type: [string, 'null'], description: 'A duration, such as `7d`, `12h`, `30m` or `90s`.' }
@@ -4571,8 +4516,8 @@ components:
           minimum: 1048576
           description: The size limit for messages in the log. Each uses about 40 bytes in addition to its text.
         eraseWithin: { type: string, description: Present only if erasure is on. }
-        whenFull: { type: string, enum: [refuse, drop], description: Present only if it is `refuse`. }
-        keep: { type: string, enum: [messages, log], description: Present only if `log` is in effect. }
+        whenFull: { type: string, x-extensible-enum: [refuse, drop], description: Present only if it is `refuse`. }
+        keep: { type: string, x-extensible-enum: [messages, log], description: Present only if `log` is in effect. }
     RetentionWish:
       type: object
       additionalProperties: false
@@ -4631,7 +4576,6 @@ components:
     RetentionRule:
       type: object
       description: It has either `recipient` or `recipientPrefix`. Null means no limit.
-      additionalProperties: false
       required: [name, untilHandled, maxAge, maxMessages, maxBytes, whenFull, paused]
       properties:
         name: { type: string }
@@ -4641,11 +4585,10 @@ components:
         maxAge: { type: [string, 'null'] }
         maxMessages: { type: [integer, 'null'], format: int64, minimum: 1 }
         maxBytes: { type: [integer, 'null'], format: int64, minimum: 1024 }
-        whenFull: { type: [string, 'null'], enum: [refuse, drop, null] }
+        whenFull: { type: [string, 'null'], x-extensible-enum: [refuse, drop, null] }
         paused: { type: boolean }
     RetentionRuleList:
       type: object
-      additionalProperties: false
       required: [rules, next, more]
       properties:
         rules: { type: array, items: { $ref: '#/components/schemas/RetentionRule' } }
@@ -4654,7 +4597,6 @@ components:
     RetentionUsage:
       type: object
       description: A message's size includes its names and attributes.
-      additionalProperties: false
       required: [measuredAt, messages, bytes, unhandledMessages, unhandledBytes, storedBytes, liveBytes, recipients]
       properties:
         measuredAt:
@@ -4674,7 +4616,6 @@ components:
           items: { $ref: '#/components/schemas/RecipientUsage' }
     RecipientUsage:
       type: object
-      additionalProperties: false
       required: [recipient, messages, bytes, unhandledMessages, unhandledBytes, rule]
       properties:
         recipient: { type: string }
@@ -4692,7 +4633,6 @@ components:
         subject: { type: string, minLength: 1, description: Required for the issuer `tandem`. }
     SubjectUsage:
       type: object
-      additionalProperties: false
       required: [issuer, subject, requests, rejections, storedBytes, keys, schedules, deletions, responseBytes, memoryBytes]
       properties:
         issuer: { type: string }
@@ -4707,7 +4647,6 @@ components:
         memoryBytes: { type: integer, format: int64, minimum: 0, description: The memory that the subject holds now. }
     Revocation:
       type: object
-      additionalProperties: false
       required: [issuer, subject, through]
       properties:
         issuer: { type: string }
@@ -4716,7 +4655,6 @@ components:
     Problem:
       type: object
       description: An RFC 9457 error. `type` links to an explanation on the node that responded.
-      additionalProperties: false
       required: [type, title, status, detail]
       properties:
         type: { $ref: '#/components/schemas/ProblemType' }
@@ -4726,7 +4664,7 @@ components:
         instance: { type: string, format: uri-reference, description: The request path. }
         outcome:
           type: string
-          enum: [not-accepted, unknown]
+          x-extensible-enum: [not-accepted, unknown]
           description: Present for every failed write. After `not-accepted`, a retry cannot store a duplicate.
         field: { type: string, description: The invalid field of the body. }
         position: { type: integer, minimum: 1, description: The 1-based position of the invalid message in a batch. }
@@ -4744,7 +4682,7 @@ components:
     ProblemType:
       type: string
       format: uri-reference
-      enum:
+      x-extensible-enum:
         - /problems/bad-request
         - /problems/empty-body
         - /problems/malformed-json

@@ -31,6 +31,25 @@ def lines(_, value):
     return "\n".join(json.dumps(item) for item in items).encode()
 
 
+def close(node: object) -> None:
+    """Makes each schema reject the fields and values that it does not list."""
+    if isinstance(node, list):
+        for member in node:
+            close(member)
+    elif isinstance(node, dict):
+        if "properties" in node:
+            node.setdefault("additionalProperties", False)
+        if "x-extensible-enum" in node:
+            node["enum"] = node.pop("x-extensible-enum")
+        close(list(node.values()))
+
+
+@schemathesis.hook
+def before_load_schema(_context: schemathesis.HookContext, raw_schema: dict[str, object]) -> None:
+    """Response schemas are open for the sake of clients, but this version must return only what it documents."""
+    close(raw_schema)
+
+
 @schemathesis.hook
 def before_call(_context: schemathesis.HookContext, case: schemathesis.Case, _kwargs: object) -> None:
     """With both names in the URL any body is valid content, which the JSON schemas can't express."""

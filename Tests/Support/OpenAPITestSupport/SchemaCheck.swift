@@ -1,6 +1,9 @@
 import Foundation
 
 /// Checks a JSON value against a schema in openapi.yaml. Supports the subset of JSON Schema that the file uses.
+///
+/// Response schemas are open, so that clients accept what later versions add. This check is stricter: it rejects a
+/// field that `properties` lacks, and a value that `x-extensible-enum` lacks.
 package struct SchemaCheck {
     let document: OpenAPI
 
@@ -18,7 +21,8 @@ package struct SchemaCheck {
         if !types.isEmpty, !types.contains(where: { Self.isA(value, $0) }) {
             return ["\(place) is \(value), not \(types.joined(separator: " or "))"]
         }
-        if let allowed = schema["enum"] as? [String], let text = value as? String, !allowed.contains(text) {
+        let values = schema["enum"] ?? schema["x-extensible-enum"]
+        if let allowed = values as? [String], let text = value as? String, !allowed.contains(text) {
             mistakes.append("\(place) is \(text), not one of \(allowed)")
         }
         if let pattern = schema["pattern"] as? String, let text = value as? String,
@@ -50,10 +54,12 @@ package struct SchemaCheck {
         for name in schema["required"] as? [String] ?? [] where object[name] == nil {
             mistakes.append("\(place).\(name) is missing")
         }
+        let additional = schema["additionalProperties"]
+        let isClosed = additional == nil ? !properties.isEmpty : additional as? Bool == false
         for (name, value) in object {
             if let property = properties[name] {
                 mistakes += try self.mistakes(of: value, against: property, at: "\(place).\(name)")
-            } else if schema["additionalProperties"] as? Bool == false {
+            } else if isClosed {
                 mistakes.append("\(place).\(name) is not documented")
             }
         }

@@ -91,6 +91,34 @@ final class OpenAPITests: XCTestCase {
         }
     }
 
+    /// A generated client would reject the responses of any later version that adds a field or a value.
+    func testResponseSchemasAreOpen() throws {
+        let document = try OpenAPI()
+        var visited: Set<String> = []
+        func check(_ value: Any, _ place: String) throws {
+            for member in value as? [Any] ?? [] { try check(member, place) }
+            guard let object = value as? OpenAPI.Object else { return }
+            if let reference = object["$ref"] as? String, visited.insert(reference).inserted {
+                try check(document.resolve(object), reference)
+            }
+            XCTAssertNotEqual(object["additionalProperties"] as? Bool, false, "\(place): omit additionalProperties")
+            XCTAssertNil(object["enum"], "\(place): use x-extensible-enum")
+            for (name, member) in object where name != "headers" { try check(member, "\(place)/\(name)") }
+        }
+        for operation in try document.operations() { try check(document.responses(of: operation), operation.name) }
+        XCTAssertTrue(visited.contains("#/components/schemas/Message"))
+    }
+
+    func testSchemaCheckRejectsUndocumentedFieldsAndValues() throws {
+        let check = SchemaCheck(document: try OpenAPI())
+        let problem: OpenAPI.Object = ["name": "luck", "detail": "", "hint": ""]
+        let mistakes = try check.mistakes(of: problem, against: ["$ref": "#/components/schemas/StatusProblem"])
+        XCTAssertEqual(
+            mistakes.map { $0.prefix { $0 != "," } }.sorted(),
+            ["body.hint is not documented", "body.name is luck"]
+        )
+    }
+
     func testEveryExampleFitsItsSchema() throws {
         let document = try OpenAPI()
         var count = 0

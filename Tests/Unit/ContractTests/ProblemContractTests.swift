@@ -11,12 +11,12 @@ import XCTest
 final class ProblemContractTests: XCTestCase {
     func testEveryProblemTypeIsListed() throws {
         let schema = try OpenAPI().object(at: "components/schemas/ProblemType")
-        XCTAssertEqual(schema["enum"] as? [String], ProblemType.allCases.map(\.path))
+        XCTAssertEqual(schema["x-extensible-enum"] as? [String], ProblemType.allCases.map(\.path))
     }
 
     func testOpenAPISchemaListsEveryStatusProblem() throws {
         let schema = try OpenAPI().object(at: "components/schemas/StatusProblem/properties/name")
-        XCTAssertEqual(schema["enum"] as? [String], StatusProblemName.allCases.map(\.rawValue))
+        XCTAssertEqual(schema["x-extensible-enum"] as? [String], StatusProblemName.allCases.map(\.rawValue))
     }
 
     func testEveryProblemIsDocumentedUnderItsOwnStatus() throws {
