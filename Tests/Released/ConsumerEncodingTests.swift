@@ -7,21 +7,6 @@ import XCTest
 
 /// The records and the state of consumers in format 3.
 final class ConsumerEncodingTests: EncodingTestCase {
-    private let stamp: HybridTimestamp = HybridTimestamp(rawValue: 0x0194_2513_6C08_0003)
-
-    /// The settings that records omit. They are spelled out, so that a new default can't change stored consumers.
-    private var omitted: ConsumerSettings {
-        var settings = ConsumerSettings()
-        settings.lease = .seconds(30)
-        settings.attempts = 10
-        settings.backoff = [1, 10, 60, 600, 3600].map { Duration.seconds($0) }
-        settings.maxLeased = 1000
-        settings.ordered = false
-        settings.keep = false
-        settings.paused = false
-        return settings
-    }
-
     private var settingChanges: [(name: String, apply: (inout ConsumerSettings) -> Void)] {
         [
             ("recipientIsName", { $0.recipient = "jobs" }),
@@ -43,8 +28,6 @@ final class ConsumerEncodingTests: EncodingTestCase {
 
     private var everySetting: ConsumerSettings { settingChanges.reduce(into: omitted) { $1.apply(&$0) } }
 
-    private func time(_ offset: UInt64) -> Timestamp { Timestamp(millisecondsSinceEpoch: 1_735_787_045_000 + offset) }
-
     private var openMessages: [OpenMessage] {
         let leased = OpenMessage(id: 5, state: .leased, attempt: 1, stamp: stamp, since: time(1), until: time(2))
         var waiting = OpenMessage(id: 6, state: .waiting, attempt: 2, stamp: stamp, since: time(3), until: time(4))
@@ -60,17 +43,6 @@ final class ConsumerEncodingTests: EncodingTestCase {
 
     private func define(_ settings: ConsumerSettings) -> ConsumerChange {
         .define(Consumer(name: "jobs", created: stamp, settings: settings, after: 4, gap: true))
-    }
-
-    private func assertReleased(_ name: String, _ change: ConsumerChange, line: UInt = #line) throws {
-        try assertReleased(
-            name,
-            ConsumerRecord([change]),
-            encode: { $0.body },
-            decode: { try ConsumerRecord(body: $0[...]) },
-            file: #filePath,
-            line: line
-        )
     }
 
     func testEncodingOfEachSettingIsUnchanged() throws {
@@ -116,17 +88,12 @@ final class ConsumerEncodingTests: EncodingTestCase {
 
     func testEncodingOfSnapshotsAndCheckpointsIsUnchanged() throws {
         let message = Command.message(Draft(sender: "a", recipient: "b", content: "c"), hlc: stamp)
-        let entries: [(Entry.Kind, [UInt8])] = [
+        let state = try state(after: [
             (.command, message.payload),
             (.directive, Directive.retain(RetentionPolicy(maxAge: 1000)).payload),
             (.directive, Directive.revoke(Revocation(issuer: "tandem", subject: "eve", through: 7)).payload),
             (.record, Command.stamped(RecordPayload.unstamped(record.body), with: stamp.next)),
-        ]
-        var state = ReplicatedState()
-        for (offset, (kind, payload)) in entries.enumerated() {
-            let id = EntryID(term: Term(1), index: LogIndex(UInt64(offset + 1)))
-            try state.apply(Entry(id: id, kind: kind, payload: payload, after: .empty))
-        }
+        ])
         try assertReleased(
             "checkpoint",
             state,

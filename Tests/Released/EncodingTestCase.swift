@@ -1,4 +1,8 @@
+import Consumers
 import Foundation
+import Messaging
+import Raft
+import Replica
 import XCTest
 
 /// Compares encodings with the bytes that a released version produced, which are in Encodings.txt.
@@ -7,6 +11,46 @@ import XCTest
 class EncodingTestCase: XCTestCase {
     private static let path: URL = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
         .appendingPathComponent("Encodings.txt")
+
+    let stamp = HybridTimestamp(rawValue: 0x0194_2513_6C08_0003)
+
+    /// The settings that records omit. They are spelled out, so that a new default can't change stored consumers.
+    var omitted: ConsumerSettings {
+        var settings = ConsumerSettings()
+        settings.lease = .seconds(30)
+        settings.attempts = 10
+        settings.backoff = [1, 10, 60, 600, 3600].map { Duration.seconds($0) }
+        settings.maxLeased = 1000
+        settings.ordered = false
+        settings.keep = false
+        settings.paused = false
+        return settings
+    }
+
+    func time(_ offset: UInt64) -> Timestamp { Timestamp(millisecondsSinceEpoch: 1_735_787_045_000 + offset) }
+
+    /// The state after a log with these entries.
+    func state(after entries: [(kind: Entry.Kind, payload: [UInt8])]) throws -> ReplicatedState {
+        var state = ReplicatedState()
+        for (offset, entry) in entries.enumerated() {
+            let id = EntryID(term: Term(1), index: LogIndex(UInt64(offset + 1)))
+            try state.apply(Entry(id: id, kind: entry.kind, payload: entry.payload, after: .empty))
+        }
+        return state
+    }
+
+    func assertReleased(_ name: String, _ change: ConsumerChange, file: StaticString = #filePath, line: UInt = #line)
+        throws
+    {
+        try assertReleased(
+            name,
+            ConsumerRecord([change]),
+            encode: { $0.body },
+            decode: { try ConsumerRecord(body: $0[...]) },
+            file: file,
+            line: line
+        )
+    }
 
     /// Asserts that `value` is encoded as the released bytes, and that these decode to `value`.
     func assertReleased<Value: Equatable>(

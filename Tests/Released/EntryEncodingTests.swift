@@ -2,9 +2,8 @@ import Messaging
 import Raft
 import XCTest
 
-/// The payloads of log entries in format 3.
+/// The payloads of log entries in format 3, and memberships in every format.
 final class EntryEncodingTests: EncodingTestCase {
-    private let stamp: HybridTimestamp = HybridTimestamp(rawValue: 0x0194_2513_6C08_0003)
     private let plain: Draft = Draft(sender: "shop", recipient: "Zoë", content: "[17]")
 
     func testEncodingOfEachMessageExtensionIsUnchanged() throws {
@@ -71,7 +70,7 @@ final class EntryEncodingTests: EncodingTestCase {
             Membership.Member(id: "w", kind: .witness, incarnation: 3, url: "https://w:3"),
         ]
         let epoch = Epoch(number: 4, id: 5, parent: 6, fork: 7)
-        for format in [Format.first, .second, .third] {
+        for format in [Format.first, .second, .third, .fourth] {
             let initial = Membership(members, format: format)
             let promoted = Membership(members, epoch: epoch, returning: ["b"], format: format)
             for (name, membership) in [("initial", initial), ("promoted", promoted)] {

@@ -1,29 +1,9 @@
 import Foundation
-import ProcessTestSupport
 import Security
-import TandemTesting
 import XCTest
 
 /// The current program continues from the secured clusters and backups that `Directories/make-queues` archived.
-///
-/// Leases and schedules depend on the date, so nodes and clients run with their clocks set to the archive's time.
-final class QueueDirectoryTests: XCTestCase {
-    private var unpacked: ReleasedArchive?
-    private var archive: ReleasedArchive { get throws { try XCTUnwrap(unpacked) } }
-    /// The environment that sets a process's clock.
-    private var clock: [String] = []
-    /// libfaketime moves the environment of the first program, after which the Swift runtime can't find the arguments.
-    private var clockForSwift: [String] { clock + ["env"] }
-    private var now: UInt64 = 0
-
-    override func setUp() async throws {
-        try XCTSkipUnless(TestEnvironment.current.runsSystemTests, TestEnvironment.skipReason)
-    }
-
-    override func tearDown() async throws {
-        try await unpacked?.remove(printingLogs: testRun?.totalFailureCount != 0)
-    }
-
+final class QueueDirectoryTests: SecuredArchiveTestCase {
     func testAStoppedNodeKeepsItsQueuesAndCredentials() async throws {
         try unpack("queues-one-025dcf9")
         try await start(archive.nodes)
@@ -49,13 +29,9 @@ final class QueueDirectoryTests: XCTestCase {
 
     func testBackupFromAReleasedVersionIsRestoredWithItsQueuesAndCredentials() async throws {
         try unpack("queues-pair-025dcf9")
-        let node = try archive.nodes[0]
-        try archive.run(["rm", "--recursive", "a", "b", "w"])
-        let restore = ["restore", "backup", "--data", "a", "--advertise", "https://127.0.0.1:\(node.port)"]
-        try archive.run(clockForSwift + [TandemBinary.locate()] + restore)
-        try await start([node])
+        try await restoreBackup()
         // A restore removes the retention policy, and with it the gaps, and pauses push consumers.
-        try assertSameResponses(except: ["/retention", "/consumers/hooks"], ignoring: "gap")
+        try assertSameResponses(except: ["/retention", "/consumers/hooks"], ignoring: ["gap"])
         assertContains(try call(200, "GET /consumers/hooks"), ["paused": true], at: "hooks")
         try assertCredentialsWork()
         try assertWorkContinues()
@@ -75,15 +51,8 @@ final class QueueDirectoryTests: XCTestCase {
 
     // MARK: Assertions
 
-    private func assertSameResponses(except excluded: Set<String> = [], ignoring field: String? = nil) throws {
-        var responses = try XCTUnwrap(json(archive.text(of: "responses.json")) as? [String: [String: Any]])
-        responses["/messages?limit=1000"] = try XCTUnwrap(json(archive.text(of: "messages.json")) as? [String: Any])
-        XCTAssertEqual(responses.count, 13)
-        for (target, expected) in responses where !excluded.contains(target) {
-            // The link to the next page has the log's last index, which grows with each election.
-            let stable = expected.filter { $0.key != "next" && $0.key != field }
-            assertContains(try call(200, "GET \(target)"), stable, at: target)
-        }
+    private func assertSameResponses(except excluded: Set<String> = [], ignoring fields: Set<String> = []) throws {
+        try assertRecordedResponses(count: 13, except: excluded, ignoring: fields)
         try call(410, "GET /messages/\(archive.text(of: "deleted.txt"))")
         try call(404, "GET /consumers/removed")
     }
@@ -120,72 +89,5 @@ final class QueueDirectoryTests: XCTestCase {
         assertContains(try call(200, "POST /consumers/jobs/redrive", "{}"), ["count": 1], at: "redrive")
         XCTAssertEqual(try leaseJobs(), ["dead", "unread"])
         assertContains(try call(200, "GET /consumers/jobs"), ["leased": 2, "waiting": 1, "dead": 0], at: "jobs")
-    }
-
-    /// Compares JSON values. An object may have more members than expected.
-    private func assertContains(_ found: Any?, _ expected: Any, at path: String) {
-        switch (found, expected) {
-        case (let found as [String: Any], let expected as [String: Any]):
-            for (name, value) in expected { assertContains(found[name], value, at: "\(path).\(name)") }
-        case (let found as [Any], let expected as [Any]):
-            XCTAssertEqual(found.count, expected.count, path)
-            for (found, expected) in zip(found, expected) { assertContains(found, expected, at: "\(path)[]") }
-        default: XCTAssertEqual(serialized(found ?? "missing"), serialized(expected), path)
-        }
-    }
-
-    private func serialized(_ value: Any) -> String {
-        let data = Result { try JSONSerialization.data(withJSONObject: [value]) }
-        XCTAssertNoThrow(try data.get())
-        return String(decoding: (try? data.get()) ?? Data(), as: UTF8.self)
-    }
-
-    // MARK: Nodes and requests
-
-    private func unpack(_ name: String, after seconds: UInt64 = 60) throws {
-        unpacked = try ReleasedArchive(name)
-        now = try XCTUnwrap(UInt64(archive.text(of: "time.txt"))) + seconds
-        let offset = Int(now) - Int(Date().timeIntervalSince1970)
-        // The dynamic loader expands $LIB.
-        clock = [
-            "LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1", "FAKETIME=\(offset < 0 ? "" : "+")\(offset)",
-            "FAKETIME_DONT_FAKE_MONOTONIC=1",
-        ]
-    }
-
-    private func start(_ nodes: [ReleasedArchive.Node]) async throws {
-        let flags = ["--secret", "secret", "--push-to", "http://127.0.0.1:24819", "--election-timeout", "1s"]
-        try await archive.start(nodes, scheme: "https", flags: flags, prefix: clockForSwift)
-        let retries = ["--retry", "60", "--retry-delay", "1", "--retry-all-errors", "--fail", "--no-show-error"]
-        try call(200, "GET /consumers/jobs", options: bearer("admin") + retries)
-    }
-
-    private func bearer(_ user: String) throws -> [String] {
-        ["--oauth2-bearer", try archive.text(of: "\(user).token")]
-    }
-
-    private func json(_ text: String) throws -> Any { try JSONSerialization.jsonObject(with: Data(text.utf8)) }
-
-    /// Sends a request to the first node with curl, by default as the administrator, and asserts its status.
-    @discardableResult
-    private func call(_ status: Int, _ request: String, _ body: String? = nil, options: [String]? = nil) throws
-        -> [String: Any]
-    {
-        let words = request.split(separator: " ").map(String.init)
-        var curl = ["curl", "--silent", "--show-error", "--noproxy", "*", "--max-time", "30"]
-        curl += ["--cacert", "secret.ca.pem", "--write-out", "%{http_code}", "--request", words[0]]
-        curl += ["https://127.0.0.1:\(try archive.nodes[0].port)\(words[1])"]
-        if let body { curl += ["--header", "Content-Type: application/json", "--data", body] }
-        let output = try archive.run(clock + curl + (options ?? bearer("admin")))
-        XCTAssertEqual(String(output.suffix(3)), "\(status)", "\(request): \(output)")
-        let response = String(output.dropLast(3))
-        return response.isEmpty ? [:] : try XCTUnwrap(json(response) as? [String: Any])
-    }
-
-    private func leaseJobs() throws -> [String] {
-        let deliveries = try call(200, "POST /consumers/jobs/lease", #"{"max":10}"#)["deliveries"]
-        return try XCTUnwrap(deliveries as? [[String: Any]]).map {
-            try XCTUnwrap(($0["message"] as? [String: Any])?["content"] as? String)
-        }
     }
 }
