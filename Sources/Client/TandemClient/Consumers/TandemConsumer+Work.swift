@@ -59,7 +59,8 @@ extension TandemConsumer {
     ///
     /// The worker extends each lease while its handler runs. It acks if the handler returns, nacks if it throws, and
     /// cancels it if the lease is lost. If the worker stops before the handler finishes, it releases the message, and
-    /// the attempt does not count. A handler can run more than once for the same message.
+    /// the attempt does not count. A handler can run more than once for the same message. On an ordered consumer,
+    /// the messages of one group are handled one after another.
     ///
     /// - Throws: If leasing fails permanently, for example because the consumer was removed or the token revoked.
     public func work(

@@ -68,6 +68,9 @@ actor Worker {
     private var unsentAcks: [Delivery] = []
     /// An explicit duration for all leases, so that renewals do not depend on the local clock.
     private var duration: Duration = Worker.leaseMin
+    /// Set if one request could lease several messages of a group that must stay in order. The cluster locks a group
+    /// while any of its messages is leased, so requests for one message each keep the order.
+    private var leasesSingly = false
     /// When the cluster last rejected `next`, because a node runs version 0.2.0.
     private var nextRejectedAt: ContinuousClock.Instant?
     private let freedSlots = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
@@ -136,10 +139,12 @@ actor Worker {
     }
 
     private func leaseUntilDone() async throws(TandemError) {
-        duration = max(try await consumer.status().settings.lease ?? .zero, Self.leaseMin)
+        let settings = try await consumer.status().settings
+        duration = max(settings.lease ?? .zero, Self.leaseMin)
+        leasesSingly = settings.maxBatchPerGroup != nil
         var wait = Duration.zero
         while !Task.isCancelled {
-            let free = min(options.concurrency - jobs.count, Self.leasesMax)
+            let free = min(options.concurrency - jobs.count, leasesSingly ? 1 : Self.leasesMax)
             guard free > 0 else {
                 for await _ in freedSlots.stream { break }
                 continue
@@ -274,7 +279,8 @@ actor Worker {
 
     private func send(_ outcome: Outcome, for delivery: Delivery) async throws(TandemError) {
         switch outcome {
-        case .ack(let results) where results.isEmpty: try await acknowledgeWithOthers(delivery)
+        // A combined ack leases as many messages as it acknowledges.
+        case .ack(let results) where results.isEmpty && !leasesSingly: try await acknowledgeWithOthers(delivery)
         case .ack(let results): try await acknowledge([delivery], sending: results).get()
         case .nack(let failure):
             try await consumer.nack([delivery], reason: failure.description, delay: failure.delay, dead: failure.dead)
