@@ -93,7 +93,8 @@ function confirmDiscard(list, what, ids) {
   confirmAndPerform({
     title: `Discard ${what}?`,
     detail: list.state === "moved" ? `This deletes from ${list.consumer.deadTo} what this queue has moved there.`
-      : "This queue treats discarded messages as handled. They stay in the log for other readers.",
+      : "This queue treats discarded messages as handled. A retention rule with untilHandled then deletes them for "
+        + "good, unless another queue still needs them.",
     verb: "Discard",
     tone: "bad",
   }, redrive(list, { ids, discard: true }))
