@@ -199,8 +199,8 @@ let package = Package(
             "Tests/System/Acceptance",
             name: "AcceptanceTests",
             [
-                "HTTPClient", "HTTPTransport", "OpenAPITestSupport", "ProcessTestSupport", "Security", "TandemClient",
-                "TandemTesting", "TandemURLSession", httpTypes,
+                "HTTPClient", "HTTPTransport", "OpenAPITestSupport", "ProcessTestSupport", "Security",
+                "SocketTestSupport", "TandemClient", "TandemTesting", "TandemURLSession", httpTypes,
             ]
         ),
         tests(

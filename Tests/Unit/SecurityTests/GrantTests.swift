@@ -75,8 +75,54 @@ final class GrantTests: XCTestCase {
         let grants = [
             "", "p", "p=", "=admin", "P=admin", "p=root", "p={sub}", "p=send{sub}", "p=admin:{sub}", "p=send:{sub",
             "p=send:sub}", "p=send:{}", "p=send:{a}{b}", "p=groups=ops=admin", "p:groups=admin", "p:=ops=admin",
-            "p:groups==admin", "p=send:a,receive:a",
+            "p:groups==admin", "p=send:a,receive:a", "p=to:a", "p=receive to:a", "p=send admin to:a", "p=send to",
+            "p=send to:", "p=send to-prefix:{team}",
         ]
         for text in grants { XCTAssertThrowsError(try Grant(parsing: text), text) }
+    }
+
+    func testNumbersAreMatchedAndNamedAsWritten() throws {
+        for members in [#""org":42"#, #""org":[7,42]"#] {
+            XCTAssertEqual(try scopes("p:org=42=status", "p:org=4=admin", given: members), ["status"])
+        }
+        XCTAssertEqual(try scopes("p=send:u/{uid}", given: #""uid":42"#), ["send:u/42"])
+    }
+
+    func testClientStandsForTheAudienceOnlyInACognitoAccessToken() {
+        let cases = [
+            #""token_use":"access","client_id":"tandem""#: true, #""token_use":"access","client_id":"other""#: false,
+            #""client_id":"tandem""#: false, #""token_use":"access","client_id":"tandem","aud":"other""#: false,
+        ]
+        for (members, isAccepted) in cases {
+            XCTAssertEqual((try? claims([], #"{"sub":"bob","iat":1,"exp":2,\#(members)}"#)) != nil, isAccepted, members)
+        }
+    }
+
+    func testRecipientLimitAppliesToTheSendersOfItsOwnGrant() throws {
+        let grants = [
+            "p=send:u/{sub} to-prefix:u/ to:help", "p=send:ci to:deploys", "p=send:t to:{team}", "p:sub=root=admin",
+        ]
+        let payload = #"{"aud":"tandem","sub":"bob","iat":1,"exp":2}"#
+        let bob = try claims(grants, payload)
+        XCTAssertEqual(bob.scopes.map(\.description), ["send:u/bob", "send:ci", "send:t"])
+        let recipients: [ExactText] = ["u/eve", "help", "helper", "deploys"]
+        let expected: [ExactText: [ExactText]] = ["u/bob": ["u/eve", "help"], "ci": ["deploys"], "t": []]
+        for (sender, allowed) in expected {
+            XCTAssertEqual(recipients.filter { bob.grantsAllow(from: sender, to: $0) }, allowed)
+        }
+        XCTAssertTrue(try claims(grants, payload.replacing("bob", with: "root")).grantsAllow(from: "u/root", to: "x"))
+    }
+
+    func testUnconditionalGrantOfAPublicIssuerIsNoticed() throws {
+        for (grant, isOpen) in ["p=send:ci": true, "p:repository_id=7=send:ci": false] {
+            let settings = try ProviderSettings(
+                name: "p",
+                issuer: "https://token.actions.githubusercontent.com",
+                keys: nil,
+                audiences: ["tandem"],
+                grants: [Grant(parsing: grant)]
+            )
+            XCTAssertEqual(settings.grantsToAnyone, isOpen)
+        }
     }
 }

@@ -147,4 +147,20 @@ final class ProviderTests: XCTestCase {
             XCTAssertNil(url(keys: keys), keys)
         }
     }
+
+    func testOnlyBearerAccessAndIDTokensAreAccepted() throws {
+        func isAccepted(type: String = "JWT", _ payload: String = "{}") throws -> Bool {
+            let header = try TokenObject(Array(#"{"typ":"\#(type)"}"#.utf8), part: "header")
+            let claims = try TokenObject(Array(payload.utf8), part: "payload")
+            return (try? JWT.requireBearerToken(header: header, payload: claims)) != nil
+        }
+        for type in ["JWT", "at+jwt", "application/AT+JWT", "JOSE"] { XCTAssertTrue(try isAccepted(type: type), type) }
+        for type in ["logout+jwt", "application/Logout+JWT", "dpop+jwt", "secevent+jwt"] {
+            XCTAssertFalse(try isAccepted(type: type), type)
+        }
+        for payload in [#"{"cnf":{"jkt":"a"}}"#, #"{"cnf":{"x5t#S256":"a"}}"#, #"{"events":{"logout":{}}}"#] {
+            XCTAssertFalse(try isAccepted(payload), payload)
+        }
+        XCTAssertTrue(try isAccepted(#"{"cnf":null,"events":["concert"]}"#))
+    }
 }

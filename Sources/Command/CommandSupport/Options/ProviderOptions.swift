@@ -43,7 +43,8 @@ package struct ProviderOptions: ParsableArguments {
         help: ArgumentHelp(
             """
             Scopes for a provider's tokens, as NAME=SCOPES or NAME:CLAIM=VALUE=SCOPES; repeatable. Separate scopes \
-            with spaces. {CLAIM} in a scope's name stands for the value of that claim.
+            with spaces. {CLAIM} in a scope's name stands for the value of that claim. Add to:NAME or \
+            to-prefix:TEXT to limit the recipients of the grant's send scopes.
             """,
             valueName: "grant"
         )

@@ -92,7 +92,7 @@ package enum Caller: Sendable {
     }
 
     package func requireSend(_ body: MessageBody) throws(Problem) {
-        if has(.send(nil)), token?.claims.recipients == nil { return }
+        if has(.send(nil)), token?.claims.limitsRecipients != true { return }
         for (offset, payload) in body.payloads.enumerated() {
             guard let names = try? Command.parties(of: payload) else { preconditionFailure("invalid own payload") }
             let draft = Draft(sender: names.sender, recipient: names.recipient, content: "")
@@ -107,6 +107,11 @@ package enum Caller: Sendable {
         guard has(scope) else { return lack(of: scope) }
         if let prefix, !ExactText(draft.recipient).hasPrefix(prefix) {
             let detail: String = "The token can send only to names that start with \(prefix.text)."
+            return Problem(.scopeMissing, detail, .init(field: "recipient", scope: scope.description))
+        }
+        if token?.claims.grantsAllow(from: ExactText(draft.sender), to: ExactText(draft.recipient)) == false {
+            let detail =
+                "The token may not send to \(draft.recipient): no --grant for this sender lists that recipient."
             return Problem(.scopeMissing, detail, .init(field: "recipient", scope: scope.description))
         }
         guard token?.claims.recipients?.contains(ExactText(draft.recipient)) == false else { return nil }

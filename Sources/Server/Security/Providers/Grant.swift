@@ -2,6 +2,8 @@ import Coding
 import Messaging
 
 /// Scopes for the tokens of an identity provider: `NAME=SCOPES`, or `NAME:CLAIM=VALUE=SCOPES` for only some tokens.
+///
+/// Among the scopes, `to:NAME` and `to-prefix:TEXT` limit the recipients of this grant's `send` scopes.
 package struct Grant: Sendable {
     /// The provider's short name.
     package let provider: String
@@ -33,6 +35,25 @@ package struct Grant: Sendable {
         }
         guard Issuer.isValid(provider), !templates.isEmpty else { throw form }
         self.templates = templates
+        if limitsRecipients { try requireSendScope() }
+    }
+
+    var limitsRecipients: Bool { templates.contains(where: \.limitsRecipients) }
+    var isUnconditional: Bool { condition == nil }
+
+    /// Rejects a limit that would have no effect.
+    private func requireSendScope() throws(SecurityError) {
+        let scopes = templates.map(\.example)
+        guard scopes.contains(where: Scope.send(nil).includes), !scopes.contains(.admin) else {
+            throw SecurityError("to: and to-prefix: limit only their own grant, which needs a send scope and no admin")
+        }
+    }
+
+    /// A limit whose claim has no usable value allows no recipient.
+    func rule(_ value: (_ claim: String) -> String?) -> SendRule {
+        let scopes = templates.filter { !$0.limitsRecipients }.compactMap { $0.scope(value) }
+        let recipients = templates.filter(\.limitsRecipients).compactMap { $0.scope(value) }
+        return SendRule(scopes: scopes, recipients: limitsRecipients ? recipients : nil)
     }
 
     func applies(to payload: TokenObject) -> Bool {
@@ -43,6 +64,6 @@ package struct Grant: Sendable {
         if claim == "scope" || claim == "scp", let text = value.asString {
             return text.utf8.split(separator: UInt8(ascii: " ")).contains { $0.elementsEqual(wanted.text.utf8) }
         }
-        return value.oneOrMoreStrings.contains { ExactText($0) == wanted }
+        return (value.elements ?? [value]).compactMap(\.asName).contains { ExactText($0) == wanted }
     }
 }

@@ -45,6 +45,16 @@ package struct ProviderSettings: Sendable {
         }
     }
 
+    /// Issuers from which anyone can get a token with an audience of their choice.
+    private static let publicIssuers: [ExactText] = [
+        "https://token.actions.githubusercontent.com", "https://gitlab.com", "https://accounts.google.com",
+    ]
+
+    /// Whether strangers get scopes, which the operator probably does not intend.
+    package var grantsToAnyone: Bool {
+        Self.publicIssuers.contains(issuer) && grants.contains(where: \.isUnconditional)
+    }
+
     /// Keys that arrive without TLS could be anyone's, so plain HTTP is accepted only on loopback.
     private static func origin(of url: String) throws(SecurityError) -> BaseURL {
         guard let origin = BaseURL(originOf: url), origin.isHTTPS || origin.isLoopback else {
@@ -73,7 +83,11 @@ package struct ProviderSettings: Sendable {
 
     /// Translates a payload with a valid signature. It gets only the scopes of the grants, whatever it claims.
     func claims(of payload: TokenObject) throws(TokenError) -> TokenClaims {
-        guard let named = payload.values["aud"]?.oneOrMoreStrings else { throw .invalid("the claim aud is missing") }
+        // The access tokens of Amazon Cognito name only the client that its ID tokens have as their audience.
+        let client = payload.values["token_use"] == .string("access") ? payload.values["client_id"] : nil
+        guard let named = (payload.values["aud"] ?? client)?.oneOrMoreStrings else {
+            throw .invalid("the claim aud is missing")
+        }
         guard named.contains(where: { audiences.contains(ExactText($0)) }) else {
             throw .invalid("its audience (aud) does not match --audience; request a token for this cluster")
         }
@@ -81,20 +95,22 @@ package struct ProviderSettings: Sendable {
         if let rule = Draft.partyViolation(subject) { throw .invalid("the subject (sub) \(rule)") }
         guard let issuedAt = try payload.seconds("iat") else { throw .invalid("the claim iat is missing") }
         guard let expiresAt = try payload.seconds("exp") else { throw .invalid("the claim exp is missing") }
-        var claims = TokenClaims(issuer: name, subject: subject, scopes: scopes(for: payload), issuedAt: issuedAt)
+        let rules = rules(for: payload)
+        var claims = TokenClaims(issuer: name, subject: subject, scopes: rules.flatMap(\.scopes), issuedAt: issuedAt)
+        if rules.contains(where: { $0.recipients != nil }) { claims.sendRules = rules }
         // Revocations are pruned after this time, so no token may outlive it.
         claims.expiresAt = min(expiresAt, issuedAt + Issuer.lifetimeMax)
         claims.notBefore = try payload.seconds("nbf")
         return claims
     }
 
-    private func scopes(for payload: TokenObject) -> [Scope] {
+    private func rules(for payload: TokenObject) -> [SendRule] {
         // A value that contains its delimiter in any grant could reach into the names of another value.
         let delimiters = grants.flatMap(\.templates).flatMap(\.delimiters)
         func value(of claim: String) -> String? {
-            guard let text = payload.value(at: claim)?.asString, !text.isEmpty else { return nil }
+            guard let text = payload.value(at: claim)?.asName, !text.isEmpty else { return nil }
             return delimiters.contains { $0.claim == claim && text.utf8.contains($0.byte) } ? nil : text
         }
-        return grants.filter { $0.applies(to: payload) }.flatMap(\.templates).compactMap { $0.scope(value(of:)) }
+        return grants.filter { $0.applies(to: payload) }.map { $0.rule(value(of:)) }
     }
 }

@@ -8,11 +8,15 @@ struct ScopeTemplate: Sendable {
     private let start: String
     /// Each claim, and the text that follows it.
     private let parts: [(claim: String, suffix: String)]
-    private let isForPrefix: Bool
+    /// The scope for some value of each claim.
+    let example: Scope
+    /// Whether this is `to:NAME` or `to-prefix:TEXT`. Its scope only stands for the names, and must never be granted.
+    let limitsRecipients: Bool
 
     init(parsing text: String) throws(SecurityError) {
         let pieces = text.split(separator: "{", omittingEmptySubsequences: false)
-        let start = String(pieces[0])
+        let limitsRecipients = text.hasPrefix("to:") || text.hasPrefix("to-prefix:")
+        let start = limitsRecipients ? "receive" + String(pieces[0].dropFirst("to".count)) : String(pieces[0])
         var parts: [(claim: String, suffix: String)] = []
         let unbalanced = SecurityError("the braces in \(text) must each enclose the name of a claim, as in {sub}")
         for piece in pieces.dropFirst() {
@@ -23,11 +27,12 @@ struct ScopeTemplate: Sendable {
         guard !start.contains("}") else { throw unbalanced }
         let example: String = parts.reduce(start) { $0 + "x" + $1.suffix }
         guard let scope = Scope(example), parts.isEmpty || start.contains(":") else {
-            throw SecurityError("\(text) is not a scope: use \(Scope.forms)")
+            throw SecurityError("\(text) is not a scope: use \(Scope.forms), or the limit to:NAME or to-prefix:TEXT")
         }
         self.start = start
         self.parts = parts
-        isForPrefix = scope.isForPrefix
+        self.example = scope
+        self.limitsRecipients = limitsRecipients
         guard delimitedParts.allSatisfy({ !$0.suffix.isEmpty }) else {
             throw SecurityError("a claim in \(text) has no delimiter after it: add one, as in {team}/")
         }
@@ -35,7 +40,9 @@ struct ScopeTemplate: Sendable {
 
     /// The claims whose end must be recognizable, because more of the name follows. Otherwise the prefix of `bob`
     /// would cover the names of `bobby`.
-    private var delimitedParts: ArraySlice<(claim: String, suffix: String)> { parts.dropLast(isForPrefix ? 0 : 1) }
+    private var delimitedParts: ArraySlice<(claim: String, suffix: String)> {
+        parts.dropLast(example.isForPrefix ? 0 : 1)
+    }
 
     /// The bytes that end the values of claims.
     var delimiters: [(claim: String, byte: UInt8)] {

@@ -5,8 +5,9 @@ import Messaging
 /// Signs and verifies JSON Web Tokens (RFC 7519). Tokens that are derived from the secret use HS256.
 package enum JWT {
     package static let bytesMax = 4096
-    /// Providers add claims of their own, such as a user's groups. The limit leaves 4 KiB for other headers.
-    static let providerBytesMax = 12 << 10
+    /// Microsoft Entra ID lists up to 200 groups, which makes a token of about 13 KiB. The limit leaves 1 KiB for other
+    /// headers.
+    static let providerBytesMax = 15 << 10
 
     private static func requireLength(of token: String, atMost limit: Int) throws(TokenError) {
         guard token.utf8.count > limit else { return }
@@ -49,6 +50,7 @@ package enum JWT {
         let issuer = ExactText(try payload.string("iss"))
         if let provider = providers.first(where: { $0.settings.issuer == issuer }) {
             let key = try provider.key(thatSigned: content, as: given, header: header)
+            try requireBearerToken(header: header, payload: payload)
             return VerifiedToken(try provider.settings.claims(of: payload), signer: .provider(key))
         }
         guard header.values["alg"] == .string("HS256") else {
@@ -76,6 +78,20 @@ package enum JWT {
                 + "and set tandem_prefix to its --prefix, if any"
             : "create one with tandem token new"
         throw .invalid("the signature does not match this cluster's secret; \(remedy)")
+    }
+
+    /// A provider signs other JWTs with the same key and audience, and their holders must not get access.
+    static func requireBearerToken(header: TokenObject, payload: TokenObject) throws(TokenError) {
+        // The type is a media type, in which `application/` is optional (RFC 7515 §4.1.9).
+        let type = header.values["typ"]?.asString?.lowercased().split(separator: "/").last ?? ""
+        let hasOtherType = type.hasSuffix("+jwt") && !["at+jwt", "id+jwt", "id_token+jwt"].contains(type)
+        // Logout tokens and security events need no type, but always have this claim (RFC 8417 §2.2).
+        if hasOtherType || payload.values["events"]?.members != nil {
+            throw .invalid("its type (typ) or its claim events shows another purpose; use an access or ID token")
+        }
+        if let confirmation = payload.values["cnf"], confirmation != .null {
+            throw .invalid("it is bound to a key (cnf), and Tandem checks no proof of possession; use a bearer token")
+        }
     }
 
     private static func signature(

@@ -21,6 +21,8 @@ package struct TokenClaims: Equatable, Sendable {
     package var notBefore: UInt64?
     /// The only recipients that the token may send to; nil for all.
     package var recipients: [ExactText]?
+    /// What each grant of a provider permits, if any of them limits recipients. A token's payload can't set this.
+    package internal(set) var sendRules: [SendRule]?
     /// Requests per second. Replaces the node's default.
     package var rate: UInt64?
     /// The subject's daily allowances, from `tandem_quota`. They replace the node's defaults.
@@ -57,6 +59,13 @@ package struct TokenClaims: Equatable, Sendable {
     package func grants(_ scope: Scope) -> Bool {
         if let prefix, !scope.isInside(prefix) { return false }
         return scopes.contains { $0.includes(scope) }
+    }
+
+    package var limitsRecipients: Bool { recipients != nil || sendRules != nil }
+
+    /// Whether a single grant covers both names. Check the scope and the claim `to` separately.
+    package func grantsAllow(from sender: ExactText, to recipient: ExactText) -> Bool {
+        sendRules?.contains { $0.allows(from: sender, to: recipient) } ?? true
     }
 
     /// Checks the rules that don't depend on the current time.

@@ -56,6 +56,9 @@ struct TokenObject {
 extension JSONDocument.Value {
     var asString: String? { if case .string(let text) = self { text } else { nil } }
 
+    /// A string, or a number as it was written.
+    var asName: String? { if case .number(let text) = self { text } else { asString } }
+
     /// Nil unless the value is an object without duplicate names.
     var members: TokenObject? {
         guard case .object(let source) = self else { return nil }

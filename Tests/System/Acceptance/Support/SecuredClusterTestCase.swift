@@ -14,9 +14,9 @@ class SecuredClusterTestCase: SystemTestCase {
 
     private var cluster: ThrowawayCluster?
 
-    func start(nodes: Int, witness: Bool = false) async throws -> ThrowawayCluster {
+    func start(nodes: Int, witness: Bool = false, flags: [String] = []) async throws -> ThrowawayCluster {
         // On a busy machine, an election would leave the outcome of a revocation or a member change unknown.
-        let flags = ["--log-level", "trace"] + (nodes > 1 ? ["--election-timeout", "600ms"] : [])
+        let flags = flags + ["--log-level", "trace"] + (nodes > 1 ? ["--election-timeout", "600ms"] : [])
         let started = try await ThrowawayCluster.startSecured(nodes: nodes, witness: witness, flags: flags)
         cluster = started
         return started
