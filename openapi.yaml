@@ -66,7 +66,7 @@ info:
     both.
 
     **Server limits.** The server can reject a request before routing it: 400 (invalid HTTP, or too many
-    parameters), 408 (not received within 30 s), 411 (no length), 413 (body too large for any endpoint), 414 (URL over
+    parameters), 408 (not received within 30 s), 411 (a type but no length), 413 (body too large for any endpoint), 414 (URL over
     8 KiB), 431 (more than 100 headers or 16 KiB), 501 (a `Transfer-Encoding` other than `chunked`), 503
     `too-many-connections` or 505 (not HTTP/1.x). These errors use the same format and store nothing. Most close the
     connection.
@@ -1072,7 +1072,8 @@ paths:
       summary: Create a consumer, or replace its settings.
       description: |
         Omitted settings get their defaults. The filter can't change, and `after` applies only on creation, so a worker
-        can repeat this request at every start. The response of `GET` is a valid body: its counts and name are ignored.
+        can repeat this request at every start. The response of `GET` is a valid body: its counts and name are ignored,
+        and so is an id in its `after`.
 
         Scope: `receive:NAME` can create only the consumer NAME with that recipient. `keep` needs `receive`, `deadTo`
         needs `send`, and `push` needs `admin`.
@@ -4870,7 +4871,7 @@ components:
       x-problems: [precondition-failed]
       content: *problem
     LengthRequired:
-      description: The request needs `Content-Length` or chunked encoding.
+      description: A request with `Content-Type` needs `Content-Length` or chunked encoding.
       x-problems: [length-required]
       content: *problem
     BodyTooLarge:

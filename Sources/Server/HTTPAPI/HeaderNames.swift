@@ -9,6 +9,8 @@ extension HTTPField.Name {
     package static let forwardedBy = name("Tandem-Forwarded")
     /// Marks a forwarded request that came from a node, such as one that joins through a backup.
     package static let forwardedForPeer = name("Tandem-Forwarded-Peer")
+    /// Marks a forwarded request whose client used HTTPS.
+    package static let forwardedHTTPS = name("Tandem-Forwarded-HTTPS")
     /// HTTPTypes exposes this header only as `HTTPRequest.authority`.
     package static let hostField = name("Host")
     package static let idempotencyKey = name("Idempotency-Key")

@@ -124,7 +124,7 @@ package final class NodeServer: Sendable {
         )
         let routes = Routes.table(
             clients: clients,
-            administration: AdministrationHandler(relay: relay, lifecycle: lifecycle, pusher: pusher),
+            administration: AdministrationHandler(relay: relay, lifecycle: lifecycle, origins: origins, pusher: pusher),
             status: StatusHandler(configuration: configuration, consumers: consumers, lifecycle: lifecycle),
             health: health,
             version: configuration.version,

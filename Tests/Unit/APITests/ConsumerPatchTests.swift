@@ -121,4 +121,18 @@ final class ConsumerPatchTests: SecuredTestCase {
             XCTAssertEqual(try change(.patch, body, as: staff(.receive(nil))), "scope-missing", body)
         }
     }
+
+    func testCopiedStateNeverSetsThePosition() throws {
+        func start(_ body: String) throws -> String {
+            _ = try exchange(.put, "/consumers/copy", Self.json + staff(.admin), bytes: Array(body.utf8))
+            guard case .consumer(_, .set(let start, _), _)? = replica.read(\.consumers.requests.last) else { return "" }
+            guard case .after(let id) = start else { return "latest" }
+            return "\(id)"
+        }
+        replica.update { $0.consumers.apply(.create("bob", ConsumerSettings(recipient: "bob"))) }
+        let copy = try get("/consumers/bob", staff(.admin)).text
+        XCTAssertEqual(try start(#"{"name":"copy","after":15}"#), "15")
+        XCTAssertEqual(try start(copy.replacing(#""after":0"#, with: #""after":15"#)), "0")
+        XCTAssertEqual(try start(copy.replacing(#""after":0"#, with: #""after":"latest""#)), "latest")
+    }
 }

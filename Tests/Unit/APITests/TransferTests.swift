@@ -72,7 +72,7 @@ class TransferTests: APITestCase {
             try assertProblem(try await transfer(body), status, name, outcome: "not-accepted")
         }
         try assertProblem(
-            try await ask(.post, "/leader", [:], "{}"),
+            try await ask(.post, "/leader", [.contentType: "text/xml"], "{}"),
             415,
             "unsupported-media-type",
             outcome: "not-accepted"

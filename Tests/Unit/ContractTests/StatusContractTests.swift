@@ -252,7 +252,8 @@ final class StatusContractTests: XCTestCase {
         }
         return refusals([.lengthRequired] + Self.anywhere).merging([
             "200": set(), "400": set("{"),
-            "406": set("{}", [.contentType: "application/json", .accept: "text/html"]), "415": set("{}", [:]),
+            "406": set("{}", [.contentType: "application/json", .accept: "text/html"]),
+            "415": set("{}", [.contentType: "text/xml"]),
             "422": set(#"{"maxAge":7}"#), "307": following(.redirect), "421": following(.reject),
             "503": { node in
                 node.replica.update { $0.directiveOutcomes = [.notAccepted(.noQuorum)] }
@@ -298,7 +299,7 @@ final class StatusContractTests: XCTestCase {
             "200": Self.change(method, body, at: path), "400": Self.change(method, "{"),
             "404": Self.change(method, #"{"id":"nobody"}"#),
             "406": Self.change(method, body, [.contentType: "application/json", .accept: "text/html"], at: path),
-            "409": outcome(.refused(.lastVoter)), "415": Self.change(method, body, [:]),
+            "409": outcome(.refused(.lastVoter)), "415": Self.change(method, body, [.contentType: "text/xml"]),
             "422": Self.change(method, #"{"name":"b"}"#), "307": following(.redirect), "421": following(.reject),
             "503": outcome(.refused(.unsettled)), "504": following(.forward),
         ]) { $1 }
@@ -325,7 +326,8 @@ final class StatusContractTests: XCTestCase {
         return refusals([.lengthRequired] + Self.anywhere).merging([
             "200": transfer(), "400": transfer("{"), "404": outcome(.noSuccessor, to: "nobody"),
             "406": transfer("{}", [.contentType: "application/json", .accept: "text/html"]),
-            "409": outcome(.noSuccessor), "415": transfer("{}", [:]), "422": transfer(#"{"from":"a"}"#),
+            "409": outcome(.noSuccessor), "415": transfer("{}", [.contentType: "text/xml"]),
+            "422": transfer(#"{"from":"a"}"#),
             "307": following(.redirect), "421": following(.reject), "503": outcome(.timedOut),
             "504": following(.forward),
         ]) { $1 }
@@ -344,7 +346,7 @@ final class StatusContractTests: XCTestCase {
         return refusals([.lengthRequired, .answerTimeout] + Self.anywhere).merging([
             "200": promote(), "400": promote("{"),
             "406": promote("{}", [.contentType: "application/json", .accept: "text/html"]),
-            "409": outcome(.refused(.mayLoseMessages(after: 41))), "415": promote("{}", [:]),
+            "409": outcome(.refused(.mayLoseMessages(after: 41))), "415": promote("{}", [.contentType: "text/xml"]),
             "421": promote(#"{"epoch":0}"#, [.contentType: "application/json", .hostField: "evil.example"]),
             "422": promote("{}"), "503": outcome(.refused(.tooSoon)),
         ]) { $1 }

@@ -171,8 +171,9 @@ class StrictnessTests: XCTestCase {
         }
     }
 
-    func testPostWithoutLengthGets411() throws {
-        try assertRefused("POST / HTTP/1.1\r\nHost: h\r\n\r\n", status: 411, saying: "length_required")
+    func testPostWithATypeButNoLengthGets411() throws {
+        let request = "POST / HTTP/1.1\r\nHost: h\r\nContent-Type: text/plain\r\n\r\n"
+        try assertRefused(request, status: 411, saying: "length_required")
     }
 
     func testNulInHeaderIsRefused() throws {

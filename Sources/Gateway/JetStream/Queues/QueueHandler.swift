@@ -71,7 +71,7 @@ final class QueueHandler: Sendable {
         let name: ExactText = try call.consumerName()
         let isPatch: Bool = call.exchange.request.method == .patch
         // Report an invalid body before asking NATS.
-        let start = try messages.settingsFields(of: call).position("after") ?? .after(0)
+        let start = try messages.settingsFields(of: call).initialPosition()
         try serve(call) { [self] () throws(Problem) in
             let current: Queue? = try await directory.current(name)
             let base: ConsumerSettings? = isPatch ? try visible(current, to: call.caller).settings : nil

@@ -64,9 +64,7 @@ extension ConnectionLoop {
         do throws(Refusal) {
             let head = try admit(connection, method: line.parsedMethod, inspected)
             connection.head = head
-            if inspected.announcedBytes == nil, !inspected.isChunked, [.post, .put, .patch].contains(head.method) {
-                throw .lengthRequired
-            }
+            if inspected.announcedBytes == nil, !inspected.isChunked, needsLength(head) { throw .lengthRequired }
             // Reject a health check with a body, which could hold a slot reserved for peers by sending slowly.
             if connection.isServedOnce, inspected.isChunked || inspected.announcedBytes ?? 0 > 0 {
                 throw .tooManyConnections
@@ -109,6 +107,13 @@ extension ConnectionLoop {
         if let refusal = inspected.refusal { throw refusal }
         guard let method else { throw .badRequest("The method is not a valid HTTP token.") }
         return RequestHead(method: method, target: target, headers: HeaderBlock(packed: inspected.packed))
+    }
+
+    /// A request without a length has no body (RFC 9112 §6.3). If it has a media type, its client probably sends one
+    /// anyway, which the handler would not see.
+    private func needsLength(_ head: RequestHead) -> Bool {
+        [.post, .put, .patch].contains(head.method) && head.headers.value(.contentType) != nil
+            && !environment.configuration.mayIgnoreBody(head.target.path)
     }
 
     /// Reserves memory for a body of this length. Returns the reason to refuse it, or nil on success.

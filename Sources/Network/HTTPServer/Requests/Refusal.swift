@@ -9,7 +9,7 @@ package enum Refusal: Error, Equatable {
     case unsupportedTransferEncoding
     /// A version of HTTP other than 1.x.
     case unsupportedVersion
-    /// A POST, PUT or PATCH with neither `Content-Length` nor `Transfer-Encoding`.
+    /// A POST, PUT or PATCH with `Content-Type`, but neither `Content-Length` nor `Transfer-Encoding`.
     case lengthRequired
     /// The client was too slow to send its request.
     case requestTimeout

@@ -49,34 +49,10 @@ extension Request {
     /// Whether the client has used HTTPS, to this node or to its proxy.
     package var usesHTTPS: Bool { transport == .tls || transport == .proxy }
 
-    /// Returns `url` with the scheme that this client must use. Memberships store `http://` even in a secured cluster.
+    /// Returns a node's URL with the scheme that the client must use, also if another node forwarded the request.
+    /// Memberships store `http://` even in a secured cluster.
     package func clientURL(_ url: String) -> String {
-        usesHTTPS && url.hasPrefix("http://") ? "https" + url.dropFirst(4) : url
-    }
-}
-
-extension Responder {
-    /// Returns a responder that rewrites node URLs to `https://` for an HTTPS client, also in relayed responses.
-    ///
-    /// - Parameter hasMessages: whether a successful response contains messages, which must not be changed.
-    package func showingHTTPS(hasMessages: @autoclosure () -> Bool) -> any Responder {
-        guard request.usesHTTPS else { return self }
-        let hasMessages = hasMessages()
-        return TransformingResponder(exchange: self) { [request] response in
-            if let url = response.header(.primary) {
-                response.headers[.primary] = request.clientURL(url)
-                response.headers[.location] = response.headers[.location].map(request.clientURL)
-            }
-            guard !hasMessages || response.status.kind != .successful,
-                response.header(.contentType)?.hasSuffix("json") == true
-            else { return }
-            // Rewrite all URLs only in problems about the cluster's state. Other text may quote a request or a
-            // webhook's URL.
-            let status = response.status
-            let namesOnlyNodes = status.kind == .serverError || status == .conflict || status == .misdirectedRequest
-            // Quotes inside JSON strings are escaped, so this prefix matches only members named url.
-            let prefix = namesOnlyNodes ? "" : #""url":""#
-            response.body.replace("\(prefix)http://".utf8, with: "\(prefix)https://".utf8)
-        }
+        let needsHTTPS = usesHTTPS || header(.forwardedHTTPS) != nil
+        return needsHTTPS && url.hasPrefix("http://") ? "https" + url.dropFirst(4) : url
     }
 }

@@ -84,7 +84,7 @@ extension MessageHandler {
             ?? configuration.listLimit
     }
 
-    /// Parses a JSON body. The types that `curl -d` and `fetch` send by default count as JSON too.
+    /// Parses a JSON body.
     ///
     /// - Parameter example: nil if the body is optional.
     package func fields(
@@ -94,15 +94,7 @@ extension MessageHandler {
         example: String?
     ) throws(Problem) -> JSONFields {
         let request = call.exchange.request
-        let header = request.header(.contentType) ?? MediaType.text
-        if header != MediaType.json, request.contentCoding == nil,
-            [MediaType.form, MediaType.text].contains(MediaType(header)?.name)
-        {
-            // Check the origin, because browsers send these types without a preflight request.
-            try origins.requireOwnPage(request)
-        } else {
-            try MediaType.requireJSON(request)
-        }
+        try origins.requireJSON(request)
         try MediaType.requireAcceptsJSON(request)
         let body = request.body.isEmpty && example == nil ? Array("{}".utf8) : request.body
         return try JSONFields(body: body, names: names, ignoring: ignored, example: example ?? "{}")

@@ -10,9 +10,8 @@ package struct SettingsPatch: Sendable {
 
     package static let fieldNames = ConsumerSettings.table.map(\.name) + ["after"]
     /// The other fields of `GET /consumers/{name}`. They are ignored, so that a client can send the response back.
-    package static let readOnlyNames = [
-        "name", "unread", "backlog", "backlogAgeSeconds", "leased", "waiting", "dead", "gap",
-    ]
+    package static let readOnlyNames = ["name"] + stateNames
+    fileprivate static let stateNames = ["unread", "backlog", "backlogAgeSeconds", "leased", "waiting", "dead", "gap"]
 
     private let edits: [Edit]
 
@@ -109,6 +108,14 @@ extension JSONFields {
         try value(name, "a message id or \"latest\"") {
             $0.text == "latest" ? .latest : $0.messageID.map { .after($0) }
         }
+    }
+
+    /// Where a new consumer starts. In a copied response of `GET`, an id is the progress of another consumer, perhaps
+    /// in another cluster, and would skip messages.
+    package func initialPosition() throws(Problem) -> ConsumerOperation.Position {
+        guard let start = try position("after") else { return .after(0) }
+        if case .after = start, names.contains(where: SettingsPatch.stateNames.contains) { return .after(0) }
+        return start
     }
 
     func leaseDuration(_ name: String) throws(Problem) -> Duration? {

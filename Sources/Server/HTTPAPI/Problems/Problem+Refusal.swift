@@ -18,7 +18,7 @@ extension Problem {
         case .unsupportedVersion:
             self.init(.unsupportedVersion, "This HTTP version is not supported. Use HTTP/1.1.")
         case .lengthRequired:
-            self.init(.lengthRequired, "Send a body with Content-Length or chunked encoding.")
+            self.init(.lengthRequired, "Send a body with Content-Length or chunked encoding, or omit Content-Type.")
         case .requestTimeout:
             self.init(.requestTimeout, "The server timed out reading the request. Retry it.")
         case .answerTimeout:

@@ -14,6 +14,7 @@ extension HTTPServer {
         server.bodyBytesMax = configuration.bodyBytesMax
         server.bodyCopies = APIConfiguration.bodyCopies
         server.probePaths = ["/livez", "/readyz", "/metrics"]
+        server.mayIgnoreBody = { $0.hasPrefix("/consumers/") && $0.hasSuffix("/lease") }
         // Serve long polls and streams on separate loops, because a loop visits all its waiting connections after each
         // response.
         server.isStream = { target, accept in router.mayLast(target, accept: accept) }

@@ -69,6 +69,16 @@ package struct OriginPolicy: Sendable {
         )
     }
 
+    /// Checks that a body is JSON. The types that `curl -d` and `fetch` send by default count as JSON too, unless the
+    /// request comes from a foreign page.
+    package func requireJSON(_ request: Request) throws(Problem) {
+        let header = request.header(.contentType) ?? MediaType.text
+        let isDefaultType =
+            header != MediaType.json && [MediaType.form, MediaType.text].contains(MediaType(header)?.name)
+        guard isDefaultType, request.contentCoding == nil else { return try MediaType.requireJSON(request) }
+        try requireOwnPage(request)
+    }
+
     /// Browsers send text and forms from any page without a preflight request. Such writes are accepted only from this
     /// node's own pages and from allowed origins.
     package func requireOwnPage(_ request: Request) throws(Problem) {

@@ -23,8 +23,6 @@ package final class Route: Sendable {
     let lastingParameters: [String]
     let requirement: Requirement
     let audience: Audience
-    /// Whether a response may contain a node's URL. `POST /messages` rewrites such URLs itself, only when needed.
-    let namesNodes: Bool
     /// Whether the audit log has a line for every call, and not only for denials.
     let isAudited: Bool
     /// Whether the subject pays for the response. That of `POST /messages` only repeats what it has paid for.
@@ -56,7 +54,6 @@ package final class Route: Sendable {
         self.lastingParameters = lastingParameters
         self.requirement = requirement
         audience = requirement == .peer ? .peers : .clients
-        namesNodes = method != .post || path != "/messages"
         let isRoutine: Bool = method == .post ? Self.routineWrites.contains(path) : [.get, .options].contains(method)
         isAudited = path == "/backup" || (requirement != .peer && !isRoutine)
         isMetered = requirement != .nothing && (method != .post || path != "/messages")

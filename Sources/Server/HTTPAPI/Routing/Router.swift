@@ -92,7 +92,6 @@ package struct Router: Sendable {
         let caller = try caller(of: request, route, found, received: received)
         var exchange = exchange
         if found?.routes.first?.audience != .peers {
-            if route?.namesNodes != false { exchange = exchange.showingHTTPS(hasMessages: request.returnsUserData) }
             try hosts.check(request)
             if !caller.isAnonymous { exchange = try clusters.check(exchange) }
         }
@@ -272,9 +271,5 @@ private final class AdmittedCaller: MemoryOwner {
 }
 
 extension Request {
-    fileprivate var returnsUserData: Bool {
-        path.hasPrefix("/messages") || path.hasPrefix("/consumers") || path.hasPrefix("/scheduled")
-    }
-
     fileprivate var routedMethod: HTTPRequest.Method { method == .head ? .get : method }
 }

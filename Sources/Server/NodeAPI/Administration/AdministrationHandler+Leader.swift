@@ -62,7 +62,7 @@ extension AdministrationHandler {
     }
 
     private func answer(_ leader: NodeID, _ pending: PendingRequest) {
-        let url = replica.status.members.first { $0.id == leader }?.url ?? ""
+        let url = pending.exchange.request.clientURL(replica.status.members.first { $0.id == leader }?.url ?? "")
         pending.exchange.respond {
             .json(LeaderReport(leader: ClusterStatus.Leader(id: leader.rawValue, url: url)))
         }

@@ -11,8 +11,8 @@ extension AdministrationHandler {
     func listMembers(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let status = replica.status
-        let list = MemberList(cluster: status.clusterID?.description, members: status.members.map(\.member.report))
-        call.exchange.respond(.json(list))
+        let members = status.members.map { $0.member.report(for: call.exchange.request) }
+        call.exchange.respond(.json(MemberList(cluster: status.clusterID?.description, members: members)))
     }
 
     func setMember(_ call: RoutedRequest) throws(Problem) {
@@ -83,15 +83,17 @@ extension AdministrationHandler {
         _ status: ReplicaStatus,
         _ pending: PendingRequest
     ) {
+        let report = member.report(for: pending.exchange.request)
         pending.exchange.respond {
-            .json(MemberReport(cluster: status.clusterID?.description, member: member.report), status: code)
+            .json(MemberReport(cluster: status.clusterID?.description, member: report), status: code)
         }
     }
 }
 
 extension Membership.Member {
-    fileprivate var report: ClusterMember {
-        ClusterMember(id: id.rawValue, kind: kind.name, url: url, incarnation: incarnation.rawValue.hexadecimal)
+    fileprivate func report(for request: Request) -> ClusterMember {
+        let url = request.clientURL(self.url)
+        return ClusterMember(id: id.rawValue, kind: kind.name, url: url, incarnation: incarnation.rawValue.hexadecimal)
     }
 }
 

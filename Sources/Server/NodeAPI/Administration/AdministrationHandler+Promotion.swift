@@ -25,7 +25,7 @@ extension AdministrationHandler {
                 exchange.respond {
                     .json(PromotionReport(epoch: epoch, mayLackAfter: mayLackAfter))
                 }
-            case .refused(let refusal): exchange.refuse(Problem(refusal, on: replica.status))
+            case .refused(let refusal): exchange.refuse(Problem(refusal, on: replica.status, for: request))
             case .notAccepted(let reason): exchange.refuse(Problem(reason))
             }
         }
@@ -33,10 +33,10 @@ extension AdministrationHandler {
 }
 
 extension Problem {
-    fileprivate init(_ refusal: Promotion.Refusal, on status: ReplicaStatus) {
+    fileprivate init(_ refusal: Promotion.Refusal, on status: ReplicaStatus, for request: Request) {
         switch refusal {
         case .leaderKnown(let leader):
-            let url = status.members.first { $0.id == leader }?.url ?? ""
+            let url = request.clientURL(status.members.first { $0.id == leader }?.url ?? "")
             self.init(
                 .primaryKnown,
                 "The primary is \(leader) at \(url). To change it, use tandem transfer.",

@@ -7,6 +7,7 @@ import Replica
 struct AdministrationHandler: Sendable {
     let relay: Relay
     let lifecycle: Lifecycle
+    let origins: OriginPolicy
     let pusher: Pusher?
 
     var configuration: APIConfiguration { relay.configuration }
@@ -15,7 +16,7 @@ struct AdministrationHandler: Sendable {
     /// The body of a request that sends and accepts JSON.
     func fields(of call: RoutedRequest, _ names: [String], example: String) throws(Problem) -> JSONFields {
         let request = call.exchange.request
-        try MediaType.requireJSON(request)
+        try origins.requireJSON(request)
         try MediaType.requireAcceptsJSON(request)
         return try JSONFields(body: request.body, names: names, example: example)
     }

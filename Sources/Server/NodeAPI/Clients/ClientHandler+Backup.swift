@@ -25,7 +25,8 @@ extension ClientHandler {
             case .busy:
                 let detail = "This node is serving another backup. Retry later, or use another node."
                 exchange.refuse(Problem(.backupInProgress, detail, headers: [.retryAfter: "1"]))
-            case .notAccepted(let reason): exchange.refuse(Problem(reason, knowing: replica.status.problems))
+            case .notAccepted(let reason):
+                exchange.refuse(Problem(reason.shown(to: exchange.request), knowing: replica.status.problems))
             case .failed(let failure): refuse(exchange, failure)
             }
         }

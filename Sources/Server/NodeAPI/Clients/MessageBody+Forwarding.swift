@@ -27,7 +27,8 @@ extension MessageBody {
             path: request.path,
             query: copies,
             headers: headers,
-            body: json
+            body: json,
+            transport: request.transport
         )
     }
 }

@@ -35,7 +35,7 @@ final class ReplicaLog: MessageLog {
     }
 
     private func pending(_ write: MessageWrite, copies: Int) -> PendingRequest {
-        let exchange = write.exchange.showingHTTPS(hasMessages: true)
+        let exchange = write.exchange
         var pending = PendingRequest(exchange, configuration: configuration, begun: write.begun) { [self] pending in
             admit(bytes: write.reply.body.payloadBytes, of: pending) { [self] in
                 propose(write, copies: copies, pending: pending, admission: $0)

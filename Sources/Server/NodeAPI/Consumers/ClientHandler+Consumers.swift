@@ -13,7 +13,7 @@ extension ClientHandler {
         let name = try call.consumerName()
         let fields = try messages.settingsFields(of: call)
         let (push, patch) = (try pushPatch(in: fields, of: call), try SettingsPatch(fields))
-        let start = try fields.position("after") ?? .after(0)
+        let start = try fields.initialPosition()
         try begin(call, isRepeatable: true) { step in
             step.update(name, start: start) { current in
                 let settings = try patch.applied(to: ConsumerSettings(), push: push, replacing: current)

@@ -61,7 +61,8 @@ extension ClientHandler {
             method: .get,
             target: "/messages?before=1&consumer=\(name.percentEncoded())",
             path: "/messages",
-            headers: headers
+            headers: headers,
+            transport: exchange.request.transport
         )
         _ = relay.forwarder.send(probe, to: primary, within: configuration.requestTimeout / 2) { [self] result, _ in
             guard case .success(let response) = result, response.status.code <= 404 else {

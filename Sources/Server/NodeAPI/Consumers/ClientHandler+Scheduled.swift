@@ -13,8 +13,6 @@ extension ClientHandler: MessageScheduler {
         let reply = write.reply
         let key = write.key
         let drafts = write.drafts
-        var call = call
-        call.exchange = call.exchange.showingHTTPS(hasMessages: true)
         try begin(call, isRepeatable: key != nil) { step in
             step.schedule(drafts, key: key) { step, scheduled, copies, isReplay in
                 try step.respond(

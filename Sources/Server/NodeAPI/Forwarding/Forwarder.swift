@@ -63,12 +63,13 @@ struct Forwarder: Sendable {
             responseBytesMax: max(configuration.forwardedBytesMax, configuration.pageBytesMax),
             isRepeatable: isRepeatable
         )
+        let primaryURL = request.clientURL(primary.url)
         let sender = request.waitsForMessages ? waitingSender : sender
         // Never refuse the response to a write for lack of memory, because the write may be committed.
         guard outgoing.method == .get else {
             return sender.start(outgoing) { result in
                 let wasResent = if case .success(let response) = result { response.wasResent } else { false }
-                completion(result.map { Self.response(from: $0, of: primary) }, wasResent)
+                completion(result.map { Self.response(from: $0, of: primaryURL) }, wasResent)
             }
         }
         let memory = ResponseMemory(
@@ -80,7 +81,7 @@ struct Forwarder: Sendable {
         return sender.start(outgoing) { result in
             let (isRefused, reservation) = memory.state.withLock { ($0.isRefused, $0.reservation.take()) }
             if isRefused { return completion(.success(Problem(Refusal.overloaded).response(to: request)), false) }
-            completion(result.map { Self.response(from: $0, of: primary, holding: reservation) }, false)
+            completion(result.map { Self.response(from: $0, of: primaryURL, holding: reservation) }, false)
         }
     }
 
@@ -114,6 +115,7 @@ struct Forwarder: Sendable {
         }
         let mayLease = request.path == "/" || request.path.hasSuffix("/lease") || request.path.hasSuffix("/ack")
         if mayLease { headers[.leases] = "1" }
+        if request.usesHTTPS { headers[.forwardedHTTPS] = "1" }
         if request.isFromPeer { headers[.forwardedForPeer] = "1" }
         for name in Self.passedRequestHeaders {
             if let value = request.header(name) { headers[name] = value }
@@ -130,12 +132,12 @@ struct Forwarder: Sendable {
 
     private static func response(
         from answer: HTTPClientResponse,
-        of primary: Primary,
+        of primaryURL: String,
         holding reservation: MemoryReservation? = nil
     ) -> Response {
         var headers: HTTPFields = [:]
         for field in answer.headers where !ownResponseHeaders.contains(field.name) { headers.append(field) }
-        headers[.primary] = primary.url
+        headers[.primary] = primaryURL
         return Response(status: answer.status, headers: headers, body: answer.body, reservation: reservation)
     }
 }

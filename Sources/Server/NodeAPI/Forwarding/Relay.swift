@@ -29,10 +29,11 @@ struct Relay: Sendable {
     }
 
     func settle(_ pending: PendingRequest, after reason: NotAccepted) {
-        let isForwarded = pending.exchange.request.isForwarded
+        let request = pending.exchange.request
+        let isForwarded = request.isForwarded
         switch reason {
         case .notPrimary where isForwarded:
-            pending.refuse(Problem(reason))
+            pending.refuse(Problem(reason.shown(to: request)))
         case .noPrimary where isForwarded, .removed where isForwarded, .stopping where isForwarded:
             // Respond with `not-primary` rather than 503, so that the forwarding node looks for another primary.
             pending.refuse(Problem(.notPrimary, "This node knows of no primary. Retry shortly."))
@@ -63,19 +64,19 @@ struct Relay: Sendable {
     }
 
     private func pass(_ pending: PendingRequest, to primary: Primary) {
+        let request = pending.exchange.request
         switch pending.alwaysForwards ? .forward : configuration.notPrimaryMode {
         case .forward: forward(pending, to: primary)
-        case .reject: pending.refuse(Problem(.notPrimary(primary)))
+        case .reject: pending.refuse(Problem(NotAccepted.notPrimary(primary).shown(to: request)))
         // Don't redirect a request with a token: clients drop `Authorization`, and `Location` must not contain one.
-        case .redirect
-        where configuration.server.credentials.mode != .off && pending.exchange.request.authorization != nil:
+        case .redirect where configuration.server.credentials.mode != .off && request.authorization != nil:
             forward(pending, to: primary)
         case .redirect:
-            let location = primary.url + pending.exchange.request.originForm
+            let url = request.clientURL(primary.url)
             pending.exchange.respond(
                 Response(
                     status: .temporaryRedirect,
-                    headers: [.location: location, .primary: primary.url, .cacheControl: "no-store"]
+                    headers: [.location: url + request.originForm, .primary: url, .cacheControl: "no-store"]
                 )
             )
         }
@@ -133,12 +134,9 @@ struct Relay: Sendable {
         case .overloaded: pending.refuse(Problem(NotAccepted.overloaded))
         case .closed, .cancelled: pending.refuse(Problem(NotAccepted.stopping))
         case .responseTooLarge, .invalidURL:
-            pending.refuse(
-                Problem(
-                    .noPrimary,
-                    "This node can't relay the response of the primary at \(primary.url): \(error.message)."
-                )
-            )
+            let url = pending.exchange.request.clientURL(primary.url)
+            let detail = "This node can't relay the response of the primary at \(url): \(error.message)."
+            pending.refuse(Problem(.noPrimary, detail))
         }
     }
 
@@ -149,9 +147,9 @@ struct Relay: Sendable {
         let wait = min(pending.hold, configuration.forwardRetryInterval)
         replica.awaitPrimary(otherThan: former.id, within: wait) { next in
             guard next != nil || pending.hold > .zero else {
-                return pending.refuse(
-                    Problem(.noPrimary, "The primary at \(former.url) is unreachable. Retry after the failover.")
-                )
+                let url = pending.exchange.request.clientURL(former.url)
+                let detail = "The primary at \(url) is unreachable. Retry after the failover."
+                return pending.refuse(Problem(.noPrimary, detail))
             }
             pending.attempt(pending)
         }

@@ -1,9 +1,18 @@
 import HTTPAPI
+import HTTPServer
 import HTTPTypes
 import Node
 import Raft
 import Replica
 import TandemAPI
+
+extension NotAccepted {
+    /// The same reason, with the primary's URL as the request's client must use it.
+    func shown(to request: Request) -> NotAccepted {
+        guard case .notPrimary(let primary) = self else { return self }
+        return .notPrimary(Primary(id: primary.id, url: request.clientURL(primary.url)))
+    }
+}
 
 extension Problem {
     /// The problem for a request that the cluster did not accept. Uses the detail from `/status` if it has the cause.

@@ -13,8 +13,17 @@ struct StatusHandler: Sendable {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let measured = consumers.measuredStatus()
         let credentials = configuration.server.credentials
-        let status = ClusterStatus(measured, credentials, version: configuration.version, uptime: lifecycle.uptime)
+        var status = ClusterStatus(measured, credentials, version: configuration.version, uptime: lifecycle.uptime)
+        status.setSchemes(for: call.exchange.request)
         let report = StatusReport(status: status, keyCount: measured.keyCount, consumers: consumers.summary)
         call.exchange.respond(.json(report))
+    }
+}
+
+extension ClusterStatus {
+    fileprivate mutating func setSchemes(for request: Request) {
+        node.url = request.clientURL(node.url)
+        leader = leader.map { Leader(id: $0.id, url: request.clientURL($0.url)) }
+        for index in members.indices { members[index].url = request.clientURL(members[index].url) }
     }
 }

@@ -1,3 +1,4 @@
+import HTTPTypes
 import TandemClient
 import TandemTesting
 import XCTest
@@ -83,5 +84,19 @@ final class SecuredOperationTests: SecuredClusterTestCase {
         let own = #"{"sender":"user:sqs","recipient":"user:bob","content":"hello"}"#
         let sent = try await api.expect(201, "POST /messages", own, headers: user)
         try await api.expect(204, "DELETE /messages/\(sent.id)", headers: user)
+    }
+
+    func testURLsInUsersDataKeepTheirSchemeOverTLS() async throws {
+        let cluster = try await start(nodes: 1)
+        let api = cluster.api(of: "a")
+        let admin = ["Authorization": "Bearer \(try await cluster.token(for: "ops", scopes: ["admin"]))"]
+        let link = #"{"url":"http://shop.test/"}"#
+        let recurring = #"{"every":"1h","message":{"sender":"a","recipient":"b","content":\#(link)}}"#
+        try await api.expect(201, "PUT /recurring/report", recurring, headers: admin)
+        try await api.expect(201, "PUT /consumers/b", #"{"recipient":"b","labels":\#(link)}"#, headers: admin)
+        for path in ["/recurring/report", "/recurring", "/backlogs"] {
+            let reply = try await api.send(.get, path, headers: admin)
+            XCTAssertTrue(reply.text.contains("http://shop.test/"), reply.text)
+        }
     }
 }

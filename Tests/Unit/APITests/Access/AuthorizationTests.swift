@@ -205,4 +205,41 @@ final class AuthorizationTests: SecuredTestCase {
         replica.update { $0.readFailure = .expired(sender: "alice", recipient: "bob") }
         XCTAssertEqual(try ["bob", "eve"].map { try get("/messages/1", user($0)).response?.status.code }, [410, 404])
     }
+
+    func testForwardedResponseHasTheClientsSchemeAndIsNotRewritten() throws {
+        let body = #"{"content":{"url":"http://shop.test"}}"#
+        replica.follow(.b)
+        primaryResponds(.ok, body)
+        XCTAssertEqual(try post("/members", staff(.admin), #"{"id":"b"}"#).text, body)
+        replica.update { $0.status.role = .leader }
+        transport = .peer
+        let forwarded = try XCTUnwrap(sender.sent.first)
+        XCTAssertTrue(
+            try exchange(.post, "/members", forwarded.headers, bytes: forwarded.body).text.contains("https://b:1")
+        )
+    }
+
+    func testRejectionNamesThePrimaryWithTheClientsScheme() throws {
+        configuration.notPrimaryMode = .reject
+        replica.update { $0.writeOutcomes = [.notAccepted(.notPrimary(.b))] }
+        let write = try post("/messages", user("alice"))
+        XCTAssertEqual(write.response?.headers[.primary], "https://127.0.0.1:12346")
+        XCTAssertEqual(write.text.ranges(of: "https://127.0.0.1:12346").count, 2, write.text)
+    }
+
+    func testAdministrationAcceptsCurlsDefaultTypeExceptFromAForeignPage() throws {
+        let requests: [(HTTPRequest.Method, String)] = [
+            (.put, "/retention"), (.post, "/leader"), (.post, "/revocations"), (.post, "/members"), (.post, "/promote"),
+        ]
+        let types: [HTTPFields] = [[:], [.contentType: MediaType.form], [.contentType: MediaType.text]]
+        for (method, path) in requests {
+            for type in types {
+                // An unknown field shows that the body was parsed, and changes nothing.
+                let (headers, body) = (try staff(.admin) + type, Array(#"{"luck":1}"#.utf8))
+                XCTAssertEqual(try exchange(method, path, headers, bytes: body).outcome, "invalid-field", path)
+                let foreign: HTTPFields = [.origin: "https://other.test"]
+                XCTAssertEqual(try exchange(method, path, headers + foreign, bytes: body).outcome, "foreign-page", path)
+            }
+        }
+    }
 }

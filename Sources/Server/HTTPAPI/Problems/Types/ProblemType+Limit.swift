@@ -14,7 +14,7 @@ extension ProblemType {
         "length-required",
         .lengthRequired,
         "Content length required",
-        means: "The request has a body but neither `Content-Length` nor `Transfer-Encoding: chunked`.",
+        means: "The request has a `Content-Type`, but neither `Content-Length` nor `Transfer-Encoding: chunked`.",
         remedy: "Set one of these headers. Most HTTP libraries do so automatically."
     )
 
