@@ -53,6 +53,9 @@ final class MessageInputTests: XCTestCase {
             (#"{"content":null}"#, "must be a string"), (#"{"sender":"a","sender":"b"}"#, "given twice"),
             (#"{"from":"a","content":"c"}"#, #"use "sender""#),
             (#"{"Recipient":"a","content":"c"}"#, #"use "recipient""#),
+            (#"{"content":"c","delay":"1h"}"#, #"use "deliver""#),
+            (#"{"content":"c","run_at":"x"}"#, #"use "deliver""#),
+            (#"{"content":"c","TTL":60}"#, #"use "expires""#), (#"{"content":"c","groupId":"g"}"#, #"use "group""#),
             (#"{"content":"c","expires":"0001-01-01T00:00:00Z"}"#, "before 1970"),
         ] {
             let results = read(text + "\n{\"content\":\"next\"}")
@@ -62,9 +65,9 @@ final class MessageInputTests: XCTestCase {
     }
 
     func testEachUnknownFieldCausesOneWarning() {
-        let line = #"{"id":4,"timestamp":"t","hlc":"0","recipient":"b","content":"c","expire":"10m","to":"d"}"#
+        let line = #"{"id":4,"timestamp":"t","hlc":"0","recipient":"b","content":"c","colour":"red","to":"d"}"#
         XCTAssertEqual(read(line + "\n" + line), ["s b c", "s b c"])
-        XCTAssertEqual(input.warnings.map { $0.components(separatedBy: "\"")[1] }, ["expire", "to"])
+        XCTAssertEqual(input.warnings.map { $0.components(separatedBy: "\"")[1] }, ["colour", "to"])
     }
 
     func testOutputEscapesControlsAndCanBeReadBack() throws {
@@ -73,5 +76,15 @@ final class MessageInputTests: XCTestCase {
         XCTAssertEqual(line, #"{"content":"é\u0085\u009b\u2028\u202e"}"#)
         XCTAssertEqual(read(line), ["s r \(content)"])
         XCTAssertEqual(PlainText.line("\u{2028}\u{2029}"), #"\u{2028}\u{2029}"#)
+    }
+
+    func testSynonymIsIgnoredIfItIsNullOrItsFieldIsGiven() {
+        XCTAssertEqual(read(#"{"content":"c","delay":null,"groupId":"x","group":"g"}"#), ["s r c"])
+    }
+
+    func testImportWarnsOnceThatDeadLettersBecomeOrdinaryMessages() {
+        let line = #"{"id":4,"content":"c","dead":{"consumer":"jobs","id":1,"recipient":"jobs","attempts":2}}"#
+        XCTAssertEqual(read(line + "\n" + line), ["s r c", "s r c"])
+        XCTAssertEqual(input.warnings.map { $0.contains("is not a dead letter") }, [true])
     }
 }

@@ -39,6 +39,15 @@ extension ConsumerCommand {
         @Option("Deliver one message of each group at a time.", valueName: "true|false")
         var ordered: Bool?
 
+        @Option("With --ordered, how many messages of a group one lease may take.", valueName: "count")
+        var maxBatchPerGroup: Int?
+
+        @Option("Lease a message only this long after it was stored; 0s means at once.")
+        var delay: Duration?
+
+        @Option(help: ArgumentHelp("Set a label; repeatable. An empty value removes it.", valueName: "name=value"))
+        var label: [String] = []
+
         @Option("Protect unhandled messages from retention.", valueName: "true|false")
         var keep: Bool?
 
@@ -76,12 +85,14 @@ extension ConsumerCommand {
         @Option("Maximum requests per second of --push; 0 means no limit.", valueName: "count")
         var pushRate: Int?
 
-        /// Options that are not read from the environment: `TANDEM_FROM` must not become a permanent filter, and
-        /// the `TANDEM_PUSH_` variables apply only with `--push`.
+        /// Options that are not read from the environment: `TANDEM_FROM` must not become a permanent filter, a script
+        /// may have its own `TANDEM_DELAY` or `TANDEM_LABEL`, and the `TANDEM_PUSH_` variables need `--push`.
         static func commandLineOnly(in arguments: [String]) -> Swift.Set<String> {
             let hasPush = arguments.contains { $0 == "--push" || $0.hasPrefix("--push=") }
             let pushOptions: [String] = ["push-secret", "push-header", "push-body", "push-rate"]
-            return Swift.Set(["to", "to-prefix", "match", "from", "push"] + (hasPush ? [] : pushOptions))
+            return Swift.Set(
+                ["to", "to-prefix", "match", "from", "delay", "label", "push"] + (hasPush ? [] : pushOptions)
+            )
         }
 
         private var changesPushOptions: Bool {
@@ -89,6 +100,9 @@ extension ConsumerCommand {
         }
 
         func validate() throws {
+            if let pair = label.first(where: { !$0.contains("=") || $0.hasPrefix("=") }) {
+                throw ValidationError("--label must have the form name=value, not '\(PlainText.line(pair))'.")
+            }
             guard pushHeader.allSatisfy({ $0.isEmpty || $0.contains(":") }) else {
                 throw ValidationError("--push-header must have the form 'Name: value'.")
             }
@@ -144,6 +158,16 @@ extension ConsumerCommand {
             return webhook
         }
 
+        private func labels(changing current: [String: String]) -> [String: String] {
+            var labels = current
+            for pair in label {
+                let name = pair.prefix { $0 != "=" }
+                let value = pair[name.endIndex...].dropFirst()
+                labels[String(name)] = value.isEmpty ? nil : String(value)
+            }
+            return labels
+        }
+
         private func apply(to settings: inout TandemConsumer.Settings) {
             if let push = push ?? (changesPushOptions ? settings.push?.url : nil) {
                 // Reset the limit, because workers and webhooks have different defaults.
@@ -163,6 +187,10 @@ extension ConsumerCommand {
             if let backoff { settings.backoff = backoff }
             if let maxLeased { settings.maxLeased = maxLeased }
             if let ordered { settings.ordered = ordered }
+            // A batch of one is the default, which the API writes as null.
+            if let size = maxBatchPerGroup { settings.maxBatchPerGroup = (0...1).contains(size) ? nil : size }
+            if let delay { settings.delay = delay == .zero ? nil : delay }
+            if !label.isEmpty { settings.labels = labels(changing: settings.labels ?? [:]) }
             if let keep { settings.keep = keep }
             if let paused { settings.paused = paused }
         }
@@ -170,11 +198,13 @@ extension ConsumerCommand {
         /// The settings that can change, by the names of their options.
         static func options(for settings: TandemConsumer.Settings) -> Rows {
             let backoff = (settings.backoff ?? []).map(\.text).joined(separator: ",")
+            let labels = (settings.labels ?? [:]).map { "\($0.key)=\($0.value)" }.sorted().joined(separator: " ")
             return [
                 "lease": settings.lease?.text, "attempts": settings.attempts,
                 "backoff": backoff.isEmpty ? "0s" : backoff,
                 "max-leased": settings.maxLeased, "max-leased-per-group": settings.maxLeasedPerGroup,
-                "ordered": settings.ordered, "keep": settings.keep,
+                "ordered": settings.ordered, "max-batch-per-group": settings.maxBatchPerGroup,
+                "delay": settings.delay?.text, "label": labels.isEmpty ? nil : labels, "keep": settings.keep,
                 "paused": settings.paused, "dead-to": settings.deadTo, "push": settings.push?.url,
                 "push-body": settings.push?.body, "push-rate": settings.push?.rate,
             ]

@@ -37,14 +37,43 @@ struct FilterOptions: ParsableArguments {
         )
     }
 
-    /// Names are literal, so a pattern or a list would silently match nothing.
     func warnAboutPatterns() {
-        func warn(_ text: String, _ advice: String) {
-            StandardError.write("Warning: '\(PlainText.line(text))' is matched literally. \(advice)")
-        }
-        func isPattern(_ name: String) -> Bool { name.contains("*") || name.hasSuffix(".>") || name.hasSuffix("#") }
-        for name in to where isPattern(name) { warn(name, "To match the start of names, use --to-prefix.") }
-        for name in to where name.contains(",") { warn(name, "For several recipients, repeat --to.") }
-        if let toPrefix, isPattern(toPrefix) { warn(toPrefix, "--to-prefix needs no wildcard.") }
+        for warning in warnings { StandardError.write("Warning: \(warning)") }
     }
+
+    /// Filters are literal, so a pattern, a list or an operator would silently match nothing.
+    var warnings: [String] {
+        var found: [(text: String, advice: String)] = []
+        for name in to where Self.isPattern(name) {
+            found.append((name, "To match the start of names, use --to-prefix."))
+        }
+        for name in to where Self.isList(name) { found.append((name, "For several recipients, repeat --to.")) }
+        if let toPrefix, Self.isPattern(toPrefix) { found.append((toPrefix, "--to-prefix needs no wildcard.")) }
+        if let toPrefix, Self.isList(toPrefix) { found.append((toPrefix, "--to-prefix takes one prefix.")) }
+        if let from, Self.isPattern(from) || Self.isList(from) { found.append((from, "--from takes one exact name.")) }
+        for (name, values) in filter.match.sorted(by: { $0.key < $1.key }) {
+            for value in values { found += Self.advice(name: name, value: value).map { ("\(name)=\(value)", $0) } }
+        }
+        return found.map { "'\(PlainText.line($0.text))' is matched literally. \($0.advice)" }
+    }
+
+    private static func advice(name: String, value: String) -> [String] {
+        var advice: [String] = []
+        if name.contains("-"), name != name.lowercased() {
+            advice.append("Headers are stored in lower case, as in \(PlainText.line(name.lowercased())).")
+        }
+        let hasOperator =
+            name.last.map { "!<>~^".contains($0) } == true || value.first.map { "=!~".contains($0) } == true
+        if hasOperator { advice.append("--match has no operators. Repeat it for each value that you want.") }
+        if isList(value) { advice.append("For several values, repeat --match.") }
+        if isPattern(name) || isPattern(value) { advice.append("--match has no wildcards.") }
+        if name.hasSuffix(" ") || value.hasPrefix(" ") { advice.append("Remove the spaces around the equals sign.") }
+        return advice
+    }
+
+    private static func isPattern(_ text: String) -> Bool {
+        text.contains("*") || text.hasSuffix(".>") || text.hasSuffix("#")
+    }
+
+    private static func isList(_ text: String) -> Bool { text.contains(",") || text.contains("|") }
 }

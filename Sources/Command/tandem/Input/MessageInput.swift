@@ -16,6 +16,27 @@ struct MessageInput {
 
     private static let warningsMax = 10
 
+    /// What other systems call the fields that decide where, when and in which order a message is delivered. The names
+    /// are in lower case, without separators.
+    private static let synonyms: [String: Set<String>] = [
+        "sender": ["sender", "from"],
+        "recipient": ["recipient", "recipients", "receiver", "to"],
+        "deliver": [
+            "deliver", "deliverat", "deliverafter", "deliverin", "delay", "delayms", "delayseconds", "runat", "sendat",
+            "scheduleat", "scheduledat", "notbefore", "eta", "countdown",
+        ],
+        "expires": ["expires", "expire", "expiry", "expiration", "expiresat", "expiresin", "ttl", "timetolive"],
+        "group": ["group", "groupid", "messagegroupid", "orderingkey"],
+        "priority": ["priority"],
+    ]
+
+    /// What a message loses with a field that only the server can set. The server's other fields are skipped silently,
+    /// so that `tandem receive --json | tandem send --json` works.
+    private static let losses: [String: String] = [
+        "dead": "the new message is not a dead letter, and can't be redriven to its original recipient",
+        "recurring": "the new message has no planned time",
+    ]
+
     init(isJSON: Bool, sender: String?, recipient: String?, expires: Expiry?) {
         self.isJSON = isJSON
         defaults = (sender, recipient, expires)
@@ -63,9 +84,9 @@ struct MessageInput {
     private mutating func item(_ document: JSONDocument, at line: TextLines.Line) -> Item {
         do throws(MessageFields.Invalid) {
             var fields = try MessageFields(document, isPartial: true)
-            // The server's fields are skipped silently, so that `tandem receive --json | tandem send --json` works.
-            for name in fields.others where !MessageFields.serverNames.contains(name) {
-                try skip(name, of: fields, at: line)
+            if !fields.others.isEmpty, case .object(let members) = document {
+                let given = members.filter { $0.value != .null }.map(\.name)
+                for name in fields.others { try skip(name, among: given, at: line) }
             }
             fields.sender = fields.sender ?? defaults.sender
             fields.recipient = fields.recipient ?? defaults.recipient
@@ -76,25 +97,31 @@ struct MessageInput {
         }
     }
 
-    /// Warns once about an unknown field. A misspelt `sender` or `recipient` field is an error instead, because the
-    /// message would get the default value.
-    private mutating func skip(
-        _ name: String,
-        of fields: MessageFields,
-        at line: TextLines.Line
-    ) throws(MessageFields.Invalid) {
-        let key = name.lowercased().filter { !$0.isWhitespace }
-        if fields.sender == nil, ["sender", "from"].contains(key) {
-            throw .field(name, rule: "is unknown: use \"sender\"")
+    /// Warns once about an ignored field. A synonym of a missing field is an error instead, because the message would
+    /// be delivered with that field's default.
+    ///
+    /// - Parameter given: the names of the message's fields that are not null.
+    private mutating func skip(_ name: String, among given: [String], at line: TextLines.Line)
+        throws(MessageFields.Invalid)
+    {
+        if MessageFields.serverNames.contains(name) {
+            guard let loss = Self.losses[name], given.contains(name) else { return }
+            return warnOnce(about: name, "\(line.location): only the server can set the field \"\(name)\"; \(loss)")
         }
-        if fields.recipient == nil, ["recipient", "recipients", "receiver", "to"].contains(key) {
-            throw .field(name, rule: "is unknown: use \"recipient\"")
+        let key = name.lowercased().filter(\.isLetter)
+        if let field = Self.synonyms.first(where: { $0.value.contains(key) })?.key {
+            if given.contains(name), !given.contains(field) { throw .field(name, rule: "is unknown: use \"\(field)\"") }
         }
-        guard reportedFields.count < Self.warningsMax, reportedFields.insert(name).inserted else { return }
-        warnings.append(
+        warnOnce(
+            about: name,
             "\(line.location): ignoring the unknown field \"\(PlainText.line(name.excerpt))\"; the fields are "
                 + MessageFields.names.joined(separator: ", ")
         )
+    }
+
+    private mutating func warnOnce(about name: String, _ warning: @autoclosure () -> String) {
+        let hasSpace = reportedFields.count < Self.warningsMax || Self.losses[name] != nil
+        if hasSpace, reportedFields.insert(name).inserted { warnings.append(warning()) }
     }
 
     private static func refusal(_ message: String, at line: TextLines.Line) -> Item {

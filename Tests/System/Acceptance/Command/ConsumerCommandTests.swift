@@ -137,4 +137,40 @@ final class ConsumerCommandTests: CommandTestCase {
             ]
         )
     }
+
+    func testWorkerKeepsTheOrderOfEachGroupIfLeasesCanTakeBatches() throws {
+        // The first job of group a fails once, and then waits for group b. Nothing of its own group may overtake it.
+        try expect(
+            #"""
+            t consumer set $PARTY --ordered true --max-batch-per-group 10 >log
+            seq 0 3 | send --group a >log
+            seq 4 5 | send --group b >log
+            t work $PARTY --jobs 4 --until-empty -- sh -c 'n=$(cat); [ $n$TANDEM_MESSAGE_ATTEMPT != 01 ] || exit 1
+                while [ $n = 0 ] && [ ! -e 5 ]; do sleep 0.02; done; echo $n; touch $n' | paste -sd,
+            """#,
+            prints: ["4,5,0,1,2,3"]
+        )
+    }
+
+    func testConsumerSetChangesAndRemovesDelayLabelsAndBatchSize() throws {
+        try expect(
+            #"""
+            change() { t consumer set $PARTY "$@" | grep -E '^(delay|label|max-batch-per-group) ' | tr -s ' '; }
+            change --ordered true --max-batch-per-group 5 --delay 90s --label team=a=b --label tier=1 | cut -d' ' -f1
+            change --max-batch-per-group 1 --delay 0s --label tier= --label zone=eu
+            """#,
+            prints: ["max-batch-per-group", "delay", "label", "label team=a=b zone=eu"]
+        )
+    }
+
+    func testPostWithoutABodyIsAccepted() throws {
+        try expect(
+            #"""
+            url=${TANDEM_URL%%,*}/consumers/$PARTY
+            post() { curl -sS --noproxy '*' -o log -w '%{http_code}\n' -X POST "$url/$@"; }
+            post lease; post lease -H 'Content-Type: application/json'; post redrive; post seek
+            """#,
+            prints: ["200", "200", "200", "400"]
+        )
+    }
 }
