@@ -11,6 +11,8 @@ package struct ConsumerState: Sendable {
     private(set) var lanes = SortedMap<ExactText, LaneCursors>()
     /// The consumers with `keep`, each with the id of its latest `releaseHold`.
     private(set) var keeping = SortedMap<ExactText, UInt64>()
+    /// The same consumers, by the recipients of their filters alone.
+    private(set) var keepingByRecipient = FilterIndex<ExactText>()
     /// The consumers with `keep` or `push`.
     private(set) var monitored = SortedMap<ExactText, Void>()
     /// The messages that each consumer has most recently moved to `deadTo`, oldest first.
@@ -90,14 +92,14 @@ package struct ConsumerState: Sendable {
         case .define(let defined):
             var consumer = table[defined.name] ?? defined
             consumer.settings = defined.settings
-            table.set(consumer.name, consumer)
             monitor(consumer.name, consumer.settings)
+            table.set(consumer.name, consumer)
         case .remove(let name):
             updateOpen(name) { $0 = OpenMessages() }
             updateLanes(name) { $0 = LaneCursors() }
+            monitor(name, nil)
             table.set(name, nil)
             setMoved([], of: name)
-            monitor(name, nil)
             sentKeys.remove(name)
             moveTasks.remove(name)
         case .seek(let name, let id):
@@ -173,9 +175,16 @@ package struct ConsumerState: Sendable {
         open.compactMap { $0.value.firstID ?? .max <= index ? $0.key : nil }
     }
 
+    /// Call this while the table still has the consumer's previous settings.
     private mutating func monitor(_ name: ExactText, _ settings: ConsumerSettings?) {
         let size = 10 + name.text.utf8.count
         let released = keeping.remove(name)
+        let before = released == nil ? nil : table[name]?.settings.filter.recipientsOnly
+        let after = settings?.keep == true ? settings?.filter.recipientsOnly : nil
+        if before != after {
+            if let before { keepingByRecipient.removeAll(for: before) { $0 == name } }
+            if let after { keepingByRecipient.insert(name, for: after) }
+        }
         if monitored.remove(name) != nil { variableBytes -= size }
         guard let settings, settings.isMonitored else { return }
         monitored.set(name, ())

@@ -29,18 +29,4 @@ extension ConsumerState {
             return ids.isEmpty ? nil : (name, ids)
         }
     }
-
-    /// The progress of a recipient's `keep` consumers; nil unless one of them receives all of the recipient's messages.
-    ///
-    /// - Returns: the id through which every consumer has leased its messages, and how many of those are still open.
-    package func progress(for recipient: ExactText) -> (after: UInt64, open: Int)? {
-        let consumers: [Consumer] = keeping.compactMap { self[$0.key] }.filter {
-            $0.settings.filter.includes(recipient: recipient.text)
-        }
-        guard consumers.contains(where: { $0.settings.sender == nil && $0.settings.filter.match.isEmpty }) else {
-            return nil
-        }
-        let open: [Int] = consumers.map { $0.settings.recipient == nil ? 0 : $0.counts.total }
-        return (consumers.map(unreadAfter).min() ?? 0, open.max() ?? 0)
-    }
 }

@@ -93,14 +93,17 @@ package struct FilterIndex<Value> {
     }
 
     /// The values of all filters that include this recipient, whatever their other conditions.
-    package func candidates(recipient: String) -> [Value] {
+    package func candidates(recipient: String) -> [Value] { candidatesByFilter(recipient: recipient).flatMap { $0 } }
+
+    /// The same values, in one list for each filter. No list is empty.
+    package func candidatesByFilter(recipient: String) -> [[Value]] {
         var found: Set<Int> = []
         forEachBucket(of: recipient) { bucket in
             found.formUnion(bucket.unconditional)
             found.formUnion(bucket.conditional.values.joined())
         }
         let listed: [Entry] = found.sorted().compactMap { entries[$0] }
-        return listed.filter { $0.filter.includes(recipient: recipient) }.flatMap(\.values)
+        return listed.filter { $0.filter.includes(recipient: recipient) }.map(\.values)
     }
 
     private func forEachBucket(of recipient: String, _ body: (Bucket) -> Void) {

@@ -29,6 +29,13 @@ package struct MessageFilter: Hashable, Sendable {
 
     package var restrictsRecipients: Bool { recipient != nil || !recipients.isEmpty || recipientPrefix != nil }
 
+    /// The filter without its conditions on anything but the recipient.
+    package var recipientsOnly: MessageFilter {
+        var filter = MessageFilter()
+        (filter.recipient, filter.recipients, filter.recipientPrefix) = (recipient, recipients, recipientPrefix)
+        return filter
+    }
+
     package func includes(recipient name: String) -> Bool {
         let name = ExactText(name)
         if let recipient { return name == recipient }

@@ -10,9 +10,12 @@ struct Quotas {
     private var recent: Deque<(recipient: ExactText, run: MessageRuns.Run)> = []
     /// The recipients whose unhandled messages exceed their share of the policy's `maxBytes`.
     private(set) var beyondShare: Set<ExactText> = []
+    /// Shared by all writes until the next entry is applied.
+    private var keeping = (applied: UInt64(0), progress: KeepingProgress())
 
     /// Returns the first recipient of a write whose quota has no room for the new messages.
     mutating func fullRecipient(of payloads: [[UInt8]], in state: ReplicatedState, now: Timestamp?) -> ExactText? {
+        if keeping.applied != state.broker.appliedIndex { keeping = (state.broker.appliedIndex, KeepingProgress()) }
         for (recipient, run) in Self.runs(of: payloads, stamp: .zero, lastID: 0) {
             guard let rule = state.broker.compaction.rules.rule(for: recipient.text) else {
                 if beyondShare.contains(recipient) { return recipient }
@@ -31,7 +34,7 @@ struct Quotas {
         _ now: Timestamp?
     ) -> Bool {
         var runs: MessageRuns = held[recipient] ?? MessageRuns()
-        let progress: (after: UInt64, open: Int)? = consumers.progress(for: recipient)
+        let progress = keeping.progress.of(recipient, in: consumers)
         let leasedThrough: UInt64 = progress?.after ?? 0
         let removesHandled: Bool = rule.untilHandled || rule.limits.maxAge != nil
         // Open messages are counted separately, because their runs are treated as handled. Their sizes come from the
