@@ -64,6 +64,14 @@ groups:
           description: Check for restarts, CPU throttling and packet loss, or raise --election-timeout.
           runbook_url: docs/operate/alerts.md#tandemfrequentelections
 
+      - alert: TandemSlowTurn
+        expr: increase(tandem_slow_turns_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} stalled for at least half of the election timeout"
+          description: Find "a slow turn" and its cause in the node's log, or raise --election-timeout.
+          runbook_url: docs/operate/alerts.md#tandemslowturn
+
       - alert: TandemReplicationLag
         expr: max by (job, member) (tandem_member_lag_entries) > 10000
         for: 10m

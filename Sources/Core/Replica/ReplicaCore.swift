@@ -135,18 +135,24 @@ package final class ReplicaCore: ReplicaComponent {
         checkLeader()
     }
 
-    package func endTurn() {
+    /// - Parameter begin: called before each part of the work, so that the shell can time it.
+    package func endTurn(begin: (TurnActivity) -> Void = { _ in }) {
+        begin(.applying)
         if now >= nodeDeadline { context.step(.deadline) }
         advance()
         if !applier.receivedSnapshots.isEmpty { applier.receivedSnapshots = [] }
+        begin(.maintenance)
         if applier.state.hasRecords { disk.update(for: applier.state) }
         if health.isIntact { keys.loadIfNeeded() }
         requests.hold(keys.checkLeadership())
         if clock.check() { drainReady() }
         if members.check() { drainReady() }
         if retention.check(applier) { drainReady() }
+        begin(.writes)
         if requests.retryHeld() { advance() }
+        begin(.consumers)
         if consumers.endTurn() { advance() }
+        begin(.responses)
         requests.endTurn()
         checkHistory()
         if let fault = node.fault { context.fail(fault.description) }

@@ -80,6 +80,20 @@ tests:
         exp_samples:
           - { labels: '{job="tandem",severity="warning"}', value: 1 }
 
+  - name: TandemSlowTurn
+    interval: 1m
+    input_series:
+      - { series: 'tandem_slow_turns_total{job="tandem",instance="a"}', values: 0x4 1x20 }
+      - { series: 'tandem_slow_turns_total{job="tandem",instance="b"}', values: 3x25 }
+    alert_rule_test:
+      - { alertname: TandemSlowTurn, eval_time: 4m, exp_alerts: [] }
+      - { alertname: TandemSlowTurn, eval_time: 21m, exp_alerts: [] }
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemSlowTurn",alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{job="tandem",instance="a",severity="warning"}', value: 1 }
+
   - name: TandemReplicationLag
     interval: 1m
     input_series:

@@ -76,6 +76,7 @@ final class MetricsTests: APITestCase {
             state.status.members[1].clockOffsetMilliseconds = -2.5
             state.status.metrics.leaderChanges = 3
             state.status.metrics.heldRequests = 2
+            (state.status.longestTurn, state.status.slowTurnCount) = (.milliseconds(250), 4)
             for time in [1, 3, 7000] { state.status.metrics.commits.add(.milliseconds(time)) }
         }
         let samples = try await samples()
@@ -84,6 +85,8 @@ final class MetricsTests: APITestCase {
         XCTAssertEqual(samples["tandem_member_lag_entries{member=\"b\"}"], 17)
         XCTAssertEqual(samples["tandem_member_clock_offset_seconds{member=\"b\"}"], -0.0025)
         XCTAssertEqual(samples["tandem_primary"], 1)
+        XCTAssertEqual(samples["tandem_longest_turn_seconds"], 0.25)
+        XCTAssertEqual(samples["tandem_slow_turns_total"], 4)
         XCTAssertEqual(samples["tandem_leader_changes_total"], 3)
         XCTAssertEqual(samples["tandem_waiting_requests{for=\"primary\"}"], 2)
         XCTAssertEqual(samples["tandem_commit_duration_seconds_bucket{le=\"0.001\"}"], 1)

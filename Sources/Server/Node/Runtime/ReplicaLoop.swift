@@ -19,6 +19,7 @@ final class ReplicaLoop {
     /// When this node last heard from a leader, in turn time and by `Clocks.sinceBoot`.
     private var leaderContact: (turn: Instant, sinceBoot: Instant)?
     private var turns = LatencyHistogram()
+    private var monitor: TurnMonitor
     private let wakes = WakeBatch()
     /// When the full status was last published, and its `StatusOutline` at that time.
     private var publication: (at: Instant, outline: StatusOutline)?
@@ -49,6 +50,7 @@ final class ReplicaLoop {
         self.inbox = inbox
         self.answers = answers
         publicationInterval = core.context.settings.raft.heartbeatInterval / 5
+        monitor = TurnMonitor(electionTimeout: core.context.settings.raft.electionTimeout)
     }
 
     /// The body of the replica's thread. Returns when the replica is told to stop, or fails.
@@ -108,6 +110,7 @@ final class ReplicaLoop {
     private func turn() {
         answers.beginTurn()
         let (now, wall) = Clocks.now()
+        monitor.beginTurn(at: now)
         core.beginTurn(now: now, wall: wall)
         for input in inputs {
             switch input {
@@ -116,7 +119,7 @@ final class ReplicaLoop {
             case .replica(.read(let read)): readGatherer.add(read, now: now)
             case .replica(let input):
                 if !input.mayOvertakeWrites { releaseWrites(isForced: true) }
-                core.handle(input)
+                handle(input)
             case .stop: isOver = true
             case .formed, .bootstrapProblems: break
             }
@@ -124,7 +127,7 @@ final class ReplicaLoop {
         inputs.removeAll(keepingCapacity: true)
         releaseWrites(isForced: isOver || core.context.node.role != .leader)
         releaseReads()
-        wakes.collect { core.endTurn() }
+        wakes.collect { core.endTurn { monitor.begin($0) } }
         published.revocations.update(from: core)
         shell.throttle.setCleanerBehind(core.isCleanerBehind)
         shell.reader.classifyRemovals(in: core.applier.broker)
@@ -134,19 +137,36 @@ final class ReplicaLoop {
         isStatusOld = !isOver && publishProgress()
         if !isStatusOld { publish() }
         wakes.collect { answers.endTurn() }
+        if let slow = monitor.endTurn(at: Clocks.monotonic()) { report(slow) }
+    }
+
+    private func handle(_ input: ReplicaInput) {
+        monitor.begin(input.activity)
+        core.handle(input)
+    }
+
+    private func report(_ slow: TurnMonitor.SlowTurn) {
+        func text(_ duration: Duration) -> String { "\(duration.wholeNanoseconds / 1_000_000)ms" }
+        let details = [
+            "duration": text(slow.duration), "cause": slow.cause.rawValue, "causeDuration": text(slow.causeDuration),
+            "electionTimeout": text(core.context.settings.raft.electionTimeout),
+        ]
+        shell.log(.warning, "a slow turn of the replica delayed heartbeats, and may cause an election", details)
+        // The published status does not include this turn yet.
+        isStatusOld = true
     }
 
     private func releaseWrites(isForced: Bool) {
         guard gatherer.deadline != nil else { return }
         let proposed = isForced ? nil : (core.requests.waiting.submittedWriteCount, core.consumers.proposedCallCount)
-        gatherer.release(proposed: proposed, now: core.context.now) { [core] in core.handle($0) }
+        gatherer.release(proposed: proposed, now: core.context.now) { handle($0) }
     }
 
     private func releaseReads() {
         guard readGatherer.deadline != nil else { return }
         let submitted: Int = core.requests.waiting.submittedCount - core.requests.waiting.submittedWriteCount
         let reading: Int? = isOver ? nil : submitted + shell.reader.load
-        readGatherer.release(reading: reading, now: core.context.now) { [core] in core.handle($0) }
+        readGatherer.release(reading: reading, now: core.context.now) { handle($0) }
     }
 
     private func recordLeaderContact() {
@@ -186,6 +206,8 @@ final class ReplicaLoop {
         let contact = leaderContact?.sinceBoot
         var status = core.report(leaderContact: contact)
         status.turns = turns
+        status.longestTurn = monitor.longest
+        status.slowTurnCount = monitor.slowCount
         published.publish(status, leaderContact: contact)
         publication = (core.context.now, core.outline(core.context.node.status))
         if status.epoch != epoch { shell.restartStreams() }

@@ -104,6 +104,10 @@ package struct ReplicaStatus: Sendable {
     package var syncs = LatencyHistogram()
     /// The durations of the replica's turns.
     package var turns = LatencyHistogram()
+    /// The longest turn of the last one to two minutes.
+    package var longestTurn = Duration.zero
+    /// The number of turns that took at least half of the election timeout.
+    package var slowTurnCount: UInt64 = 0
     package var metrics = ReplicaMetrics.zero
     package var diskFull = false
     package var degraded = false

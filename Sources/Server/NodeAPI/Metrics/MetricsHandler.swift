@@ -142,6 +142,18 @@ struct MetricsHandler: Sendable {
             metrics.add(name, [], times)
         }
         metrics.add(
+            "longest_turn_seconds",
+            .gauge,
+            "The longest replica event loop iteration of the last one to two minutes.",
+            status.longestTurn / .seconds(1)
+        )
+        metrics.add(
+            "slow_turns_total",
+            .counter,
+            "Replica event loop iterations that took at least half of the election timeout.",
+            Double(status.slowTurnCount)
+        )
+        metrics.add(
             "leader_changes_total",
             .counter,
             "Leader changes seen, including losses of the leader.",
