@@ -77,7 +77,67 @@ final class PushFlowTests: XCTestCase {
         finish(start(2), .accepted)
         XCTAssertEqual(finish(start(1), .unavailable), .nack)
         XCTAssertNil(flow.hold)
-        XCTAssertEqual(finish(start(3), .unavailable, isOrdered: true), .release(delay: .seconds(1)))
+        XCTAssertEqual(finish(start(1), .unavailable), .nack, "nothing has spoken against the receiver since")
+        finish(start(3), .unavailable)
+        waitForEndOfHold()
+        XCTAssertNotEqual(finish(start(1), .unavailable), .nack)
+    }
+
+    /// Pushes one message for each group of an ordered consumer with three attempts. The lowest due id goes first.
+    private func pushGroups(_ count: UInt64, for time: Duration, respond: (UInt64) -> PushResult.Kind)
+        -> (accepted: [UInt64], dead: [UInt64])
+    {
+        flow = PushFlow()
+        var due = Dictionary(uniqueKeysWithValues: (1...count).map { ($0, now) })
+        var attempts: [UInt64: Int] = [:]
+        var accepted: [UInt64] = []
+        let end = now + time
+        while now < end, !due.isEmpty {
+            now += .milliseconds(250)
+            guard flow.capacity(at: now) > 0, let id = due.filter({ $0.value <= now }).keys.min() else { continue }
+            switch finish(start(id), respond(id), isOrdered: true) {
+            case .ack:
+                accepted.append(id)
+                due[id] = nil
+            case .nack:
+                attempts[id, default: 0] += 1
+                if attempts[id] == 3 { due[id] = nil }
+            case .release(let delay): due[id] = now + delay
+            }
+        }
+        return (accepted, attempts.filter { $0.value == 3 }.keys.sorted())
+    }
+
+    func testRefusedMessagesOfAnOrderedConsumerBlockOnlyTheirGroupsAndDie() {
+        for kind in [PushResult.Kind.unavailable, .throttled] {
+            for (bad, seconds) in [(UInt64(1), 20), (2, 60), (3, 300)] {
+                let result = pushGroups(10, for: .seconds(seconds)) { $0 <= bad ? kind : .accepted }
+                XCTAssertEqual(result.accepted, Array(bad + 1...10), "\(kind)")
+                XCTAssertEqual(result.dead, Array(1...bad), "\(kind)")
+            }
+        }
+    }
+
+    func testOrderedConsumerLosesNothingInAnOutageAndResumesSoonAfterIt() {
+        for (groups, seconds) in [(UInt64(1), 32), (2, 62), (50, 360)] {
+            let recovery = now + .seconds(1800)
+            let result = pushGroups(groups, for: .seconds(1800 + seconds)) { _ in
+                now < recovery ? .unavailable : .accepted
+            }
+            XCTAssertEqual(result.accepted.sorted(), Array(1...groups))
+        }
+    }
+
+    func testRateLimitKillsNoMessage() {
+        for interval in [1, 5, 60] {
+            var opens = now
+            let result = pushGroups(20, for: .seconds(3600)) { _ in
+                guard now >= opens else { return .throttled }
+                opens = now + .seconds(interval)
+                return .accepted
+            }
+            XCTAssertEqual(result.accepted.sorted(), Array(1...20), "one request in \(interval) s")
+        }
     }
 
     func testConcurrencyGrowsQuicklyAtFirstAndSlowlyAfterThrottling() {

@@ -19,13 +19,6 @@ struct PushFlow {
         case release(delay: Duration)
     }
 
-    /// The history of a message that was released because of a hold.
-    private struct Deferral {
-        var count: Int
-        /// The value of `acceptedCount` when the message was last sent.
-        var acceptedCount: Int
-    }
-
     static let windowMax: Int = 64
     /// The initial concurrency. Small because a new receiver may hang, but above one so that one message can't block
     /// the rest.
@@ -34,7 +27,8 @@ struct PushFlow {
     private static let failuresMax: Int = 5
     private static let backoffRange: ClosedRange<Duration> = .seconds(1) ... .seconds(30)
     private static let deferralMax: Duration = .seconds(3600)
-    private static let deferralsMax: Int = 256
+    /// How long another group has to take the probe, before a refused message of an ordered consumer is due again.
+    private static let headStart: Duration = .seconds(1)
 
     /// The current hold. It stays set after it expires, until a probe shows that the receiver works.
     private(set) var hold: Hold?
@@ -42,12 +36,13 @@ struct PushFlow {
     private var inFlight: Set<Lease> = []
     private var window: Int = Self.initialWindow
     private var acceptedInWindow: Int = 0
-    private var acceptedCount: Int = 0
     private var wasThrottled: Bool = false
     private var backoff: Duration = Self.backoffRange.lowerBound
     /// The messages that have failed since the receiver last worked.
     private var failures: Set<UInt64> = []
-    private var deferrals: [UInt64: Deferral] = [:]
+    private var refusals = PushRefusals()
+    /// The messages whose refusals began or renewed the current hold.
+    private var refusedProbes: Set<UInt64> = []
 
     /// How many more requests may start.
     func capacity(at now: ContinuousClock.Instant) -> Int {
@@ -57,52 +52,78 @@ struct PushFlow {
 
     mutating func start(_ lease: Lease) { inFlight.insert(lease) }
 
-    /// - Parameter isOrdered: whether no other message can be sent before this one is acknowledged or dead.
+    /// - Parameter isOrdered: whether the message's group waits until it is acknowledged or dead.
     mutating func finish(_ lease: Lease, with result: PushResult, isOrdered: Bool, at now: ContinuousClock.Instant)
         -> Verdict
     {
         let isCurrent = inFlight.remove(lease) != nil
+        let isThrottled = result.kind == .throttled
         switch result.kind {
-        case .accepted, .rejected:
+        case .accepted:
             failures = []
-            deferrals[lease.id] = nil
-            if isCurrent { endHold() }
-            guard result.kind == .accepted else { return .nack }
-            if isCurrent { recordAccepted() }
+            refusals.recordAccepted(lease.id, isCurrent: isCurrent)
+            guard isCurrent else { return .ack }
+            endHold()
+            growWindow()
             return .ack
-        case .unavailable where othersSucceededSinceDeferral(of: lease.id), .failed:
-            deferrals[lease.id]?.acceptedCount = acceptedCount
-            if failures.count < Self.failuresMax { failures.insert(lease.id) }
-            guard isCurrent else { return .nack }
-            if failures.count < Self.failuresMax {
-                endHold()
-            } else {
-                // The messages rather than the receiver may be at fault, so keep the hold short and probe with others
-                // soon.
-                backoff = Self.backoffRange.lowerBound
-                beginHold(after: result, at: now)
-            }
+        case .rejected:
+            failures = []
+            refusals.forget(lease.id)
+            if isCurrent { endHold() }
             return .nack
-        case .unavailable, .throttled, .unreachable, .gone:
-            if isCurrent { beginHold(after: result, at: now) }
-            if result.kind == .throttled, let delay = result.retryAfter { extendHold(to: now + delay, after: result) }
-            let wait = max(hold.map { $0.until - now } ?? .zero, Self.backoffRange.lowerBound)
-            let mayBeTheCause = !isOrdered && (result.kind == .unavailable || result.kind == .throttled)
-            return .release(delay: mayBeTheCause ? deferral(of: lease.id, atLeast: wait) : wait)
+        case .failed: return fail(lease.id, with: result, isCurrent: isCurrent, at: now)
+        case .unavailable, .throttled:
+            if refusals.isToBlame(lease.id, isThrottled: isThrottled) {
+                return fail(lease.id, with: result, isCurrent: isCurrent, at: now)
+            }
+            let earlier = refusals.recordRefusal(of: lease.id, isThrottled: isThrottled)
+            let wait = holdOff(after: result, isCurrent: isCurrent, at: now)
+            if isCurrent, refusedProbes.count < Self.windowMax { refusedProbes.insert(lease.id) }
+            // The delay doubles each time, so that probes don't keep using a message that always fails.
+            let delay = isOrdered ? roundOfProbes(after: wait) : wait * (1 << min(earlier, 12))
+            return .release(delay: min(delay, wait + Self.deferralMax))
+        case .unreachable, .gone:
+            refusals.clearSuspects()
+            return .release(delay: holdOff(after: result, isCurrent: isCurrent, at: now))
         }
     }
 
-    private func othersSucceededSinceDeferral(of id: UInt64) -> Bool {
-        deferrals[id].map { $0.acceptedCount < acceptedCount } ?? false
+    /// Counts an attempt, and holds the consumer if too many different messages have failed in a row.
+    private mutating func fail(_ id: UInt64, with result: PushResult, isCurrent: Bool, at now: ContinuousClock.Instant)
+        -> Verdict
+    {
+        if failures.count < Self.failuresMax { failures.insert(id) }
+        guard isCurrent else { return .nack }
+        if failures.count < Self.failuresMax {
+            endHold()
+        } else {
+            refusals.clearSuspects()
+            // The messages rather than the receiver may be at fault, so keep the hold short and probe with others soon.
+            backoff = Self.backoffRange.lowerBound
+            beginHold(after: result, at: now)
+        }
+        return .nack
     }
 
-    /// How long to defer a message. The delay doubles each time, so that probes don't keep using a message that always
-    /// fails.
-    private mutating func deferral(of id: UInt64, atLeast wait: Duration) -> Duration {
-        let count = deferrals[id]?.count ?? 0
-        if count == 0, deferrals.count >= Self.deferralsMax { deferrals = [:] }
-        deferrals[id] = Deferral(count: count + 1, acceptedCount: acceptedCount)
-        return min(wait * (1 << min(count, 12)), wait + Self.deferralMax)
+    /// Begins or extends a hold, and returns the time until the next probe.
+    private mutating func holdOff(after result: PushResult, isCurrent: Bool, at now: ContinuousClock.Instant)
+        -> Duration
+    {
+        if isCurrent { beginHold(after: result, at: now) }
+        if result.kind == .throttled, let delay = result.retryAfter { extendHold(to: now + delay, after: result) }
+        return max(hold.map { $0.until - now } ?? .zero, Self.backoffRange.lowerBound)
+    }
+
+    /// How long to defer a message of an ordered consumer: until each refused message has had a probe, and the next one
+    /// can go to another group. A longer delay would block the message's group after the receiver has recovered.
+    private func roundOfProbes(after wait: Duration) -> Duration {
+        var round = wait + Self.headStart
+        var next = wait
+        for _ in refusedProbes.dropFirst() {
+            next = max(wait, min(next * 2, Self.backoffRange.upperBound))
+            round += next
+        }
+        return round
     }
 
     private mutating func beginHold(after result: PushResult, at now: ContinuousClock.Instant) {
@@ -123,13 +144,13 @@ struct PushFlow {
 
     private mutating func endHold() {
         hold = nil
+        refusedProbes = []
         backoff = Self.backoffRange.lowerBound
     }
 
     /// Grows the window. It doubles with each round trip. After throttling it grows by only one every four round trips,
     /// because reaching the receiver's limit again would waste every request in flight.
-    private mutating func recordAccepted() {
-        acceptedCount += 1
+    private mutating func growWindow() {
         acceptedInWindow += 1
         guard !wasThrottled || acceptedInWindow >= 4 * window else { return }
         acceptedInWindow = 0

@@ -60,6 +60,27 @@ final class WebhookHoldTests: WebhookTestCase {
         try await eventually("the other messages") { receiver.requests.count { Int($0.content) != nil } == 50 }
     }
 
+    func testStatus502ForOneGroupOfAnOrderedConsumerDoesNotStopTheOthers() async throws {
+        let receiver = try startReceiver { $1.respond($0.content == "bad" ? "502 Bad Gateway" : "200 OK") }
+        let client = try await startNode(pushingTo: receiver.url).client()
+        let consumer = try await subscribe(client, to: receiver.url) {
+            ($0.ordered, $0.attempts, $0.backoff) = (true, 2, [.milliseconds(10)])
+        }
+        let messages = [("a", "bad"), ("a", "next")] + numbers(12).map { ("b", $0) }
+        _ = try await client.send(
+            messages.map { group, content in
+                var message = OutgoingMessage(sender: "test", recipient: "jobs", content: content)
+                message.group = group
+                return message
+            }
+        )
+        let dead = try await deadAfterDraining(consumer)
+        XCTAssertEqual(dead, 1)
+        let contents = receiver.requests.map(\.content)
+        XCTAssertEqual(contents.filter { Int($0) != nil }, numbers(12))
+        XCTAssertEqual(contents.last { Int($0) == nil }, "next")
+    }
+
     func testHungWebhooksDoNotBlockAnotherConsumerOnTheSameOrigin() async throws {
         let receiver = try startReceiver { if $0.path == "/quick" { $1.respond() } }
         let client = try await startNode(pushingTo: receiver.url).client()
