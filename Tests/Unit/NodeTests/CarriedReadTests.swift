@@ -134,6 +134,30 @@ final class CarriedReadTests: XCTestCase {
         }
     }
 
+    func testPageThatATrimInterruptsEndsThereAndTheNextOneContinues() throws {
+        cluster = try LocalCluster(1)
+        try cluster.startAll()
+        let node = try cluster.primary()
+        let survivors = try fill()
+        let replica = try XCTUnwrap(node.running?.replica)
+        let outdated = try replica.reader.snapshot()
+        try removeNoise(leaving: survivors.count, on: [node])
+        try cluster.eventually("the first message is trimmed") {
+            replica.status.oldestIndex > survivors[0].id ? true : nil
+        }
+
+        var filter = MessageFilter()
+        filter.match = ["parity": ["none"]]
+        // A small limit makes the scan take short steps, so that it gets somewhere before it reaches the trim.
+        var query = MessageQuery(filter, after: 0, through: replica.status.appliedIndex, order: .descending, limit: 1)
+        let first = try replica.reader.page(query, in: outdated)
+        XCTAssertTrue(first.more)
+        XCTAssertLessThanOrEqual(first.scannedThrough, query.through)
+        XCTAssertGreaterThanOrEqual(first.scannedThrough, survivors[0].id)
+        query.through = first.scannedThrough - 1
+        XCTAssertFalse(try cluster.wait { [query] in replica.reader.page(query, completion: $0) }.get().more)
+    }
+
     func testErasureRemovesNamesFromEveryFileOfAPair() throws {
         cluster = try LocalCluster(3, witness: true)
         try cluster.startAll()

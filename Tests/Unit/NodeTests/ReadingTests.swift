@@ -54,4 +54,19 @@ final class ReadingTests: XCTestCase {
             XCTAssertEqual(contents, expected)
         }
     }
+
+    func testReadIsRetriedForAsLongAsTrimsInterruptIt() throws {
+        var start = LogIndex(0)
+        let outOfRange = StorageError(.outOfRange, "trimmed")
+        func read() throws -> UInt64 {
+            guard start.rawValue < 9 else { return start.rawValue }
+            start = start.next
+            throw outOfRange
+        }
+        let trims = try MessageReader.untilIntact(logStart: { start }, read)
+        XCTAssertEqual(trims, 9)
+        XCTAssertThrowsError(try MessageReader.untilIntact(logStart: { start }, { throw outOfRange })) {
+            XCTAssertEqual(($0 as? StorageError)?.code, .outOfRange, "without a trim, the error is real")
+        }
+    }
 }

@@ -13,10 +13,15 @@ extension MessageReader {
         guard !page.isDone else { return false }
         let ids: ClosedRange<UInt64> = remaining.lowerBound...min(remaining.upperBound, snapshot.floor)
         let isAscending: Bool = page.query.order == .ascending
+        var checked: UInt64?
+        // Keep the progress through blocks without a match, even if a trim interrupts the scan.
+        defer { if let checked { page.skip(to: checked) } }
         let stop: UInt64? = try visitCarried(ids, page.query, in: snapshot) { item in
             page.skip(to: isAscending ? item.id - 1 : item.id + 1)
             _ = try page.offer(item.payload, id: item.id)
             return !page.isDone
+        } didFinish: { block in
+            checked = isAscending ? min(block.ids.upperBound, ids.upperBound) : block.ids.lowerBound
         }
         guard !page.isDone else { return false }
         page.skip(to: stop ?? (isAscending ? ids.upperBound : ids.lowerBound))
@@ -25,13 +30,15 @@ extension MessageReader {
 
     /// Visits the carried messages that match the query's filter and lane, in its order, until `visit` returns false.
     ///
+    /// - Parameter didFinish: called for each block whose matching messages were all visited.
     /// - Returns: the last id that was checked, if the budget ran out.
     func visitCarried(
         _ ids: ClosedRange<UInt64>,
         _ query: MessageQuery,
         in snapshot: Snapshot,
         bytesMax: Int = ScanBudget.bytesMax,
-        visit: (Carry.Item) throws -> Bool
+        visit: (Carry.Item) throws -> Bool,
+        didFinish: (Block) -> Void = { _ in }
     ) throws -> UInt64? {
         let order: MessageQuery.Order = query.order
         let directory: BlockDirectory = snapshot.contents.directory
@@ -55,6 +62,7 @@ extension MessageReader {
                 guard query.lane == nil || query.lane == envelope.lane else { continue }
                 guard try visit(item) else { return nil }
             }
+            didFinish(block)
         }
         return nil
     }

@@ -21,6 +21,8 @@ package final class MessageReader: Sendable {
     private let expired = Atomic<UInt64>(0)
     private let deleted = Mutex(IDSet())
 
+    /// How long a read is retried while trims keep interrupting it.
+    private static let retryTime: Duration = .seconds(2)
     private static let scanStep: UInt64 = 1024
     private static let runMax: Int = 256
     static let scanStepBytes = 4 << 20
@@ -54,7 +56,7 @@ package final class MessageReader: Sendable {
 
     func hide(_ ids: IDSet) { deleted.withLock { $0 = ids } }
 
-    /// What one read sees. If the log is trimmed meanwhile, the read fails with `outOfRange` and starts again.
+    /// What one read sees. If the log is trimmed meanwhile, the read fails with `outOfRange`.
     struct Snapshot {
         let contents: LogContents
         let isDeleted: @Sendable (UInt64) -> Bool
@@ -116,9 +118,9 @@ package final class MessageReader: Sendable {
         _ completion: @escaping @Sendable (Result<Value, ReadFailure>) -> Void,
         _ body: @escaping @Sendable () throws -> Value
     ) {
-        let isTaken = pool.run(forFollower: forFollower) { [onCorruption] in
+        let isTaken = pool.run(forFollower: forFollower) { [onCorruption, log] in
             do {
-                completion(.success(try Self.untilIntact(body)))
+                completion(.success(try Self.untilIntact(logStart: { log.summary.base.index }, body)))
             } catch let error as StorageError where error.isCorruption {
                 onCorruption()
                 completion(.failure(.repairing))
@@ -132,16 +134,24 @@ package final class MessageReader: Sendable {
     }
 
     /// Retries the read if a concurrent trim removes the entries that it is reading.
-    private static func untilIntact<Value>(_ body: () throws -> Value) throws -> Value {
-        for _ in 1...3 {
-            do { return try body() } catch let error as StorageError where error.code == .outOfRange {}
+    static func untilIntact<Value>(logStart: () -> LogIndex, _ body: () throws -> Value) throws -> Value {
+        let deadline = Clocks.monotonic() + retryTime
+        var isRetry = false
+        while true {
+            let start = logStart()
+            do {
+                return try body()
+            } catch let error as StorageError where error.code == .outOfRange {
+                guard !isRetry || logStart() > start else { throw error }
+                guard !isRetry || Clocks.monotonic() < deadline else { throw ReadFailure.overloaded }
+                isRetry = true
+            }
         }
-        return try body()
     }
 
-    func page(_ query: MessageQuery) throws -> QueryResult {
-        let snapshot: Snapshot = try snapshot()
-        let floor: UInt64 = snapshot.floor
+    func page(_ query: MessageQuery) throws -> QueryResult { try page(query, in: snapshot()) }
+
+    func page(_ query: MessageQuery, in snapshot: Snapshot) throws -> QueryResult {
         var page = PageBuilder(query: query, now: query.time ?? time.now)
         if !query.withExpired { page.isDeleted = snapshot.isDeleted }
         let lastRemoved: UInt64 = snapshot.contents.lastRemoved(matching: query.filter)
@@ -149,14 +159,25 @@ package final class MessageReader: Sendable {
             query.withExpired || snapshot.contents.isCompacted || lastRemoved > expired.load(ordering: .acquiring)
         page.lastRemoved = isGap ? lastRemoved : 0
         page.hasSurvivors = snapshot.contents.directory.firstMessage != nil
+        let whole = page.remaining
+        do {
+            try fill(&page, from: snapshot)
+        } catch let error as StorageError where error.code == .outOfRange && page.remaining != whole {
+            // End the page at the trim. A scan that takes longer than the time between trims could never start again
+            // and finish.
+        }
+        return page.page
+    }
 
+    private func fill(_ page: inout PageBuilder, from snapshot: Snapshot) throws {
+        let (query, floor) = (page.query, snapshot.floor)
         let plan: IndexPlan? = self.plan(query, above: floor).flatMap { $0.hasLists ? $0 : nil }
         let indexed: UInt64 = plan?.indexed ?? 0
         let unindexed: UInt64 = max(indexed, floor)
         switch query.order {
         case .ascending:
-            guard try readCarried(snapshot, into: &page) else { return page.page }
-            if let plan, try !read(plan, above: floor, into: &page) { return page.page }
+            guard try readCarried(snapshot, into: &page) else { return }
+            if let plan, try !read(plan, above: floor, into: &page) { return }
             if try plan == nil || !isLeftToIndex(above: unindexed, page) { try scanLog(into: &page) }
         case .descending:
             if try plan == nil || !isLeftToIndex(above: unindexed, page) {
@@ -168,7 +189,6 @@ package final class MessageReader: Sendable {
             }
             if page.remaining?.upperBound ?? .max <= floor { _ = try readCarried(snapshot, into: &page) }
         }
-        return page.page
     }
 
     /// Whether to end the page early because the index is being built and the rest of the log is too long to scan.
