@@ -290,7 +290,8 @@ paths:
         each new one as it is committed. They accept the filters, a starting position (`after`, `since` or
         `lastEventId`) and, for NDJSON, `positions`. Each SSE `message` event has a message as its data and an opaque
         `id`. To resume on any node without loss or duplicates, send that ID in `Last-Event-ID`, as browsers do
-        automatically.
+        automatically. A stream omits the messages that were deleted before the request, unless the node finds no
+        primary.
 
         A `gap` event, or the line `{"gap":{"through":1042}}`, means that messages up to that ID were deleted, and that
         you may have missed some. An idle stream sends a keep-alive every 15 s: an SSE comment or an empty line. A node

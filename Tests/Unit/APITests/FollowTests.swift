@@ -100,6 +100,17 @@ final class FollowTests: APITestCase {
         XCTAssertEqual(try stream("/messages?after=latest").text, "retry: 1000\nid: 7\n\n")
     }
 
+    /// A node that is behind may lack deletions, even if it has the stream's position.
+    func testStreamBeginsOnlyAfterAReadBarrierIfThereIsAPrimary() async throws {
+        replica.store("one")
+        for target in ["/messages?follow=true", "/messages?follow=true&after=1"] {
+            replica.update { $0.readOutcomes = [.notAccepted(.notPrimary(.b))] }
+            try assertProblem(try await ask(.get, target), 503, "not-caught-up")
+        }
+        replica.update { $0.readOutcomes = [.notAccepted(.noPrimary)] }
+        XCTAssertEqual(ids(try stream("/messages")), ["1"])
+    }
+
     func testFollowStreamsOneMessagePerLine() throws {
         replica.store("one")
         let stream = try stream("/messages?follow=true", [:])

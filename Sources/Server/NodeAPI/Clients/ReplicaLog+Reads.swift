@@ -4,6 +4,7 @@ import Messaging
 import Node
 import Raft
 import Replica
+import Threads
 
 extension ReplicaLog {
     typealias ViewCompletion = @Sendable (Result<LogView, ReadFailure>) -> Void
@@ -23,15 +24,7 @@ extension ReplicaLog {
                 wait: selection.effectiveWait,
                 completion
             )
-        case .stream(_, let after):
-            // Skip the read barrier if this node has the entry for `after`, even if it is not applied yet.
-            if let after, after <= status.lastIndex { return completion(.success(status.staleView())) }
-            replica.read(hold: configuration.hold) { [self] outcome in
-                let status = replica.status
-                if case .readable(let index) = outcome { return completion(.success(status.view(through: index))) }
-                // Without a primary, only committed entries count: the rest of the log may be replaced.
-                completion(.success(status.staleView(through: status.commitIndex)))
-            }
+        case .stream: beginStream(holdUntil: .now + configuration.hold, completion)
         // Deletion by retention is final, so any node can report it.
         case .message(let id, _, _) where id > 0 && id <= status.forgottenThrough:
             completion(.success(status.staleView()))
@@ -47,6 +40,25 @@ extension ReplicaLog {
                 }
             }
         case .message(_, let consistency, _): begin(read, isStale: consistency == .stale && holdsMessages, completion)
+        }
+    }
+
+    /// Even a stream with a known position needs a read barrier, because this node may lack later deletions.
+    private func beginStream(holdUntil: MonotonicInstant, _ completion: @escaping ViewCompletion) {
+        replica.read(hold: max(.zero, holdUntil - .now)) { [self] outcome in
+            let status = replica.status
+            switch outcome {
+            case .readable(let index): completion(.success(status.view(through: index)))
+            case .notAccepted(.overloaded): completion(.failure(.overloaded))
+            // There is a primary, but this node is far behind it.
+            case .notAccepted(.notPrimary):
+                replica.whenApplied(status.appliedIndex + 1, within: max(.zero, holdUntil - .now)) { [self] isApplied in
+                    guard isApplied, MonotonicInstant.now < holdUntil else { return completion(.failure(.catchingUp)) }
+                    beginStream(holdUntil: holdUntil, completion)
+                }
+            // Without a primary, only committed entries count: the rest of the log may be replaced.
+            case .notAccepted: completion(.success(status.staleView(through: status.commitIndex)))
+            }
         }
     }
 
