@@ -64,7 +64,8 @@ private struct AttributeSelection: Sendable {
         let digest: [UInt8] = parts.body.md5
         let deduplicationID: String? = parts.deduplicationID(in: queue)
         let number: UInt64 = message.dead?.id ?? message.scheduled ?? message.id
-        json.add("MessageId", queue.messageID(number, digest: deduplicationID?.md5 ?? digest))
+        let id = queue.messageID(number, digest: deduplicationID?.md5 ?? digest)
+        json.add("MessageId", id)
         json.add("ReceiptHandle", "\(queue.name.text):\(delivery.lease.description)")
         json.add("Body", parts.body)
         json.add("MD5OfBody", Crypto.hex(digest))
@@ -79,7 +80,8 @@ private struct AttributeSelection: Sendable {
             values["AWSTraceHeader"] = parts.attributes[MessageParts.trace]
             values["DeadLetterQueueSourceArn"] = message.dead.map { Queue.arnPrefix + $0.consumer }
             values["MessageGroupId"] = message.group
-            values["MessageDeduplicationId"] = deduplicationID
+            // A dead letter gets a new one. If a client sent it back with the original one, the source would drop it.
+            values["MessageDeduplicationId"] = queue.isFIFO && message.dead != nil ? id : deduplicationID
             values["SequenceNumber"] = queue.isFIFO ? Queue.sequenceNumber(of: message.id) : nil
             json.add("Attributes", system.contains("All") ? values : values.filter { system.contains($0.key) })
         }

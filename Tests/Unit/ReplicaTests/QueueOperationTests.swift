@@ -162,4 +162,21 @@ final class QueueOperationTests: XCTestCase {
         XCTAssertEqual(try queue.lease(), [])
         XCTAssertEqual(try queue.messages(to: "dead").map(\.dead?.id), [ids[1]])
     }
+
+    func testRetentionPeriodOfADeadLetterRestartsOnlyInAFIFOQueue() throws {
+        for isFIFO in [false, true] {
+            let queue = try ConsumerFixture { ($0.attempts, $0.deadTo, $0.lease) = (1, "dead", .seconds(5)) }
+            var dead = ConsumerSettings(recipient: "dead")
+            (dead.ordered, dead.labels) = (isFIFO, [ConsumerSettings.retentionPeriodLabel: "600"])
+            try queue.request(.consumer("dead", .put(dead)))
+            try queue.send(1, expires: .after(.seconds(60)))
+            XCTAssertEqual(try queue.lease().count, 1)
+            try queue.settle(after: .seconds(8))
+            let original = try XCTUnwrap(queue.messages(to: "q").first)
+            let copy = try XCTUnwrap(queue.messages(to: "dead").first)
+            let start = isFIFO ? copy.timestamp : original.timestamp
+            let period = try XCTUnwrap(copy.expires).duration(since: start)
+            XCTAssertEqual(period / .seconds(1), 600, accuracy: 1)
+        }
+    }
 }

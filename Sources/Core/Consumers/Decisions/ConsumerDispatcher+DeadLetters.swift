@@ -71,7 +71,10 @@ extension ConsumerDispatcher {
         queue.wasUsed = true
         let ids = deadIDs(of: queue.name, limit: 100)
         // Use the dead-letter queue's own retention period, which is usually longer than its source's.
-        let retention = Expiry.after(state[recipient]?.settings.retentionPeriod ?? .zero)
+        let target = state[recipient]?.settings
+        let retention = Expiry.after(target?.retentionPeriod ?? .zero)
+        // As in SQS, the period starts again in a FIFO queue.
+        let restart = target?.retentionPeriod != nil && target?.ordered == true ? now : nil
         var moved: [UInt64] = []
         // Whether the message blocks retention. Only moving such a message may use the reserved disk space.
         func holdsRetention(_ id: UInt64) -> Bool {
@@ -94,7 +97,7 @@ extension ConsumerDispatcher {
             }
             var copy = Draft(copying: message)
             copy.recipient = recipient.text
-            copy.expires = message.expires.map { .at(max($0, retention.moment(since: message.timestamp))) }
+            copy.expires = message.expires.map { .at(max($0, retention.moment(since: restart ?? message.timestamp))) }
             if writesFourthFormat {
                 copy.dead = DeadLetter(
                     consumer: queue.name.text,

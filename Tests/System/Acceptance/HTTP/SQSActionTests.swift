@@ -190,6 +190,28 @@ final class SQSActionTests: AcceptanceTestCase {
         assertText(try await receive(from: name).map(\.Body), "[three]")
     }
 
+    func testFIFODeadLetterCanBeSentBackWithItsDeduplicationID() async throws {
+        let (source, dead) = ("\(party).fifo", "\(party)-dead.fifo")
+        let policy = #"{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:123456789012:\#(dead)","maxReceiveCount":1}"#
+        try await sqs("CreateQueue", ["QueueName": dead, "Attributes": ["FifoQueue": "true"]])
+        let attributes = ["FifoQueue": "true", "RedrivePolicy": policy, "VisibilityTimeout": "0"]
+        try await sqs("CreateQueue", ["QueueName": source, "Attributes": attributes])
+        var id = "first"
+        for _ in 1...2 {
+            let fields = [
+                "QueueUrl": source, "MessageBody": "job", "MessageGroupId": "g", "MessageDeduplicationId": id,
+            ]
+            let sent = try await sqs("SendMessage", fields)
+            assertText(try await receive(from: source).map(\.Attributes.MessageDeduplicationId), "[\(id)]")
+            assertText(try await receive(from: source, wait: 1), "[]")
+            let moved = try await receive(from: dead, wait: 20)
+            let letter = try XCTUnwrap(moved.first)
+            id = "\(letter.Attributes.MessageDeduplicationId)"
+            assertText(sent.MessageId, id)
+            try await sqs("DeleteMessage", ["QueueUrl": dead, "ReceiptHandle": "\(letter.ReceiptHandle)"])
+        }
+    }
+
     func testInvalidRequestsGetSQSErrorCodes() async throws {
         try await sqs("ReceiveMessage", error: "QueueDoesNotExist")
         try await createQueue()
