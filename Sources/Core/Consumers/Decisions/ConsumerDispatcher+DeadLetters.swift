@@ -78,9 +78,10 @@ extension ConsumerDispatcher {
         var moved: [UInt64] = []
         // Whether the message blocks retention. Only moving such a message may use the reserved disk space.
         func holdsRetention(_ id: UInt64) -> Bool {
-            guard let hold = state.retentionHold, let open = state.open[queue.name] else { return false }
+            guard state.keeping[queue.name] != nil, let open = state.open[queue.name] else { return false }
+            retentionHoldOfTurn = retentionHoldOfTurn ?? state.retentionHold?.after
             let isFirstOpen = open.ids(limit: moved.count + 1).last == id
-            return isFirstOpen && state.keeping[queue.name] != nil && hold.after + 1 == open.firstID
+            return isFirstOpen && retentionHoldOfTurn.map { $0 + 1 } == open.firstID
         }
         for id in ids {
             guard !batch.isFull else {

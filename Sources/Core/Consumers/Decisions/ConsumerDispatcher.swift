@@ -78,6 +78,8 @@ package final class ConsumerDispatcher {
     var delayedGroups = SortedMap<Deadline, ExactText>()
     /// The id to which the retention holds of all idle `keep` consumers were last advanced.
     var sharedHold: UInt64?
+    /// `state.retentionHold` at its first use in this turn. Finding it visits every `keep` consumer.
+    var retentionHoldOfTurn: UInt64?
     /// Nil once `index` and `dueSchedules` cover the whole state.
     var indexing: IndexingCursor? = IndexingCursor()
     var reads: Deque<CandidateRead> = []
@@ -133,6 +135,7 @@ package final class ConsumerDispatcher {
     package func begin(log: LogExtent, lastIndex: UInt64) {
         self.log = log
         self.lastIndex = lastIndex
+        retentionHoldOfTurn = nil
     }
 
     /// Does a bounded amount of the work that is due: timeouts, scheduled messages and waiting lease requests.
