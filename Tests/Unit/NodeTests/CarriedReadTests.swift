@@ -30,7 +30,7 @@ final class CarriedReadTests: XCTestCase {
             let recipient = number % 3 > 0 ? "noise" : number == 300 ? "rare" : "user \(number % 4)"
             let content = "\(number) " + String(repeating: "x", count: 4096)
             var draft = Draft(sender: "sender \(number % 5)", recipient: recipient, content: content)
-            draft.attributes = ["parity": "\(number % 2)"]
+            draft.attributes = ["parity": "\(number % 2)", "third": "\(number % 3)"]
             if number % 7 == 0 { draft.group = "group \(number / 300)" }
             return draft
         }
@@ -134,7 +134,7 @@ final class CarriedReadTests: XCTestCase {
         }
     }
 
-    func testPageThatATrimInterruptsEndsThereAndTheNextOneContinues() throws {
+    func testPageThatATrimInterruptsContinuesWithTheCarriedMessages() throws {
         cluster = try LocalCluster(1)
         try cluster.startAll()
         let node = try cluster.primary()
@@ -147,15 +147,21 @@ final class CarriedReadTests: XCTestCase {
         }
 
         var filter = MessageFilter()
-        filter.match = ["parity": ["none"]]
-        // A small limit makes the scan take short steps, so that it gets somewhere before it reaches the trim.
-        var query = MessageQuery(filter, after: 0, through: replica.status.appliedIndex, order: .descending, limit: 1)
-        let first = try replica.reader.page(query, in: outdated)
-        XCTAssertTrue(first.more)
-        XCTAssertLessThanOrEqual(first.scannedThrough, query.through)
-        XCTAssertGreaterThanOrEqual(first.scannedThrough, survivors[0].id)
-        query.through = first.scannedThrough - 1
-        XCTAssertFalse(try cluster.wait { [query] in replica.reader.page(query, completion: $0) }.get().more)
+        filter.match = ["third": ["0"]]
+        let last = replica.status.appliedIndex
+        for order in [MessageQuery.Order.ascending, .descending] {
+            // A descending scan with a small limit takes short steps, so it gets somewhere before it reaches the trim.
+            for limit in [50, 999] {
+                var snapshots = [outdated]
+                let query = MessageQuery(filter, after: 0, through: last, order: order, limit: limit)
+                let page = try replica.reader.page(
+                    query,
+                    snapshots: { try snapshots.popLast() ?? replica.reader.snapshot() }
+                )
+                let expected = (order == .ascending ? survivors : survivors.reversed()).filter(filter.matches)
+                XCTAssertEqual(page.messages.map(\.id), expected.prefix(limit).map(\.id))
+            }
+        }
     }
 
     func testErasureRemovesNamesFromEveryFileOfAPair() throws {

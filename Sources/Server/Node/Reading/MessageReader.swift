@@ -149,28 +149,30 @@ package final class MessageReader: Sendable {
         }
     }
 
-    func page(_ query: MessageQuery) throws -> QueryResult { try page(query, in: snapshot()) }
+    func page(_ query: MessageQuery) throws -> QueryResult { try page(query, snapshots: snapshot) }
 
-    func page(_ query: MessageQuery, in snapshot: Snapshot) throws -> QueryResult {
+    /// After a trim, the page continues from its position with a new snapshot. A scan that started again could never
+    /// finish if it takes longer than the time between trims.
+    func page(_ query: MessageQuery, snapshots: () throws -> Snapshot) throws -> QueryResult {
         var page = PageBuilder(query: query, now: query.time ?? time.now)
-        if !query.withExpired { page.isDeleted = snapshot.isDeleted }
-        let lastRemoved: UInt64 = snapshot.contents.lastRemoved(matching: query.filter)
-        let isGap: Bool =
-            query.withExpired || snapshot.contents.isCompacted || lastRemoved > expired.load(ordering: .acquiring)
-        page.lastRemoved = isGap ? lastRemoved : 0
-        page.hasSurvivors = snapshot.contents.directory.firstMessage != nil
         let whole = page.remaining
         do {
-            try fill(&page, from: snapshot)
-        } catch let error as StorageError where error.code == .outOfRange && page.remaining != whole {
-            // End the page at the trim. A scan that takes longer than the time between trims could never start again
-            // and finish.
+            try Self.untilIntact(logStart: { log.summary.base.index }, { try fill(&page, from: snapshots()) })
+        } catch ReadFailure.overloaded where page.remaining != whole {
+            // The time is up, so leave the rest to the next page.
         }
         return page.page
     }
 
     private func fill(_ page: inout PageBuilder, from snapshot: Snapshot) throws {
         let (query, floor) = (page.query, snapshot.floor)
+        if !query.withExpired { page.isDeleted = snapshot.isDeleted }
+        let lastRemoved: UInt64 = snapshot.contents.lastRemoved(matching: query.filter)
+        let isGap: Bool =
+            query.withExpired || snapshot.contents.isCompacted || lastRemoved > expired.load(ordering: .acquiring)
+        page.lastRemoved = isGap ? lastRemoved : 0
+        page.hasSurvivors = snapshot.contents.directory.firstMessage != nil
+
         let plan: IndexPlan? = self.plan(query, above: floor).flatMap { $0.hasLists ? $0 : nil }
         let indexed: UInt64 = plan?.indexed ?? 0
         let unindexed: UInt64 = max(indexed, floor)
