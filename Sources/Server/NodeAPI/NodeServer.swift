@@ -152,6 +152,7 @@ package final class NodeServer: Sendable {
             logger: logger,
             cluster: { replica.status.clusterID?.description }
         )
+        router.signedRequestRefused = { clients.countRefusedHookEvent(at: $0, $1) }
         if let adapter {
             router.adapted = (adapter, adapter.route(using: clients), { replica.time })
         }

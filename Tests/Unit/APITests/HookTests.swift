@@ -124,6 +124,48 @@ final class HookTests: SecuredTestCase {
         XCTAssertEqual(stored.map(\.attributes), [["id": "msg_p5jXN8AQM9LWM0D4loKWxJek"]])
     }
 
+    func testSecretsWorkAsProvidersShowThemWithEitherSetOfHeaders() throws {
+        let key = [UInt8](repeating: 0xFB, count: 16)
+        let encoded = Data(key).base64EncodedString()
+        let bare = encoded.replacing("=", with: "")
+        let forms = [
+            "whsec_\(encoded)", encoded, "whsec_\(bare)", "v1,whsec_\(encoded)", "\u{FEFF} whsec_\(bare)\\r\\n",
+            bare.replacing("+", with: "-").replacing("/", with: "_"),
+        ]
+        let undecoded = ["polar_whs_abc", "whsec_\(bare)"].map { ($0, Array($0.utf8)) }
+        for (number, (secret, key)) in (forms.map { ($0, key) } + undecoded).enumerated() {
+            XCTAssertEqual(try set(#""provider":"standard","secrets":["\#(secret)"]"#), "200", secret)
+            let signature = Data(Crypto.hmac(Array("m\(number).\(Self.now).\(Self.body)".utf8), key: key))
+            for (prefix, isDuplicate) in [("svix", false), ("webhook", true)] {
+                let headers: HTTPFields = [
+                    .name("\(prefix)-id"): "m\(number)", .name("\(prefix)-timestamp"): "\(Self.now)",
+                    .name("\(prefix)-signature"): "v1,\(signature.base64EncodedString())",
+                ]
+                XCTAssertTrue(try deliver(headers).text.contains(#""duplicate":\#(isDuplicate)"#), secret)
+            }
+        }
+    }
+
+    func testSecretWithAFinalLineBreakWorksWithAndWithoutIt() throws {
+        try set(#""provider":"github","secrets":["\#(Self.secret)\n"]"#)
+        let outcomes = try [Self.secret, Self.secret + "\n", "other"].map { key in
+            try deliver([.name("X-Hub-Signature-256"): "sha256=" + Crypto.hex(digest(Self.body, key: key))]).outcome
+        }
+        XCTAssertEqual(outcomes, ["200", "200", "signature-invalid"])
+        XCTAssertEqual(try set(#""provider":"github","secrets":["\n"]"#), "invalid-field")
+    }
+
+    func testQueryOfTheURLIsIgnored() throws {
+        try setGitHub()
+        XCTAssertEqual(try deliver(Self.delivery, to: "h?source=shop&copies=9&wait=x").outcome, "200")
+    }
+
+    func testWebhookThatIsRefusedBeforeItsHandlerIsCounted() throws {
+        try setGitHub()
+        _ = router.admit(Request(method: .post, target: "/hooks/h?a=b", path: "/hooks/h", transport: .plain))
+        XCTAssertTrue(try get("/hooks/h", staff(.admin)).text.contains(#""rejected":1"#))
+    }
+
     func testHMACHookKeepsTheBodyAndOnlyTheNamedHeaders() throws {
         try set(
             #""provider":"hmac","secrets":["\#(Self.secret)"],"signatureHeader":"X-Sig","encoding":"base64","#

@@ -28,7 +28,7 @@ extension StatusContractTests {
             }
         }
         return refusals([.lengthRequired] + Self.anywhere).merging([
-            "200": post(), "400": post("/hooks/1?luck=1"), "401": post(key: "other"),
+            "200": post(), "401": post(key: "other"),
             "403": post { try $0.secure(transport: .plain) }, "404": post("/hooks/2"),
             "421": post("/hooks/1", [.hostField: "evil.example"]),
             "422": post("/hooks/1", [.contentType: String(repeating: "x", count: 9000)]),

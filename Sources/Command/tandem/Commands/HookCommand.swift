@@ -59,6 +59,9 @@ struct HookCommand: AsyncParsableCommand {
 
         @OptionGroup var target: Target
 
+        @Flag(help: "Print JSON, which is also the default.")
+        var json = false
+
         func run() async throws {
             try await target.cluster.withClient { client in
                 try StandardOutput.print(try JSONLine.text(of: try await client.hook(target.name)))

@@ -7,7 +7,7 @@ package struct ProblemType: CaseIterable, Sendable {
     let rawValue: String
     package let status: HTTPResponse.Status
     /// A few words for `title`.
-    let title: String
+    package let title: String
     private let meaning: String
     private let remedy: String
 

@@ -26,6 +26,7 @@ extension HTTPServer {
             connectionClosed: connectionClosed,
             refusal: { refusal, request in
                 let problem = Problem(refusal)
+                if let request { router.report(problem, method: request.method, target: request.target) }
                 var response = problem.response(instance: nil, outcome: problem.type.writeOutcome)
                 if refusal == .tooManyConnections, request?.opensEventStream == true {
                     response = StreamFormat.retryLater

@@ -4,6 +4,8 @@ package struct Query: Sendable {
 
     /// - Throws: a problem that names the first parameter that `route` does not support.
     init(_ parameters: [(name: String, value: String)], for route: Route) throws(Problem) {
+        // Providers and their users add parameters to a hook's URL. No signature covers them, so they mean nothing.
+        let parameters = route.requirement == .signature ? [] : parameters
         for (name, _) in parameters where !route.parameters.contains(name) {
             if route.laterParameters.contains(name) {
                 throw Problem(

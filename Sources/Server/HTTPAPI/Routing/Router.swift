@@ -18,6 +18,8 @@ package struct Router: Sendable {
     private var adapterRoute: Route?
     /// Returns a more specific problem than 404 or 405 for a request that matches no route, if there is one.
     var unsupported: (@Sendable (Request) -> Problem?)?
+    /// Is told the path's values of each request to a signed route that is refused before its handler runs.
+    package var signedRequestRefused: (@Sendable ([String: String], Problem) -> Void)?
     private var measuredRoutes: [Route]
     private let hosts: HostPolicy
     private let clusters: ClusterCheck
@@ -56,8 +58,18 @@ package struct Router: Sendable {
         do throws(Problem) {
             try dispatch(exchange)
         } catch {
+            report(error, method: exchange.request.method.rawValue, target: exchange.request.originForm)
             exchange.refuse(error)
         }
+    }
+
+    /// Reports a request that no handler sees. Nobody watches a provider's requests fail, so they must be counted.
+    func report(_ problem: Problem, method: String, target: String) {
+        guard let signedRequestRefused, let found = find(encoded: String(target.prefix { $0 != "?" })) else { return }
+        guard found.routes.contains(where: { $0.requirement == .signature && $0.method.rawValue == method }) else {
+            return
+        }
+        signedRequestRefused(found.pathValues, problem)
     }
 
     private typealias Match = (routes: [Route], pathValues: [String: String])
@@ -188,6 +200,7 @@ package struct Router: Sendable {
             let admitted = AdmittedCaller(caller, memoryShare: share)
             return readsBody ? .accept(admitted) : .acceptWithoutBody(admitted)
         } catch {
+            report(error, method: head.method.rawValue, target: head.originForm)
             var response = error.response(to: head)
             origins.admit(&response, to: head)
             route?.metrics.count(status: response.status.code, after: .zero, isLongPoll: false)
@@ -233,9 +246,13 @@ package struct Router: Sendable {
     private func find(_ request: Request) -> Match? {
         if let routes = literal(request.path) { return (routes, [:]) }
         guard request.target.utf8.contains(UInt8(ascii: "%")) else { return find(PathTemplate.split(request.path)) }
-        // A name can contain an encoded slash, so split the path before decoding it.
-        return find(
-            PathTemplate.split(request.encodedPath).map { part in
+        return find(encoded: request.encodedPath)
+    }
+
+    /// A name can contain an encoded slash, so this splits the path before decoding it.
+    private func find(encoded path: String) -> Match? {
+        find(
+            PathTemplate.split(path).map { part in
                 PercentDecoding.decode(part, plusIsSpace: false).map { PathTemplate.Part($0.utf8) } ?? part
             }
         )

@@ -42,6 +42,16 @@ extension ClientHandler {
         }
     }
 
+    /// Counts a webhook that the HTTP server or the router has refused.
+    func countRefusedHookEvent(at pathValues: [String: String], _ problem: Problem) {
+        guard let name = pathValues["name"], let hook = replica.recentConsumers.state.hooks[ExactText(name)] else {
+            return
+        }
+        let tooLarge = Problem.webhookTooLarge(limit: configuration.contentBytesMax)
+        // Other details may quote the request, which anyone can send.
+        recordHook(.rejected(problem.type == .bodyTooLarge ? tooLarge.detail : "\(problem.type.title)."), of: hook)
+    }
+
     private func event(in request: Request, for hook: Hook) -> Result<HookEvent, Problem> {
         Result { () throws(Problem) in
             let event = try HookEvent(

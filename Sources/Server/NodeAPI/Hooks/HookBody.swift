@@ -46,9 +46,7 @@ struct HookBody: Sendable {
         guard !hook.secrets.isEmpty else {
             throw .invalidField("secrets", "is missing; a new hook needs the secret with which the provider signs")
         }
-        guard hook.secrets.allSatisfy({ hook.provider.key(ofSecret: $0) != nil }) else {
-            throw .invalidField("secrets", "must have \(Webhook.secretRule)")
-        }
+        if let rule = hook.secrets.compactMap(hook.provider.violation).first { throw .invalidField("secrets", rule) }
         return hook
     }
 

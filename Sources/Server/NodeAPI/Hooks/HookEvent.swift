@@ -17,10 +17,7 @@ struct HookEvent: Sendable {
 
     init(verifying request: Request, for hook: Hook, now: Timestamp, contentBytesMax: Int) throws(Problem) {
         // Check the size first, which limits the work for an unverified request.
-        guard request.body.count <= contentBytesMax else {
-            let detail = "The body is larger than \(contentBytesMax) bytes. Raise --max-message on every node."
-            throw Problem(.messageTooLarge, detail, .init(limit: contentBytesMax))
-        }
+        guard request.body.count <= contentBytesMax else { throw .webhookTooLarge(limit: contentBytesMax) }
         try HookSignature.verify(request, for: hook, now: now)
         guard let content = String(validating: request.body, as: UTF8.self) else {
             throw Problem(.invalidBody, "The body is not UTF-8. Make the provider send uncompressed text.")
@@ -52,7 +49,7 @@ struct HookEvent: Sendable {
             let members: [String: String] = strings(["id", "type"], in: request.body)
             return (members["id"], ["type": members["type"]])
         case .standard:
-            let id: String? = request.header(named: "webhook-id")
+            let id: String? = request.header(named: request.standardHeader("id"))
             return (id, ["id": id])
         case .hmac(let hmac): return (hmac.idHeader.flatMap(request.header(named:)), [:])
         }
@@ -72,5 +69,12 @@ struct HookEvent: Sendable {
             return [:]
         }
         return found
+    }
+}
+
+extension Problem {
+    static func webhookTooLarge(limit: Int) -> Problem {
+        let detail = "The body is larger than \(limit) bytes. Raise --max-message on every node."
+        return Problem(.messageTooLarge, detail, .init(limit: limit))
     }
 }

@@ -22,7 +22,7 @@ struct HookSignature {
     static func verify(_ request: Request, for hook: Hook, now: Timestamp) throws(Problem) {
         let signature = try HookSignature(request, hook.provider)
         let signed: [UInt8] = Array(signature.preamble.utf8) + request.body
-        guard hook.secrets.compactMap(hook.provider.key).contains(where: { signature.matches(signed, key: $0) }) else {
+        guard hook.secrets.flatMap(hook.provider.keys).contains(where: { signature.matches(signed, key: $0) }) else {
             throw Problem(.signatureInvalid, "The signature does not match the body and a secret of the hook.")
         }
         guard let time = signature.time else { return }
@@ -48,8 +48,9 @@ struct HookSignature {
             let time = String(items.values(after: "t=").first ?? "")
             self.init(preamble: "\(time).", candidates: items.values(after: "v1="), isBase64: false, time: time)
         case .standard:
-            let items: [Substring] = try request.required("webhook-signature").split(separator: " ")
-            let (id, time) = (try request.required("webhook-id"), try request.required("webhook-timestamp"))
+            let items = try request.required(request.standardHeader("signature")).split(separator: " ")
+            let id = try request.required(request.standardHeader("id"))
+            let time = try request.required(request.standardHeader("timestamp"))
             self.init(preamble: "\(id).\(time).", candidates: items.values(after: "v1,"), isBase64: true, time: time)
         }
     }
@@ -78,16 +79,14 @@ struct HookSignature {
     }
 }
 
-extension Hook.Provider {
-    /// Nil if the secret is not in the provider's format. Stripe's secrets look like those of Standard Webhooks, but
-    /// are not decoded.
-    func key(ofSecret secret: String) -> [UInt8]? {
-        self == .standard ? Webhook.key(ofSecret: secret) : Array(secret.utf8)
-    }
-}
-
 extension Request {
     func header(named name: String) -> String? { HTTPField.Name(name).flatMap { header($0) } }
+
+    /// The name of a header of Standard Webhooks. Providers that send through Svix use another prefix.
+    func standardHeader(_ suffix: String) -> String {
+        let isSvix = header(named: "webhook-signature") == nil && header(named: "svix-signature") != nil
+        return (isSvix ? "svix-" : "webhook-") + suffix
+    }
 
     fileprivate func required(_ name: String) throws(Problem) -> String {
         guard let value = header(named: name) else {

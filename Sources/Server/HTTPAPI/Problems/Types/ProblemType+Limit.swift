@@ -18,7 +18,7 @@ extension ProblemType {
         remedy: "Set one of these headers. Most HTTP libraries do so automatically."
     )
 
-    static let bodyTooLarge = ProblemType(
+    package static let bodyTooLarge = ProblemType(
         "body-too-large",
         .contentTooLarge,
         "The body is too large",

@@ -1,0 +1,43 @@
+import Consumers
+import FoundationEssentials
+
+// Secrets are stored as they are given, in the form that a provider shows or that a file has.
+extension Hook.Provider {
+    private static let standardKeyBytesMin: Int = 16
+
+    /// The rule that a secret violates, if any.
+    func violation(ofSecret secret: String) -> String? {
+        let text = Self.trimmed(secret)
+        guard !text.isEmpty else { return "must not be blank" }
+        guard self == .standard, Self.standardKey(text) == nil, !text.hasPrefix("polar_whs_") else { return nil }
+        return "must be as the provider shows them: at least \(Self.standardKeyBytesMin) bytes in base64, "
+            + "usually after \"whsec_\""
+    }
+
+    /// The keys with which a provider may sign, the most likely first. None is empty.
+    func keys(ofSecret secret: String) -> [[UInt8]] {
+        let text = Self.trimmed(secret)
+        var keys = [Array(text.utf8)]
+        // Stripe's secrets look like those of Standard Webhooks, but are not decoded. Neither are Polar's older ones.
+        if self == .standard, let key = Self.standardKey(text) { keys.insert(key, at: 0) }
+        // The sender may have read the same file, and kept its line break.
+        if text.utf8.count != secret.utf8.count { keys.append(Array(secret.utf8)) }
+        return keys.filter { !$0.isEmpty }
+    }
+
+    /// Without the white space and byte order mark that files and clipboards add.
+    private static func trimmed(_ secret: String) -> Substring {
+        func isPadding(_ character: Character) -> Bool { character.isWhitespace || character == "\u{FEFF}" }
+        let end = secret.lastIndex { !isPadding($0) }.map { secret.index(after: $0) } ?? secret.startIndex
+        return secret[..<end].drop(while: isPadding)
+    }
+
+    /// Decodes base64 in either alphabet, with or without padding. Supabase shows its secrets as `v1,whsec_…`.
+    private static func standardKey(_ secret: Substring) -> [UInt8]? {
+        let encoded = secret.trimmingPrefix("v1,").trimmingPrefix("whsec_")
+        var text = String(encoded).replacing("-", with: "+").replacing("_", with: "/")
+        while !text.utf8.count.isMultiple(of: 4) { text += "=" }
+        guard let key = Data(base64Encoded: text), key.count >= standardKeyBytesMin else { return nil }
+        return Array(key)
+    }
+}
