@@ -169,6 +169,14 @@ extension Command {
         payload.appendExtension(.scheduled) { $0.append(littleEndian: id) }
     }
 
+    /// Makes a relative expiry in one of this process's own payloads count from `start` instead of from its stamp.
+    package static func startExpiry(of payload: inout [UInt8], at start: Timestamp) {
+        guard (try? expires(payload)) == true else { return }
+        var draft = Self.draft(ofOwn: payload)
+        draft.expires = draft.expires.map { .at($0.moment(since: start)) }
+        payload = unstampedPayload(of: draft)
+    }
+
     /// Sets the clock reading in place, without decoding.
     package static func stamp(_ payload: inout [UInt8], with hlc: HybridTimestamp) {
         precondition(payload.count >= stampRange.upperBound, "a payload of \(payload.count) bytes has no stamp")

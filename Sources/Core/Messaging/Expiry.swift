@@ -2,7 +2,7 @@ import Coding
 
 /// When a message expires. An expired message is not delivered, and is removed later.
 public enum Expiry: Hashable, Sendable {
-    /// This long after the primary accepted the message.
+    /// This long after the primary accepted the message, or after a scheduled or recurring message was due.
     case after(Duration)
     case at(Timestamp)
 

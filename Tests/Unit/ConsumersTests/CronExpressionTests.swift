@@ -44,6 +44,35 @@ final class CronExpressionTests: XCTestCase {
         try check(" @Yearly ", after: "2027-01-01T00:00", "2028-01-01T00:00")
     }
 
+    func testOtherSpellingsAreStoredInTheFormThatEveryReleaseParses() throws {
+        let stored = [
+            "0 9 ? * monday": "0 9 * * mon", "0 9 13 * ?": "0 9 13 * *", " 0  9 * may MON ": " 0  9 * may MON ",
+            "0 9 * March-JUNE/2,dec Friday-sunday": "0 9 * Mar-JUN/2,dec Fri-sun", "@daily": "@daily",
+        ]
+        for (text, expected) in stored {
+            XCTAssertEqual(try CronExpression(text).text, expected)
+            XCTAssertEqual(try CronExpression(text), try CronExpression(expected))
+        }
+        try check("0 9 ? * monday", after: "2027-01-01T00:00", "2027-01-04T09:00", "2027-01-11T09:00")
+    }
+
+    func testLatestOccurrenceIsTheOneThatSteppingFinds() throws {
+        let zone = try ZoneRules(tzif: file(of: "Europe/Berlin"))
+        let start = try XCTUnwrap(Timestamp("2027-03-26T00:00:00.000Z"))
+        let crons = try ["30 2 * * *", "*/20 1-3 * * SUN", "0 0 27,28 * *"].map { try CronExpression($0) }
+        for timetable in crons.map({ Timetable.cron($0, zone: "Europe/Berlin") }) + [.every(.seconds(7001))] {
+            let first = timetable.next(after: start, anchor: start, in: zone)
+            var expected = first
+            for _ in 1...20 {
+                let next = timetable.next(after: expected, anchor: first, in: zone)
+                for time in [expected, Timestamp(millisecondsSinceEpoch: next.millisecondsSinceEpoch - 1)] {
+                    XCTAssertEqual(timetable.latest(from: first, through: time, in: zone), expected)
+                }
+                expected = next
+            }
+        }
+    }
+
     func testDayMatchesEitherFieldUnlessOneStartsWithAStar() throws {
         try check("0 0 13 * FRI", after: "2027-01-07T00:00", "2027-01-08T00:00", "2027-01-13T00:00")
         try check("0 0 */2 * FRI", after: "2027-01-07T00:00", "2027-01-15T00:00")
@@ -93,8 +122,10 @@ final class CronExpressionTests: XCTestCase {
 
     func testInvalidExpressionIsRejectedWithItsCause() {
         let causes: [String: String] = [
-            "": "has 0", "* * * * * *": "use every", "60 * * * *": "as the minute", "* 1-24 * * *": "as the hour",
-            "* * 0 * *": "day of the month", "* * L * *": "day of the month", "* * * JANUARY *": "as the month",
+            "": "has 0", "30s": "use every", "60 * * * *": "as the minute", "* 1-24 * * *": "as the hour",
+            "* * 0 * *": "day of the month", "* * L * *": "day of the month", "* * * JANU *": "as the month",
+            "0 0 12 * * ?": "remove any seconds", "CRON_TZ=Asia/Tokyo 0 9 * * *": "\"Asia/Tokyo\" as timeZone",
+            "TZ=UTC @daily": "as timeZone", "? * * * *": "as the minute", "* * * MONDAY *": "as the month",
             "* * * * 8": "day of the week", "*/0 * * * *": "step", "*/90 * * * *": "step", "1,,2 * * * *": "\"\"",
             "* 22-2 * * *": "descending", "0 0 30 2 *": "never fires", "0 0 31 4,6 */2": "never fires",
             "@reboot": "@daily", "+5 * * * *": "as the minute", "99999999999999999999 * * * *": "as the minute",

@@ -12,6 +12,7 @@ final class RecurringDispatcherTests: XCTestCase {
         var freeBytes: Int = .max
         var zone: ZoneRules.Lookup = .missing
         private(set) var changes: [ConsumerChange] = []
+        private(set) var expiries: [Expiry?] = []
         private var stored: [String] = []
         private var time: Timestamp = Primary.time(0)
         private lazy var dispatcher: ConsumerDispatcher = makeDispatcher()
@@ -94,6 +95,7 @@ final class RecurringDispatcherTests: XCTestCase {
                 let draft: Draft = Command.draft(ofOwn: payload)
                 let occurrence: Occurrence = try XCTUnwrap(draft.recurring)
                 quotas[draft.recipient]? -= 1
+                expiries.append(draft.expires)
                 stored.append("\(occurrence.name)@\(occurrence.due.duration(since: Self.time(0)).components.seconds)")
             }
             return batch
@@ -124,6 +126,21 @@ final class RecurringDispatcherTests: XCTestCase {
         try primary.set("a")
         XCTAssertEqual(try primary.run(at: 1004), ["a@10"])
         XCTAssertEqual(try primary.run(at: 1010), ["a@1010"])
+    }
+
+    func testExpiryCountsFromTheLatestMissedTime() throws {
+        let draft = Draft(sender: "cron", recipient: "jobs", content: "x", expires: .after(.seconds(3)))
+        XCTAssertNil(try primary.request(RecurringRequest("a", .set(.init(draft, timetable: .every(.seconds(10)))))))
+        for time in [10.5, 29, 1002] { try primary.run(at: time) }
+        XCTAssertEqual(primary.expiries, [13, 23, 1003].map { Expiry.at(Primary.time($0)) })
+    }
+
+    func testRevocationOfAPausedMessageIsRecordedBeforeItIsPruned() throws {
+        try primary.set("a", by: user("eve"), paused: true)
+        try primary.set("b", by: user("bob"), paused: true)
+        primary.revoked = ["eve"]
+        XCTAssertEqual(try primary.run(at: 20, sweeps: true), [])
+        XCTAssertEqual([state(of: "a"), state(of: "b")], [.revoked, .paused])
     }
 
     func testOnlyTheTrustedTimeStoresAnOccurrence() throws {

@@ -31,6 +31,14 @@ final class TimeZoneDatabaseTests: XCTestCase {
         }
     }
 
+    func testCaseOfAKnownNameIsCorrected() {
+        let zones = TimeZoneDatabase(directory: "/usr/share/zoneinfo")
+        for name in ["Europe/Berlin", "America/Port-au-Prince", "America/Argentina/Buenos_Aires", "Etc/GMT+5"] {
+            XCTAssertEqual([name.lowercased(), name.uppercased()].map(zones.spelling), [name, name])
+        }
+        for name in ["", "europe/atlantis", "europe/../utc", "/etc"] { XCTAssertEqual(zones.spelling(of: name), name) }
+    }
+
     func testZoneDataThatIsInstalledLaterIsPickedUp() throws {
         let directory: URL = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString)
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)

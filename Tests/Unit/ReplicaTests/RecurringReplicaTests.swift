@@ -25,8 +25,24 @@ final class RecurringReplicaTests: XCTestCase {
         let message: Message = try XCTUnwrap(queue.messages(to: "q").first)
         XCTAssertEqual([message.recurring?.name, message.group, message.attributes["a"]], ["q", "g", "b"])
         XCTAssertEqual(message.priority, 7)
-        XCTAssertEqual(message.expires, message.timestamp.adding(.seconds(600)))
+        XCTAssertEqual(message.expires, message.recurring?.due.adding(.seconds(600)))
         XCTAssertEqual(try queue.lease().map(\.id), [message.id])
+    }
+
+    func testScheduledMessageThatIsMissedForLongerThanItLastsIsNotDelivered() throws {
+        let queue = try ConsumerFixture()
+        let drafts = [2, 600].map {
+            Draft(sender: "a", recipient: "q", content: "\($0)", expires: .after(.seconds($0)))
+        }
+        guard
+            case .scheduled(let scheduled) = try queue.request(.schedule(drafts.map { ($0, .after(.seconds(1))) }))
+                .get()
+        else { return XCTFail("nothing was scheduled") }
+        try queue.stall(for: .seconds(5))
+        try queue.settle(after: .seconds(2))
+        let lasting = try XCTUnwrap(queue.messages(to: "q").last)
+        XCTAssertEqual(lasting.expires, scheduled[1].due.adding(.seconds(600)))
+        XCTAssertEqual(try queue.lease().map(\.id), [lasting.id])
     }
 
     func testRecurringMessageRequiresTheFourthFormat() throws {

@@ -53,9 +53,11 @@ extension ConsumerDispatcher {
     /// Sends the due scheduled messages exactly once, by storing each atomically with the removal of its schedule.
     func deliverSchedules() {
         while !batch.isFull, !lacksSpace, dueSchedules.timeUntilFirst(from: trustedNow) == .zero {
-            guard let next = dueSchedules.first?.key, var payload = loadedSchedule(next.id)?.payload else {
+            guard let next = dueSchedules.first?.key, let schedule = loadedSchedule(next.id) else {
                 preconditionFailure("a schedule is indexed but not stored")
             }
+            var payload = schedule.payload
+            Command.startExpiry(of: &payload, at: schedule.due)
             Command.markScheduled(&payload, as: next.id)
             lacksSpace = !environment.hasSpace(batch.byteCount + payload.count, false)
             guard !lacksSpace else { break }

@@ -117,8 +117,10 @@ extension ConsumerDispatcher {
     private func storeOccurrence(of recurring: Recurring, at time: Timestamp, after uncounted: inout [[UInt8]]) {
         let timetable: Timetable = recurring.definition.timetable
         let due: Timestamp = recurring.progress.next
-        // A sweep plans a visit ahead of time if it finds a revocation.
-        guard due <= time else { return agenda.plan(recurring.name, for: recurring) }
+        // A sweep that finds a revocation plans a visit ahead of time, even to a paused message.
+        guard due <= time, recurring.progress.state.isRunning else {
+            return agenda.plan(recurring.name, for: recurring)
+        }
         let zone: ZoneRules
         switch timetable.zoneName.map(environment.recurring.zone) ?? .found(.utc) {
         case .found(let rules): zone = rules
@@ -126,6 +128,7 @@ extension ConsumerDispatcher {
         case .missing: return postpone(recurring, because: .zoneMissing, at: time)
         }
         var payload: [UInt8] = recurring.definition.payload
+        Command.startExpiry(of: &payload, at: timetable.latest(from: due, through: time, in: zone))
         Command.mark(&payload, as: Occurrence(name: recurring.name.text, due: due))
         guard environment.hasSpace(batch.byteCount + payload.count + Self.changeBytesMax, false) else {
             return postpone(recurring, because: .diskFull, at: time)
@@ -164,10 +167,11 @@ extension ConsumerDispatcher {
     func sweepRecurring() {
         let visited = Array(state.recurring.all(after: agenda.sweptThrough).prefix(Self.recurringPerTurn))
         agenda.sweptThrough = visited.count == Self.recurringPerTurn ? visited.last?.name : nil
-        for recurring in visited where recurring.progress.state.isRunning {
+        for recurring in visited where recurring.progress.state != .revoked {
             // The retry of an overdue message would be far away if the clocks were set back.
             let isOverdue: Bool = trustedNow.map { recurring.progress.next <= $0 } ?? false
             if isOverdue { agenda.plan(recurring.name, for: recurring) }
+            // This includes a paused message, which keeps its creator when it is resumed.
             if isRevoked(recurring) { agenda.plan(recurring.name, at: Timestamp(millisecondsSinceEpoch: 0)) }
             _ = recurring.definition.timetable.zoneName.map(environment.recurring.zone)
         }

@@ -15,16 +15,34 @@ package struct CronExpression: Hashable, Sendable {
         static let month = Field(
             name: "month",
             range: 1...12,
-            names: ["JAN", "FEB", "MAR", "APR", "MAY", "JUN", "JUL", "AUG", "SEP", "OCT", "NOV", "DEC"]
+            names: [
+                "JANUARY", "FEBRUARY", "MARCH", "APRIL", "MAY", "JUNE", "JULY", "AUGUST", "SEPTEMBER", "OCTOBER",
+                "NOVEMBER", "DECEMBER",
+            ]
         )
         /// Both 0 and 7 are Sunday.
         static let weekday = Field(
             name: "day of the week",
             range: 0...7,
-            names: ["SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT", "SUN"]
+            names: ["SUNDAY", "MONDAY", "TUESDAY", "WEDNESDAY", "THURSDAY", "FRIDAY", "SATURDAY", "SUNDAY"]
         )
+
+        /// The text with `*` for `?`, and with three letters for each full name.
+        func standardized(_ text: Substring) -> Substring {
+            let isDay = name == Self.day.name || name == Self.weekday.name
+            guard text != "?" || !isDay else { return "*" }
+            var result = ""
+            var rest = text
+            while !rest.isEmpty {
+                let word = rest.prefix(max(1, rest.prefix(while: \.isLetter).count))
+                result += names.contains(word.uppercased()) ? word.prefix(3) : word
+                rest = rest.dropFirst(word.count)
+            }
+            return result[...]
+        }
     }
 
+    /// This is stored, so it has only the spellings that every release with format 4 can parse.
     package let text: String
     // Each field has one bit for each of its values.
     private let minutes: UInt64
@@ -50,8 +68,9 @@ package struct CronExpression: Hashable, Sendable {
 
     package init(_ text: String) throws(ConsumerError) {
         guard text.utf8.count <= Self.bytesMax else { throw Self.invalid("is longer than \(Self.bytesMax) bytes") }
-        let fields: [Substring] = try Self.fields(of: text)
-        self.text = text
+        let given = try Self.fields(of: text)
+        let fields = zip([Field.minute, .hour, .day, .month, .weekday], given).map { $0.standardized($1) }
+        self.text = fields == given ? text : fields.joined(separator: " ")
         minutes = try Self.values(fields[0], of: .minute)
         hours = try Self.values(fields[1], of: .hour)
         days = try Self.values(fields[2], of: .day)
@@ -74,10 +93,19 @@ package struct CronExpression: Hashable, Sendable {
             }
             return macro.value.split(separator: " ")
         }
+        if let first = words.first, first.hasPrefix("CRON_TZ=") || first.hasPrefix("TZ=") {
+            let zone = String(first.drop { $0 != "=" }.dropFirst()).excerpt
+            throw invalid("starts with a time zone; remove it, and give \"\(zone)\" as timeZone (--time-zone)")
+        }
         guard words.count == 5 else {
+            let advice =
+                words.count > 5
+                ? "remove any seconds from the start, and any year or command from the end; name the days of the "
+                    + "week, because other schedulers number them differently"
+                : "for an interval such as 30s, use every"
             throw invalid(
                 "must have 5 fields (minute, hour, day of the month, month, day of the week), such as "
-                    + "\"30 2 * * MON-FRI\", but has \(words.count); for an interval such as 30s, use every"
+                    + "\"30 2 * * MON-FRI\", but has \(words.count); \(advice)"
             )
         }
         return words
@@ -118,8 +146,10 @@ package struct CronExpression: Hashable, Sendable {
 
     private static func value(_ text: Substring, of field: Field) throws(ConsumerError) -> Int {
         if let value = number(text), field.range.contains(value) { return value }
-        if let position = field.names.firstIndex(of: text.uppercased()) { return field.range.lowerBound + position }
-        let names: String = field.names.isEmpty ? "" : ", or a name such as \(field.names[1])"
+        if let position = field.names.firstIndex(where: { $0.prefix(3) == text.uppercased() }) {
+            return field.range.lowerBound + position
+        }
+        let names: String = field.names.isEmpty ? "" : ", or a name such as \(field.names[1].prefix(3))"
         let bounds: String = "\(field.range.lowerBound) to \(field.range.upperBound)"
         throw invalid("has \"\(String(text).excerpt)\" as the \(field.name); use * or \(bounds)\(names)")
     }

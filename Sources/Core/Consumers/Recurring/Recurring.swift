@@ -38,11 +38,27 @@ package enum Timetable: Hashable, Sendable {
             return min(Timestamp(millisecondsSinceEpoch: UInt64(second) * 1000), .latest)
         }
     }
+
+    /// The last occurrence up to `time`. It bisects, because an outage can miss millions.
+    ///
+    /// - Parameter first: an occurrence that is not after `time`.
+    func latest(from first: Timestamp, through time: Timestamp, in zone: ZoneRules) -> Timestamp {
+        var found = first
+        // No occurrence is after `end` and up to `time`.
+        var end = time
+        while found < end, next(after: found, anchor: first, in: zone) <= time {
+            let half = end.duration(since: found).wholeMilliseconds / 2
+            let middle = found.adding(.milliseconds(half))
+            let candidate = next(after: middle, anchor: first, in: zone)
+            if candidate <= time { found = candidate } else { end = middle }
+        }
+        return found
+    }
 }
 
 /// A message that the primary stores again and again, by a timetable.
 package struct Recurring: Hashable, Sendable {
-    /// The token that last set the recurring message.
+    /// The token that last set the recurring message. Pausing and resuming do not change it.
     package struct Creator: Hashable, Sendable {
         package var issuer: String
         package var subject: ExactText
@@ -61,11 +77,11 @@ package struct Recurring: Hashable, Sendable {
 
     /// What a client sets.
     package struct Definition: Hashable, Sendable {
-        package let timetable: Timetable
+        package var timetable: Timetable
         /// Every initializer ensures that this is a message.
         let payload: [UInt8]
         /// Nil on a cluster without authentication.
-        package let creator: Creator?
+        package var creator: Creator?
 
         package init(_ draft: Draft, timetable: Timetable, creator: Creator? = nil) {
             self.timetable = timetable
@@ -116,6 +132,10 @@ package struct Recurring: Hashable, Sendable {
     package let name: ExactText
     package let definition: Definition
     package var progress: Progress
+
+    package func isRevoked(by revocations: RevocationList) -> Bool {
+        progress.state == .revoked || definition.creator?.isRevoked(by: revocations) == true
+    }
 
     /// The next planned times; none if it has stopped.
     ///

@@ -50,6 +50,18 @@ package final class TimeZoneDatabase: Sendable {
         return rules
     }
 
+    /// The database's spelling of a name that may have another case; the name itself if it is unknown. It may block.
+    package func spelling(of name: String) -> String {
+        var found: [String] = []
+        for part in name.lowercased().split(separator: "/", omittingEmptySubsequences: false) {
+            let path = ([directory] + found).joined(separator: "/")
+            let files = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
+            guard let file = files.first(where: { $0.lowercased() == part }) else { return name }
+            found.append(file)
+        }
+        return found.joined(separator: "/")
+    }
+
     private func isStale(_ entry: Entry) -> Bool { entry.readAt.map { $0 + lifetime <= .now } ?? false }
 
     private func refresh(_ name: String) {
