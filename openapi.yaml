@@ -740,6 +740,58 @@ paths:
         '504': { $ref: '#/components/responses/TimedOut' }
         '505': { $ref: '#/components/responses/UnsupportedVersion' }
         '507': { $ref: '#/components/responses/DiskFull' }
+    patch:
+      operationId: changeRecurring
+      tags: [messages]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Pause, resume or change a recurring message.
+      description: |
+        Omitted fields stay as they are, and `message` is replaced as a whole. A body with only `paused` keeps the
+        `creator`, and has no effect on a revoked recurring message. Any other field makes the token its creator.
+
+        Scope: those for both `PUT` and `GET`. Other tokens get 404.
+
+        ```
+        curl -i -X PATCH http://127.0.0.1:12345/recurring/report -d '{"paused":true}'
+        ```
+      parameters:
+        - $ref: '#/components/parameters/recurringName'
+        - $ref: '#/components/parameters/copies'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/RecurringPatch' }
+            example: { paused: true }
+      responses:
+        '200':
+          description: The recurring message after the change.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Recurring' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchRecurring' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '500': { $ref: '#/components/responses/StorageFailure' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
     get:
       operationId: showRecurring
       tags: [messages]
@@ -915,7 +967,8 @@ paths:
       summary: Deliver a signed webhook.
       description: |
         The provider's signature replaces the token. The body is stored byte for byte, whatever its media type, and must
-        be UTF-8. A redelivery gets 200 too, and is not stored again. A backup always forwards the request.
+        be UTF-8. A redelivery gets 200 too, and is not stored again. A backup always forwards the request. Query
+        parameters are ignored.
 
         ```
         curl -i http://127.0.0.1:12345/hooks/github -d hello \
@@ -2289,6 +2342,55 @@ paths:
         '400': { $ref: '#/components/responses/BadRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/Forbidden' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidFields' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/WriteUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+    patch:
+      operationId: changeRetentionRule
+      tags: [administration]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Pause, resume or change a retention rule.
+      description: |
+        Scope: `admin`.
+
+        The change is atomic. Omitted settings stay as they are, and `null` restores a default. `recipient` and
+        `recipientPrefix` replace each other.
+
+        ```
+        curl -i -X PATCH http://127.0.0.1:12345/retention/rules/jobs -d '{"paused":true}'
+        ```
+      parameters:
+        - $ref: '#/components/parameters/ruleName'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/RetentionRuleSettings' }
+            example: { paused: true }
+      responses:
+        '200':
+          description: The rule.
+          headers: *retentionHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/RetentionRule' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchRule' }
         '406': { $ref: '#/components/responses/NotAcceptable' }
         '408': { $ref: '#/components/responses/RequestTimeout' }
         '411': { $ref: '#/components/responses/LengthRequired' }
@@ -4043,13 +4145,13 @@ components:
       description: Give either `cron` or `every`. The other fields of `Recurring` are ignored.
       additionalProperties: true
       required: [message]
-      properties:
+      properties: &recurringSettings
         cron:
           type: [string, 'null']
           maxLength: 512
           description: |
             Minute, hour, day of the month, month and day of the week, with lists, ranges, steps and English names. Or
-            `@hourly`, `@daily`, `@midnight`, `@weekly`, `@monthly`, `@yearly` or `@annually`.
+            `@hourly`, `@daily`, `@midnight`, `@weekly`, `@monthly`, `@yearly` or `@annually`. A day field may be `?`.
           examples: [30 2 * * MON-FRI]
         timeZone: { type: [string, 'null'], description: The IANA time zone of `cron`. The default is `UTC`. }
         every: { $ref: '#/components/schemas/Duration', description: An interval from `1s` to `365d`. }
@@ -4057,6 +4159,10 @@ components:
         message:
           $ref: '#/components/schemas/Draft'
           description: At most 64 KiB of content, without `deliver`. `expires` must be a duration.
+    RecurringPatch:
+      type: object
+      description: '`cron` and `every` replace each other. The other fields of `Recurring` are ignored.'
+      properties: *recurringSettings
     Recurring:
       type: object
       required: [name, paused, message, state, next, last]
@@ -4080,7 +4186,7 @@ components:
         last: { type: [string, 'null'], format: date-time, description: The planned time of the latest message. }
         creator:
           type: object
-          description: The token that last set it. Omitted without authentication.
+          description: The token that last set it; a pause keeps it. Omitted without authentication.
           required: [issuer, subject]
           properties:
             issuer: { type: string }
@@ -4529,7 +4635,13 @@ components:
           pattern: '^([0-9]{1,12}(\.[0-9]{1,9})?(ms|s|m|h|d)){1,5}$'
           description: A duration such as `7d` or `1h30m`, from `1s` to ten years (`3650d`).
         maxMessages: { type: [integer, 'null'], format: int64, minimum: 1, maximum: 9223372036854775807 }
-        maxBytes: { type: [integer, 'null'], format: int64, minimum: 1048576, maximum: 9223372036854775807 }
+        maxBytes:
+          type: [integer, string, 'null']
+          format: int64
+          minimum: 1048576
+          maximum: 9223372036854775807
+          pattern: '^[0-9]{1,19}(B|KiB|MiB|GiB|TiB)?$'
+          description: Bytes, or a size such as `1GiB`. At least `1MiB`.
         eraseWithin:
           type: [string, 'null']
           pattern: '^([0-9]{1,12}(\.[0-9]{1,9})?(ms|s|m|h|d)){1,5}$'
@@ -4550,7 +4662,7 @@ components:
             its first unhandled message on, as in version 0.2.0.
     RetentionRuleSettings:
       type: object
-      description: Give exactly one of `recipient` and `recipientPrefix`. A null field is the same as an omitted one.
+      description: A rule has exactly one of `recipient` and `recipientPrefix`. A null field has its default.
       additionalProperties: false
       properties:
         name: { description: Ignored. }
@@ -4564,7 +4676,13 @@ components:
           description: Remove a message once all of its consumers with `keep` have handled it. Without any, it stays.
         maxAge: *maxAge
         maxMessages: { type: [integer, 'null'], format: int64, minimum: 1, maximum: 9223372036854775807 }
-        maxBytes: { type: [integer, 'null'], format: int64, minimum: 1024, maximum: 9223372036854775807 }
+        maxBytes:
+          type: [integer, string, 'null']
+          format: int64
+          minimum: 1024
+          maximum: 9223372036854775807
+          pattern: '^[0-9]{1,19}(B|KiB|MiB|GiB|TiB)?$'
+          description: Bytes, or a size such as `1GiB`. At least `1KiB`.
         whenFull:
           type: [string, 'null']
           enum: [refuse, drop, null]

@@ -75,6 +75,12 @@ extension MessageRetention {
 
         /// Encodes the body of `/retention/rules/{name}`, with null for an absent limit.
         public func encode(to encoder: any Encoder) throws {
+            try encodeWithoutPause(to: encoder)
+            var container = encoder.container(keyedBy: CodingKeys.self)
+            try container.encode(paused, forKey: .paused)
+        }
+
+        package func encodeWithoutPause(to encoder: any Encoder) throws {
             try MessageRetention(maxAge: maxAge, maxMessages: maxMessages, maxBytes: maxBytes).encode(to: encoder)
             var container = encoder.container(keyedBy: CodingKeys.self)
             try container.encode(name, forKey: .name)
@@ -84,7 +90,6 @@ extension MessageRetention {
             }
             try container.encode(untilHandled, forKey: .untilHandled)
             try container.encode(whenFull, forKey: .whenFull)
-            try container.encode(paused, forKey: .paused)
         }
     }
 }

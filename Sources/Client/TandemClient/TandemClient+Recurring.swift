@@ -60,6 +60,12 @@ extension RecurringMessage: Codable {
 
     /// Encodes the format of the HTTP API.
     public func encode(to encoder: any Encoder) throws {
+        try encodeWithoutPause(to: encoder)
+        var values = encoder.container(keyedBy: CodingKeys.self)
+        try values.encode(paused, forKey: .paused)
+    }
+
+    func encodeWithoutPause(to encoder: any Encoder) throws {
         var values = encoder.container(keyedBy: CodingKeys.self)
         try values.encode(name, forKey: .name)
         switch timetable {
@@ -69,11 +75,15 @@ extension RecurringMessage: Codable {
         case .every(let interval): try values.encode(interval.shortForm, forKey: .every)
         }
         try values.encode(message, forKey: .message)
-        try values.encode(paused, forKey: .paused)
         try values.encodeIfPresent(state, forKey: .state)
         try values.encode(next, forKey: .next)
         try values.encodeIfPresent(last, forKey: .last)
     }
+}
+
+extension RecurringMessage: Pausable {
+    static let collection: String = "/recurring/"
+    static let missingProblem: String = "no-such-recurring-message"
 }
 
 extension TandemClient {
@@ -87,16 +97,28 @@ extension TandemClient {
     /// ```
     @discardableResult
     public func setRecurring(_ recurring: RecurringMessage) async throws(TandemError) -> RecurringMessage {
-        var call: Call = Self.call(.put, recurring: recurring.name)
-        call.body = try Self.encode(recurring)
-        return try await resultWithMessages(of: call)
+        try await replace(recurring)
+    }
+
+    /// Like `setRecurring(_:)`, but a recurring message that is paused stays paused.
+    @discardableResult
+    public func setRecurring(keepingPause recurring: RecurringMessage) async throws(TandemError) -> RecurringMessage {
+        try await replaceKeepingPause(recurring)
+    }
+
+    /// Pauses or resumes a recurring message, and changes nothing else. One that is revoked stays revoked.
+    ///
+    /// - Throws: `.rejected` with the problem `no-such-recurring-message` if it does not exist.
+    @discardableResult
+    public func setRecurring(_ name: String, paused: Bool) async throws(TandemError) -> RecurringMessage {
+        try await setPaused(paused, of: name)
     }
 
     /// Returns a recurring message with its state and next times.
     ///
     /// - Throws: `.rejected` with the problem `no-such-recurring-message` if it does not exist.
     public func recurring(_ name: String) async throws(TandemError) -> RecurringMessage {
-        try await resultWithMessages(of: Self.call(.get, recurring: name))
+        try await resultWithMessages(of: RecurringMessage.call(.get, name))
     }
 
     /// Lists the recurring messages by name.
@@ -110,12 +132,6 @@ extension TandemClient {
     ///
     /// - Throws: `.rejected` with the problem `no-such-recurring-message` if it does not exist.
     public func removeRecurring(_ name: String) async throws(TandemError) {
-        _ = try await perform(Self.call(.delete, recurring: name))
-    }
-
-    private static func call(_ method: HTTPRequest.Method, recurring name: String) -> Call {
-        var call = Call(method, "/recurring/" + name.asPathSegment, isWrite: method != .get)
-        call.isIdempotent = true
-        return call
+        _ = try await perform(RecurringMessage.call(.delete, name))
     }
 }

@@ -56,7 +56,7 @@ extension TandemClient {
     ///
     /// - Throws: `.rejected` with the problem `no-such-rule` if there is none.
     public func retentionRule(_ name: String) async throws(TandemError) -> MessageRetention.Rule {
-        try await result(of: Self.call(.get, rule: name))
+        try await result(of: MessageRetention.Rule.call(.get, name))
     }
 
     /// Creates a retention rule, or replaces the one with its name.
@@ -66,16 +66,30 @@ extension TandemClient {
     /// ```
     @discardableResult
     public func setRetentionRule(_ rule: MessageRetention.Rule) async throws(TandemError) -> MessageRetention.Rule {
-        var call: Call = Self.call(.put, rule: rule.name)
-        call.body = try Self.encode(rule)
-        return try await result(of: call)
+        try await replace(rule)
+    }
+
+    /// Like `setRetentionRule(_:)`, but a rule that is paused stays paused.
+    @discardableResult
+    public func setRetentionRule(keepingPause rule: MessageRetention.Rule) async throws(TandemError)
+        -> MessageRetention.Rule
+    {
+        try await replaceKeepingPause(rule)
+    }
+
+    /// Pauses or resumes a retention rule, and changes nothing else.
+    ///
+    /// - Throws: `.rejected` with the problem `no-such-rule` if there is none.
+    @discardableResult
+    public func setRetentionRule(_ name: String, paused: Bool) async throws(TandemError) -> MessageRetention.Rule {
+        try await setPaused(paused, of: name)
     }
 
     /// Removes a retention rule. The next matching rule, or else the policy, then applies to its recipients.
     ///
     /// - Throws: `.rejected` with the problem `no-such-rule` if there is none.
     public func removeRetentionRule(_ name: String) async throws(TandemError) {
-        _ = try await perform(Self.call(.delete, rule: name))
+        _ = try await perform(MessageRetention.Rule.call(.delete, name))
     }
 
     /// Returns which recipients use the disk. Waits for a new primary's first measurement, up to the timeout.
@@ -86,10 +100,9 @@ extension TandemClient {
         call.query("limit", limit)
         return try await result(of: call)
     }
+}
 
-    private static func call(_ method: HTTPRequest.Method, rule name: String) -> Call {
-        var call = Call(method, "/retention/rules/" + name.asPathSegment, isWrite: method != .get)
-        call.isIdempotent = true
-        return call
-    }
+extension MessageRetention.Rule: Pausable {
+    static let collection: String = "/retention/rules/"
+    static let missingProblem: String = "no-such-rule"
 }

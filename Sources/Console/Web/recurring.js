@@ -49,13 +49,20 @@ function recurringRow(view, recurring) {
 }
 
 /** @param {LiveView} view @param {Recurring} recurring */
-function commands(view, { name, paused }) {
+function commands(view, { name, paused, state }) {
   const path = `/recurring/${encodeURIComponent(name)}`
   const togglePause = () => perform(view.refreshing(async () => {
-    // Edit the text, because parsing would round large numbers in the content. The field precedes the message.
-    const body = (await request(path)).text.replace(/,"paused":(true|false)/, `,"paused":${!paused}`)
-    await request(path, { method: "PUT", body, headers: { "If-Match": "*" } })
+    await request(path, { method: "PATCH", body: JSON.stringify({ paused: !paused }) })
     return paused ? "Recurring message resumed." : "Recurring message paused."
+  }))
+  const takeOver = () => confirmAndPerform({
+    title: `Take over ${name}?`,
+    detail: "Its creator's token is revoked. It is sent again, and belongs to your token.",
+    verb: "Take over",
+  }, view.refreshing(async () => {
+    // Send the text back, because parsing would round large numbers in the content.
+    await request(path, { method: "PUT", body: (await request(path)).text, headers: { "If-Match": "*" } })
+    return "Recurring message resumed."
   }))
   const remove = () => confirmAndPerform({
     title: `Remove ${name}?`,
@@ -66,5 +73,7 @@ function commands(view, { name, paused }) {
     await request(path, { method: "DELETE" })
     return "Recurring message removed."
   }))
-  return [button(paused ? "Resume" : "Pause", togglePause), button("Remove", remove, "small danger")]
+  const toggle = state === "revoked" ? button("Take over", takeOver)
+    : button(paused ? "Resume" : "Pause", togglePause)
+  return [toggle, button("Remove", remove, "small danger")]
 }

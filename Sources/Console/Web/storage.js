@@ -1,9 +1,9 @@
 // The Storage view: disk use by recipient, and the retention rules and policy.
-import { APIError, json, withQuery } from "./api.js"
+import { APIError, json, request, withQuery } from "./api.js"
 import { h, patch, svg } from "./dom.js"
 import { bytes, count, plural } from "./format.js"
 import { LiveView, positionAfter } from "./live.js"
-import { badge, card, empty, fact, stat, table, when } from "./widgets.js"
+import { badge, button, card, confirmAndPerform, empty, fact, perform, stat, table, when } from "./widgets.js"
 
 /**
  * @typedef {{messages: number, bytes: number, unhandledMessages: number, unhandledBytes: number}} Amount
@@ -77,7 +77,7 @@ function ruleList(view, page) {
     const title = h("div", "",
       h("div", "row", h("strong", "", name), untilHandled && badge("accent", "Until handled"),
         whenFull && badge("neutral", whenFull === "refuse" ? "Refuses when full" : "Drops when full"),
-        paused && badge("warn", "Paused")),
+        paused && badge("warn", "Paused"), pauseButton(view, rule)),
       h("small", "", scope))
     return { key: name, cells: [title, maxAge ?? "–", count(maxMessages), bytes(maxBytes)] }
   })
@@ -86,6 +86,18 @@ function ruleList(view, page) {
     : empty("No retention rules", "A rule limits a recipient's messages, or frees them once they are handled.",
       "tandem retention rule set jobs \\\n  --recipient jobs --until-handled"),
   view.pager(positionAfter(page)))
+}
+
+/** @param {LiveView} view @param {Rule} rule */
+function pauseButton(view, { name, paused }) {
+  const toggle = view.refreshing(async () => {
+    const body = JSON.stringify({ paused: !paused })
+    await request(`/retention/rules/${encodeURIComponent(name)}`, { method: "PATCH", body })
+    return paused ? "Rule resumed." : "Rule paused. It removes and refuses nothing."
+  })
+  if (!paused) return button("Pause", () => perform(toggle))
+  const detail = "The messages beyond its limits are removed permanently."
+  return button("Resume", () => confirmAndPerform({ title: `Resume ${name}?`, detail, verb: "Resume" }, toggle))
 }
 
 /** @param {Limits & {eraseWithin?: string}} policy */

@@ -93,6 +93,7 @@ extension Routes {
             ),
             Route(.get, "/retention/rules/{name}", needs: .scope(.admin), handler.showRule),
             Route(.put, "/retention/rules/{name}", needs: .scope(.admin), handler.setRule),
+            Route(.patch, "/retention/rules/{name}", needs: .scope(.admin), handler.setRule),
             Route(.delete, "/retention/rules/{name}", needs: .scope(.admin), handler.removeRule),
             Route(.get, "/retention/usage", needs: .scope(.admin), query: ["limit"], handler.showUsage),
         ]
@@ -114,6 +115,7 @@ extension Routes {
                 clients.listRecurring
             ),
             Route(.put, "/recurring/{name}", needs: .send, query: ["copies"], clients.setRecurring),
+            Route(.patch, "/recurring/{name}", needs: .send, query: ["copies"], clients.setRecurring),
             Route(.get, "/recurring/{name}", needs: .receive, query: ["from"], clients.showRecurring),
             Route(.delete, "/recurring/{name}", needs: .send, query: ["copies"], clients.removeRecurring),
         ]

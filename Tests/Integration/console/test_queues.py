@@ -246,6 +246,18 @@ def test_pausing_a_recurring_message_keeps_its_content(page, node):
     expect(page.get_by_text("No recurring messages")).to_be_visible()
 
 
+def test_pausing_a_rule_keeps_its_limits(page, node):
+    call(node, "PUT", "/retention/rules/audit", recipient="audit", maxAge="365d")
+    before = node.get("/retention/rules/audit").json()
+    page.goto(f"{node.url}/#storage")
+    press(page, "Pause")
+    expect(page.get_by_role("button", name="Resume")).to_be_visible()
+    assert node.get("/retention/rules/audit").json() == before | {"paused": True}
+    confirm(page, "Resume")
+    expect(page.get_by_role("button", name="Pause")).to_be_visible()
+    assert node.get("/retention/rules/audit").json() == before
+
+
 def test_queue_shows_its_busiest_groups(page, node):
     call(node, "PUT", "/consumers/jobs", recipient="bob", ordered=True)
     for group in ("small", MARKUP, MARKUP, MARKUP):

@@ -1,3 +1,4 @@
+import Consumers
 package import MessageQueries
 import NodeAPI
 package import Raft
@@ -252,6 +253,12 @@ package final class FakeReplica: ReplicaService {
                     state.status.retention = policy
                     state.status.compaction.apply(options)
                 case .setRule(let rule): state.status.compaction.set(rule, at: 0)
+                case .updateRule(let name, let update):
+                    do {
+                        state.status.compaction.set(try update(state.status.compaction.rules[name]), at: 0)
+                    } catch {
+                        return .refused(.rejected(UpdateRejection(error)))
+                    }
                 case .removeRule(let name): state.status.compaction.removeRule(name, at: 0)
                 }
                 return .set

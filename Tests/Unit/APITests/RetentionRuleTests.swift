@@ -38,6 +38,45 @@ final class RetentionRuleTests: APITestCase {
         )
     }
 
+    func testFailedPreconditionLeavesTheRuleAsItIs() async throws {
+        let stored = try await set("a", #"{"recipient":"a","maxAge":"365d","paused":true}"#).text
+        let body = #"{"recipient":"a","maxAge":"1d"}"#
+        for (name, header) in [("a", HTTPField.Name.ifNoneMatch), ("b", .ifMatch)] {
+            let reply = try await ask(.put, "/retention/rules/\(name)", Self.json + [header: "*"], body)
+            try assertProblem(reply, 412, "precondition-failed", outcome: "not-accepted")
+        }
+        let list = try await ask(.get, "/retention/rules").text
+        XCTAssertTrue(list.contains("[\(stored)]"), list)
+        for (name, header) in [("a", HTTPField.Name.ifMatch), ("b", .ifNoneMatch)] {
+            let reply = try await ask(.put, "/retention/rules/\(name)", Self.json + [header: "*"], body)
+            XCTAssertEqual(reply.status, 200)
+        }
+    }
+
+    func testPatchChangesOnlyTheGivenSettings() async throws {
+        func patch(_ body: String) async throws -> Reply {
+            try await ask(.patch, "/retention/rules/a", Self.json, body)
+        }
+        try assertProblem(try await patch(#"{"paused":true}"#), 404, "no-such-rule", outcome: "not-accepted")
+        let settings = #""untilHandled":true,"maxAge":"7d","maxMessages":5,"maxBytes":"1GiB","whenFull":"refuse""#
+        var expected = try await set("a", #"{"recipient":"a",\#(settings)}"#).text
+        let steps = [
+            (#"{"paused":true}"#, #""paused":false"#, #""paused":true"#),
+            (#"{"maxAge":null}"#, #""7d""#, "null"), (#"{"maxBytes":"2KiB"}"#, "1073741824", "2048"),
+            (#"{"recipientPrefix":"b"}"#, #""recipient":"a""#, #""recipientPrefix":"b""#),
+        ]
+        for (body, old, new) in steps {
+            XCTAssertTrue(expected.contains(old), expected)
+            expected.replace(old, with: new)
+            let reply = try await patch(body)
+            XCTAssertEqual(reply.text, expected)
+        }
+        let invalid = [#"{"recipientPrefix":null}"#, #"{"maxBytes":null,"maxMessages":null}"#]
+        for body in invalid + ["1GB", "1B", "9999999999TiB"].map({ #"{"maxBytes":"\#($0)"}"# }) {
+            try assertProblem(try await patch(body), 422, "invalid-field", outcome: "not-accepted")
+        }
+    }
+
     func testOmittedAndNullSettingsHaveTheirDefaults() async throws {
         let defaults: String = #"{"maxAge":null,"maxBytes":null,"maxMessages":null,"name":"a","paused":false,"#
         let cases: [(body: String, scope: String)] = [

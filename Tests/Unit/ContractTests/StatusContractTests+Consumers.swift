@@ -44,7 +44,7 @@ extension StatusContractTests {
             "GET /consumers", "GET /consumers/{name}", "GET /consumers/{name}/open", "DELETE /messages/{id}",
             "GET /scheduled", "DELETE /scheduled/{id}", "GET /scheduled/{id}", "DELETE /scheduled", "GET /recurring",
             "GET /recurring/{name}", "PUT /recurring/{name}", "GET /consumers/{name}/groups",
-            "GET /consumers/{name}/activity",
+            "GET /consumers/{name}/activity", "PATCH /recurring/{name}",
         ]
         if readers.contains(operation.name) {
             ways["500"] = request.way(prepare: { $0.replica.update { $0.readFailure = .storage("corrupt") } })
@@ -89,6 +89,7 @@ extension StatusContractTests {
             ]
         case "setRecurring":
             return ["200": false, "201": true].mapValues { succeed(.recurring(Self.recurring, isNew: $0)) }
+        case "changeRecurring": return ["200": succeed(.recurring(Self.recurring, isNew: false))]
         case "setHook": return ["200": false, "201": true].mapValues { succeed(.hook(Self.hook, isNew: $0)) }
         case "reject", "release": return ["204": succeed(.done), "409": lost]
         case "extend": return ["200": succeed(.extended(until: Self.time)), "409": lost]

@@ -24,6 +24,16 @@ extension StatusContractTests {
             return directiveWays(.put, Self.rulePath, Self.rule).merging([
                 "415": { try $0.ask(.put, Self.rulePath, [.contentType: "text/xml"], Array(Self.rule.utf8)) }
             ]) { $1 }
+        case "PATCH /retention/rules/{name}":
+            let ways = directiveWays(.patch, Self.rulePath, Self.rule)
+            return ways.merging([
+                "200": { node in
+                    _ = try Self.withRule(Self.rulePath)(node)
+                    return try node.ask(.patch, Self.rulePath, ContractNode.json, Array("{}".utf8))
+                },
+                "404": { try $0.ask(.patch, Self.rulePath, ContractNode.json, Array("{}".utf8)) },
+                "415": { try $0.ask(.patch, Self.rulePath, [.contentType: "text/xml"], Array("{}".utf8)) },
+            ]) { $1 }
         case "DELETE /retention/rules/{name}": return removalWays
         default: return reads(operation.path).merging(usageWays) { $1 }
         }

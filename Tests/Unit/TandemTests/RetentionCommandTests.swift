@@ -40,6 +40,7 @@ final class RetentionCommandTests: XCTestCase {
             "set --when-full wait": "refuse or drop", "set --keep all": "messages or log",
             "set --max-bytes 1KiB": "at least 1MiB", "rule set a": "--recipient or --prefix",
             "rule set a --recipient a --prefix a": "--recipient or --prefix",
+            "rule set a --to a --recipient b": "--recipient or --prefix",
             "rule set a --prefix a --max-bytes 1023": "at least 1KiB",
             "rule set a --prefix a --max-age 1d --when-full drop": "requires --max-messages or --max-bytes",
             "rule remove a\tb": "control character", "rule resume": "--all", "rule resume a --all": "--all",
@@ -50,6 +51,17 @@ final class RetentionCommandTests: XCTestCase {
             XCTAssertThrowsError(try Tandem.parseAsRoot(arguments), line) { error in
                 XCTAssertTrue(Tandem.message(for: error).contains(remedy), "\(line): \(Tandem.message(for: error))")
             }
+        }
+    }
+
+    func testRuleForAPatternOrAListGetsAWarning() throws {
+        let advice: KeyValuePairs<String, String?> = [
+            "--to=orders.*": "use --prefix", "--recipient=orders.>": "use --prefix", "--to-prefix=a*": "no wildcard",
+            "--prefix=a,b": "one rule for each", "--to=orders": nil, "--to-prefix=orders.": nil,
+        ]
+        for (option, expected) in advice {
+            let warning = try Retention.Rule.Set.parse(["a", option]).warning
+            XCTAssertEqual(warning?.contains(expected ?? ""), expected.map { _ in true }, option)
         }
     }
 

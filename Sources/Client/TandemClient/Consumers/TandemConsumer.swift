@@ -56,7 +56,7 @@ public struct TandemConsumer: Sendable {
         do throws(TandemError) {
             return try await client.result(of: write(.patch, "", patch))
         } catch {
-            guard ["method-not-allowed", "not-supported-yet"].contains(error.problem?.name) else { throw error }
+            guard error.isUnknownMethod else { throw error }
             return try await set(settings)
         }
     }

@@ -14,7 +14,7 @@ extension RecurringCommand {
                   tandem recurring set ping --every 30s --from cron --to probes ping
 
                 Each planned time stores exactly one message. Times that are missed during an outage become one \
-                message. Repeating the command keeps the planned times.
+                message. Repeating the command keeps the planned times, and does not end a pause.
                 """
         )
 
@@ -67,7 +67,7 @@ extension RecurringCommand {
         func run() async throws {
             let recurring = RecurringMessage(name: target.name, try timetable(), message: try message(), paused: paused)
             try await target.cluster.withClient(look: look) { client in
-                try StandardOutput.print(table(of: [try await client.setRecurring(recurring)]))
+                try StandardOutput.print(table(of: [try await client.setRecurring(keepingPause: recurring)]))
             }
         }
 

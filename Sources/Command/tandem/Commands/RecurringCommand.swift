@@ -26,9 +26,12 @@ struct RecurringCommand: AsyncParsableCommand {
 
         func set(paused: Bool) async throws {
             try await cluster.withClient(look: look) { client in
-                var recurring: RecurringMessage = try await client.recurring(name)
-                recurring.paused = paused
-                try StandardOutput.print(table(of: [try await client.setRecurring(recurring)]))
+                var recurring = try await client.setRecurring(name, paused: paused)
+                if !paused, recurring.state == "revoked" {
+                    recurring = try await client.setRecurring(recurring)
+                    StandardError.write("Its creator is revoked, so the recurring message now belongs to your token.")
+                }
+                try StandardOutput.print(table(of: [recurring]))
             }
         }
     }
@@ -73,6 +76,9 @@ struct RecurringCommand: AsyncParsableCommand {
         )
 
         @OptionGroup var target: Target
+
+        @Flag(help: "Print JSON, which is also the default.")
+        var json = false
 
         func run() async throws {
             try await target.cluster.withClient { client in

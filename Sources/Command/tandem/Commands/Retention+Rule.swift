@@ -8,7 +8,7 @@ extension Retention {
     struct Rule: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Manage the retention rules of recipients.",
-            subcommands: [List.self, Set.self, Resume.self, Remove.self],
+            subcommands: [List.self, Set.self, Pause.self, Resume.self, Remove.self],
             defaultSubcommand: List.self
         )
 
@@ -66,7 +66,7 @@ extension Retention.Rule {
 
     struct Set: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Create or replace a rule. Omitted settings are removed.",
+            abstract: "Create or replace a rule. Omitted settings are removed, but a pause stays.",
             discussion: """
                   tandem retention rule set jobs --prefix jobs. --until-handled
                   tandem retention rule set audit --recipient audit --max-age 365d
@@ -80,7 +80,8 @@ extension Retention.Rule {
         /// Options that are never read from the environment, so that a variable meant for another command can't make a
         /// rule remove messages.
         static let commandLineOnly: [String] = [
-            "recipient", "prefix", "until-handled", "max-age", "max-messages", "max-bytes", "when-full", "paused",
+            "recipient", "prefix", "to", "to-prefix", "until-handled", "max-age", "max-messages", "max-bytes",
+            "when-full", "paused",
         ]
 
         @OptionGroup(title: "Cluster") var cluster: ClientOptions
@@ -93,6 +94,12 @@ extension Retention.Rule {
 
         @Option("The rule covers the recipients that start with this text.", valueName: "text")
         var prefix: String?
+
+        @Option("The same as --recipient.", valueName: "name")
+        var to: String?
+
+        @Option("The same as --prefix.", valueName: "text")
+        var toPrefix: String?
 
         @Flag(help: "Remove a message once all of its consumers with keep have handled it.")
         var untilHandled = false
@@ -112,8 +119,26 @@ extension Retention.Rule {
         @Flag(help: "Remove and refuse nothing until the rule is resumed.")
         var paused = false
 
+        private var scopes: [MessageRetention.Rule.Scope] {
+            let exact = [recipient, to].compactMap { $0.map(MessageRetention.Rule.Scope.recipient) }
+            return exact + [prefix, toPrefix].compactMap { $0.map(MessageRetention.Rule.Scope.prefix) }
+        }
+
+        /// Names are literal, so a rule for a pattern or a list would silently cover nothing.
+        var warning: String? {
+            let (text, adviceForPattern) =
+                switch scopes[0] {
+                case .recipient(let name): (name, "To match the start of names, use --prefix.")
+                case .prefix(let start): (start, "--prefix needs no wildcard.")
+                }
+            let isPattern = FilterOptions.isPattern(text)
+            guard isPattern || FilterOptions.isList(text) else { return nil }
+            let advice = isPattern ? adviceForPattern : "Set one rule for each."
+            return "Warning: '\(PlainText.line(text))' is matched literally. \(advice)"
+        }
+
         func validate() throws {
-            if (recipient == nil) == (prefix == nil) {
+            if scopes.count != 1 {
                 throw ValidationError("Specify either --recipient or --prefix. Use --prefix '' for all recipients.")
             }
             if whenFull != nil, !limits.limitsSize {
@@ -125,7 +150,7 @@ extension Retention.Rule {
         func run() async throws {
             let rule = MessageRetention.Rule(
                 name: name,
-                scope: recipient.map { .recipient($0) } ?? .prefix(prefix ?? ""),
+                scope: scopes[0],
                 untilHandled: untilHandled,
                 maxAge: limits.maxAge,
                 maxMessages: limits.maxMessages,
@@ -133,8 +158,26 @@ extension Retention.Rule {
                 whenFull: whenFull,
                 paused: paused
             )
+            if let warning { StandardError.write(warning) }
             try await cluster.withClient(look: look) { client in
-                try StandardOutput.print(table(of: [try await client.setRetentionRule(rule)]))
+                try StandardOutput.print(table(of: [try await client.setRetentionRule(keepingPause: rule)]))
+            }
+        }
+    }
+
+    struct Pause: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Make a rule remove and refuse nothing until it is resumed."
+        )
+
+        @OptionGroup(title: "Cluster") var cluster: ClientOptions
+
+        @Argument(help: "The rule's name.", transform: Retention.Rule.name(parsing:))
+        var name: String
+
+        func run() async throws {
+            try await cluster.withClient(look: look) { client in
+                try StandardOutput.print(table(of: [try await client.setRetentionRule(name, paused: true)]))
             }
         }
     }
@@ -158,8 +201,7 @@ extension Retention.Rule {
             try await cluster.withClient(look: look) { client in
                 var rules: [MessageRetention.Rule] = try await chosenRules(of: client)
                 for index in rules.indices where rules[index].paused {
-                    rules[index].paused = false
-                    try await client.setRetentionRule(rules[index])
+                    rules[index] = try await client.setRetentionRule(rules[index].name, paused: false)
                 }
                 try StandardOutput.print(table(of: rules))
             }

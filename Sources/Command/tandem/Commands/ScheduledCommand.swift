@@ -55,6 +55,9 @@ struct ScheduledCommand: AsyncParsableCommand {
         @Argument(help: "The id that tandem send printed.")
         var id: UInt64
 
+        @Flag(help: "Print JSON, which is also the default.")
+        var json = false
+
         func run() async throws {
             try await cluster.withClient { client in
                 guard let entry = try await client.scheduledMessage(id: id) else {

@@ -1,3 +1,4 @@
+package import Consumers
 package import Messaging
 import Raft
 
@@ -7,6 +8,8 @@ package enum RetentionChange: Sendable {
     case policy(RetentionPolicy, RetentionOptions = RetentionOptions())
     /// Creates or replaces the rule with this name.
     case setRule(RetentionRule)
+    /// Like `setRule`, with a rule that depends on the current one. The closure runs in a turn, so it must be quick.
+    case updateRule(ExactText, @Sendable (RetentionRule?) throws -> RetentionRule)
     case removeRule(ExactText)
 }
 
@@ -16,6 +19,8 @@ package enum RuleRefusal: Hashable, Sendable {
     case conflict(ExactText)
     case tooManyRules
     case noSuchRule
+    /// The closure of `updateRule` has thrown.
+    case rejected(UpdateRejection)
 }
 
 extension RequestCoordinator {
@@ -33,6 +38,13 @@ extension RequestCoordinator {
                 return completion(.refused(.tooManyRules))
             }
             directive = .setRule(rule)
+        case .updateRule(let name, let update):
+            guard let rules = latestRules else { return completion(.notAccepted(.overloaded)) }
+            do {
+                return self.change(.setRule(try update(rules[name])), completion)
+            } catch {
+                return completion(.refused(.rejected(UpdateRejection(error))))
+            }
         case .removeRule(let name):
             guard let rules = latestRules else { return completion(.notAccepted(.overloaded)) }
             guard rules[name] != nil else { return completion(.refused(.noSuchRule)) }

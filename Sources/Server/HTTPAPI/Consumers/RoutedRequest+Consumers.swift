@@ -20,10 +20,13 @@ extension RoutedRequest {
     package func checkPreconditions(of name: ExactText, from current: ConsumerSettings?, to new: ConsumerSettings)
         throws(Problem)
     {
-        guard exchange.request.header(current == nil ? .ifMatch : .ifNoneMatch) == "*" else { return }
-        // Check the scopes first, so that the error does not reveal another user's consumer.
-        try caller.requireChange(of: name, from: current, to: new)
-        throw Problem(.preconditionFailed, "The consumer \(current == nil ? "does not exist" : "exists").")
+        do throws(Problem) {
+            try checkPreconditions(of: "consumer", exists: current != nil)
+        } catch {
+            // A missing scope takes precedence, so that the error does not reveal another user's consumer.
+            try caller.requireChange(of: name, from: current, to: new)
+            throw error
+        }
     }
 
     /// How long a long poll waits.

@@ -11,10 +11,16 @@ extension RoutedRequest {
         if let tags = request.header(.ifMatch), tags != "*" || !hasRepresentation {
             throw Problem(.preconditionFailed, "If-Match failed: this resource has no entity tag. Remove the header.")
         }
-        // Leave `*` to the handler for a PUT, which may create the resource.
+        // A PUT may create the resource, so its handler evaluates `*` with `checkPreconditions`.
         if request.header(.ifNoneMatch) == "*", hasRepresentation, request.method != .put || pathValues.isEmpty {
             throw Problem(.preconditionFailed, "If-None-Match: * failed: this resource exists. Remove the header.")
         }
+    }
+
+    /// Evaluates `If-Match: *` and `If-None-Match: *` for a named resource. Call it atomically with the change.
+    package func checkPreconditions(of kind: String, exists: Bool) throws(Problem) {
+        guard exchange.request.header(exists ? .ifNoneMatch : .ifMatch) == "*" else { return }
+        throw Problem(.preconditionFailed, "The \(kind) \(exists ? "exists" : "does not exist").")
     }
 
     /// False for actions such as `/leader`.

@@ -19,11 +19,14 @@ extension Caller {
 
     func mayChange(_ recurring: Recurring) -> Bool { denial(of: recurring.definition.envelope) == nil }
 
+    func isSubject(of owner: Recurring.Creator?) -> Bool {
+        owner != nil && owner?.issuer == creator?.issuer && owner?.subject == creator?.subject
+    }
+
     /// A `send` scope alone does not reveal what another subject has written.
     func maySee(_ recurring: Recurring) -> Bool {
         guard mayUse(name: recurring.name) else { return false }
-        let owner: Recurring.Creator? = recurring.definition.creator
-        let isOwn: Bool = owner != nil && owner?.issuer == creator?.issuer && owner?.subject == creator?.subject
+        let isOwn = isSubject(of: recurring.definition.creator)
         return (isOwn && mayChange(recurring)) || mayReadPending(recurring.definition.envelope)
     }
 

@@ -16,14 +16,10 @@ extension ClientHandler {
             name: name
         )
         try call.caller.requireDefinition(of: body.requested, in: replica.recentConsumers)
-        let request: Request = call.exchange.request
-        let (mustExist, mustBeNew) = (request.header(.ifMatch) == "*", request.header(.ifNoneMatch) == "*")
-        let change = ConsumerRequest.hook(name) { [caller = call.caller] current in
-            if let current, !caller.mayManage(current) { throw Problem.noSuchHook }
-            guard current == nil ? mustExist : mustBeNew else {
-                return try body.hook(replacing: current, owner: caller.hookOwner)
-            }
-            throw Problem(.preconditionFailed, "The hook \(current == nil ? "does not exist" : "exists").")
+        let change = ConsumerRequest.hook(name) { current in
+            if let current, !call.caller.mayManage(current) { throw Problem.noSuchHook }
+            try call.checkPreconditions(of: "hook", exists: current != nil)
+            return try body.hook(replacing: current, owner: call.caller.hookOwner)
         }
         try begin(call, isRepeatable: true) { [self] step in
             step.perform(change) { [self] result, copies in

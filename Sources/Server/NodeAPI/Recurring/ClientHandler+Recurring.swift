@@ -12,49 +12,24 @@ extension ClientHandler {
     /// A page ends once its recurring messages have this size. Escaping can make the JSON six times as large.
     private static let recurringPageBytes: Int = MessageQuery.usualBytesMax / 8
 
+    /// `PUT` replaces the recurring message, and `PATCH` changes the given fields of an existing one.
     func setRecurring(_ call: RoutedRequest) throws(Problem) {
-        let name: ExactText = try call.name(of: "recurring message")
+        let name = try call.name(of: "recurring message")
+        let isPatch = call.exchange.request.method == .patch
+        let example = isPatch ? #"{"paused":true}"# : RecurringBody.example
         let body = try RecurringBody(
-            fields(
-                of: call,
-                RecurringBody.names,
-                ignoring: RecurringBody.readOnlyNames,
-                example: RecurringBody.example
-            ),
+            fields(of: call, RecurringBody.names, ignoring: RecurringBody.readOnlyNames, example: example),
+            isPatch: isPatch,
             contentBytesMax: configuration.contentBytesMax
         )
-        if let denial = call.caller.denial(of: body.draft) { throw denial }
-        let definition = Recurring.Definition(body.draft, timetable: body.timetable, creator: call.caller.creator)
-        let recent: ConsumerSnapshot = replica.recentConsumers
-        if recent.state.recurring[name] == nil { try call.caller.requireUnreservedSpace(in: recent) }
-        // Resuming sets it again, so pausing can always be allowed.
-        if !body.isPaused, let limits = authorizer?.storedAllowances(of: call.caller) {
-            try definition.require(subjectAllowance: limits.subject)
-            try definition.require(issuerAllowance: limits.issuer, named: name, among: recent.state.recurring)
-        }
-        let request: Request = call.exchange.request
-        let (mustExist, mustBeNew) = (request.header(.ifMatch) == "*", request.header(.ifNoneMatch) == "*")
-        let authorize: @Sendable (Recurring?) throws -> Void = { current in
-            try call.caller.requireChange(of: name, from: current)
-            guard current == nil ? mustExist : mustBeNew else { return }
-            throw Problem(.preconditionFailed, "The recurring message \(current == nil ? "does not exist" : "exists").")
-        }
-        try begin(call, isRepeatable: true) { step in
+        if let draft = body.draft, let denial = call.caller.denial(of: draft) { throw denial }
+        try begin(call, isRepeatable: true) { [self] step in
             // The primary's zone data counts, because it computes the times.
-            step.onPrimary {
-                step.loadZone(of: definition.timetable) { zone in
-                    let action = RecurringRequest.Action.set(definition, isPaused: body.isPaused, zone: zone)
-                    var change = RecurringRequest(name, action, authorize: authorize)
-                    change.isConfined = call.caller.prefix != nil
-                    step.perform(.recurring(change)) { result, copies in
-                        guard case .recurring(let recurring, let isNew) = result else {
-                            preconditionFailure("setting a recurring message returns it")
-                        }
-                        step.respond {
-                            let json = [UInt8].object { step.describe(recurring, in: zone, to: &$0) }
-                            return Response.json(text: json, status: isNew ? .created : .ok).stored(copies: copies)
-                        }
-                    }
+            step.readOnPrimary { [self] snapshot in
+                step.readSchedules { [self] _ in
+                    Result { try RecurringUpdate(name, body, for: call, in: snapshot, handler: self) }
+                } then: { update in
+                    step.store(try update.get())
                 }
             }
         }
@@ -126,12 +101,19 @@ extension Recurring {
 extension ConsumerAttempt {
     private static let shownTimes: Int = 3
 
-    fileprivate func loadZone(of timetable: Timetable, then next: @escaping @Sendable (ZoneRules) -> Void) {
-        guard let name = timetable.zoneName else { return next(.utc) }
-        readSchedules { _ in
-            Result { () throws(ConsumerError) in try TimeZoneDatabase.system.load(name) }
-        } then: { result in
-            next(try result.mapError { Problem($0) }.get())
+    fileprivate func store(_ update: RecurringUpdate) {
+        let render: @Sendable (Recurring, HTTPResponse.Status) -> Response = { recurring, status in
+            .json(text: .object { describe(recurring, in: update.zone, to: &$0) }, status: status)
+        }
+        switch update.effect {
+        case .unchanged(let recurring): respond { render(recurring, .ok) }
+        case .request(let request):
+            perform(.recurring(request)) { result, copies in
+                guard case .recurring(let recurring, let isNew) = result else {
+                    preconditionFailure("setting a recurring message returns it")
+                }
+                respond { render(recurring, isNew ? .created : .ok).stored(copies: copies) }
+            }
         }
     }
 
@@ -145,9 +127,7 @@ extension ConsumerAttempt {
         var recurring: Recurring = stored
         let definition: Recurring.Definition = recurring.definition
         // The primary records a revocation a little later, but obeys it at once.
-        if stored.progress.state.isRunning, definition.creator?.isRevoked(by: replica.revocations.list) == true {
-            recurring.progress.state = .revoked
-        }
+        if stored.isRevoked(by: replica.revocations.list) { recurring.progress.state = .revoked }
         json.add("name", recurring.name.text)
         switch definition.timetable {
         case .cron(let expression, let zone):

@@ -3,38 +3,94 @@ import Consumers
 import HTTPAPI
 import Messaging
 
-/// The body of `PUT /recurring/NAME`.
+/// The body of `PUT` or `PATCH /recurring/NAME`. A nil value keeps the current one, which only `PATCH` can do.
 struct RecurringBody: Sendable {
-    let timetable: Timetable
-    let draft: Draft
-    let isPaused: Bool
+    /// What a request makes of a recurring message.
+    struct Plan: Hashable, Sendable {
+        var definition: Recurring.Definition
+        var isPaused: Bool
+        /// Whether the request only pauses or resumes, which leaves the creator as it is.
+        var onlyPauses = false
+    }
+
+    let isPatch: Bool
+    let draft: Draft?
+    private let cron: CronExpression?
+    private let zone: String?
+    private let interval: Duration?
+    private let isPaused: Bool?
 
     static let names: [String] = ["cron", "timeZone", "every", "paused", "message"]
     /// These are ignored, so that the response of `GET` is a valid body.
     static let readOnlyNames: [String] = ["name", "state", "next", "last", "creator"]
     static let example: String = #"{"cron":"30 2 * * *","message":\#(MessageFields.example)}"#
 
-    init(_ body: JSONFields, contentBytesMax: Int) throws(Problem) {
-        let fields: JSONFields = body.omittingNulls
-        timetable = try Self.timetable(in: fields)
-        draft = try Self.draft(in: fields, contentBytesMax: min(contentBytesMax, RecurringLimits.contentBytesMax))
-        isPaused = try fields.flag("paused")
+    private static let missingTimetable = Problem.invalidField(
+        "cron",
+        #"is missing; give cron such as "30 2 * * *", or every such as "30s""#
+    )
+    private static let zoneWithoutCron = Problem.invalidField(
+        "timeZone",
+        "requires cron; an interval has no local time"
+    )
+
+    init(_ body: JSONFields, isPatch: Bool, contentBytesMax: Int) throws(Problem) {
+        let fields = body.omittingNulls
+        func isSet(_ name: String) -> Bool { !isPatch || body[name] != nil }
+        let text = try fields.string("cron")
+        let givenZone = try fields.string("timeZone")
+        let every = try fields.duration("every", in: Timetable.intervals)
+        if text != nil, every != nil { throw .invalidField("every", "can't be combined with cron; give one of them") }
+        if text == nil, every == nil, isSet("cron") || isSet("every") { throw Self.missingTimetable }
+        if every != nil, givenZone != nil { throw Self.zoneWithoutCron }
+        self.isPatch = isPatch
+        interval = every
+        cron = try text.map { text throws(Problem) in try Self.expression(text) }
+        // UTC needs no zone data, in any spelling.
+        let isUTC = givenZone.map { $0.uppercased() == ZoneRules.utcName } ?? isSet("timeZone")
+        zone = isUTC ? ZoneRules.utcName : givenZone
+        let bytesMax = min(contentBytesMax, RecurringLimits.contentBytesMax)
+        draft = isSet("message") ? try Self.draft(in: fields, contentBytesMax: bytesMax) : nil
+        isPaused = isSet("paused") ? try fields.flag("paused") : nil
     }
 
-    private static func timetable(in fields: JSONFields) throws(Problem) -> Timetable {
-        let zone: String? = try fields.string("timeZone")
-        switch (try fields.string("cron"), try fields.duration("every", in: Timetable.intervals)) {
-        case (let text?, nil):
-            do { return .cron(try CronExpression(text), zone: zone ?? ZoneRules.utcName) } catch {
-                throw Problem(error)
-            }
-        case (nil, let interval?):
-            guard zone == nil else { throw .invalidField("timeZone", "requires cron; an interval has no local time") }
-            return .every(interval)
-        case (nil, nil):
-            throw .invalidField("cron", #"is missing; give cron such as "30 2 * * *", or every such as "30s""#)
-        case (_?, _?): throw .invalidField("every", "can't be combined with cron; give one of them")
+    /// Decides the request, if the caller may make it. The result depends only on the arguments.
+    ///
+    /// - Parameter isRevoked: whether the creator of `current` is revoked.
+    func plan(for current: Recurring?, isRevoked: Bool, caller: Caller) throws(Problem) -> Plan {
+        let wasPaused = current?.progress.state == .paused
+        let isPaused = self.isPaused ?? wasPaused
+        let changesDefinition = draft != nil || cron != nil || zone != nil || interval != nil
+        if let current, !changesDefinition {
+            return Plan(definition: current.definition, isPaused: isPaused, onlyPauses: true)
         }
+        let timetable = try self.timetable(changing: current?.definition.timetable)
+        guard var definition = draft.map({ Recurring.Definition($0, timetable: timetable) }) ?? current?.definition
+        else { throw Problem(ConsumerError.noSuchRecurring) }
+        definition.timetable = timetable
+        definition.creator = current?.definition.creator
+        // Clients without `PATCH` pause by sending the response of `GET` back. A creator may always renew its token.
+        let setsOnlyPause = definition == current?.definition && (isPaused || wasPaused)
+        if setsOnlyPause, !isRevoked, !caller.isSubject(of: definition.creator) {
+            return Plan(definition: definition, isPaused: isPaused, onlyPauses: true)
+        }
+        definition.creator = caller.creator
+        return Plan(definition: definition, isPaused: isPaused)
+    }
+
+    private func timetable(changing current: Timetable?) throws(Problem) -> Timetable {
+        if let interval { return .every(interval) }
+        if case .cron(let expression, let currentZone)? = current {
+            return .cron(cron ?? expression, zone: zone ?? currentZone)
+        }
+        if let cron { return .cron(cron, zone: zone ?? ZoneRules.utcName) }
+        guard let current else { throw Self.missingTimetable }
+        guard zone == nil else { throw Self.zoneWithoutCron }
+        return current
+    }
+
+    private static func expression(_ text: String) throws(Problem) -> CronExpression {
+        do { return try CronExpression(text) } catch { throw Problem(error) }
     }
 
     private static func draft(in fields: JSONFields, contentBytesMax: Int) throws(Problem) -> Draft {

@@ -1,8 +1,9 @@
+import Coding
 import HTTPAPI
 import Messaging
 import TandemAPI
 
-// Parses the bodies of `PUT /retention` and `PUT /retention/rules/{name}`.
+// Parses the bodies of `PUT /retention`, and of `PUT` and `PATCH /retention/rules/{name}`.
 
 extension RetentionPolicy {
     static let fieldNames: [String] = ["maxAge", "maxMessages", "maxBytes"]
@@ -13,7 +14,7 @@ extension RetentionPolicy {
         self.init(
             maxAge: try fields.milliseconds("maxAge", atLeast: Self.ageMin),
             maxMessages: try fields.number("maxMessages", in: 1...Int.max).map { UInt64($0) },
-            maxBytes: try fields.number("maxBytes", in: Int(bytesMin)...Int.max).map { UInt64($0) }
+            maxBytes: try fields.bytes("maxBytes", atLeast: bytesMin)
         )
     }
 }
@@ -34,33 +35,63 @@ extension RetentionOptions {
     }
 }
 
-extension RetentionRule {
+/// The settings of a rule that a request gives. Null restores a default.
+struct RulePatch: Sendable {
     static let fieldNames: [String] =
         ["recipient", "recipientPrefix", "untilHandled"] + RetentionPolicy.fieldNames + ["whenFull", "paused"]
 
+    /// Has the default of each setting that is omitted or null.
+    private var values: RetentionRule
+    private let given: [String]
+    private let hasScope: Bool
+
     init(name: ExactText, _ body: JSONFields) throws(Problem) {
         if let rule = Draft.partyViolation(name.text) { throw .invalidField("name", "in the path \(rule)") }
-        let fields: JSONFields = body.omittingNulls
+        let fields = body.omittingNulls
         let prefix: ExactText? = try fields.string("recipientPrefix") == "" ? "" : fields.party("recipientPrefix")
-        switch (try fields.party("recipient"), prefix) {
-        case (let recipient?, nil): self.init(name: name, recipient: recipient, isPrefix: false)
-        case (nil, let prefix?): self.init(name: name, recipient: prefix, isPrefix: true)
-        case (nil, nil):
-            throw .invalidField(
-                "recipient",
-                "is missing; give it or recipientPrefix, where \"\" matches all recipients"
-            )
-        default: throw .invalidField("recipientPrefix", "can't be combined with recipient; give only one of them")
+        let recipient = try fields.party("recipient")
+        guard recipient == nil || prefix == nil else {
+            throw .invalidField("recipientPrefix", "can't be combined with recipient; give only one of them")
         }
-        untilHandled = try fields.flag("untilHandled")
-        isPaused = try fields.flag("paused")
-        limits = try RetentionPolicy(fields, bytesMin: MessageRetention.Rule.bytesMin)
-        guard let action: MessageRetention.WhenFull = try fields.choice("whenFull") else { return }
-        guard limits.maxMessages != nil || limits.maxBytes != nil else {
+        given = body.names
+        hasScope = recipient != nil || prefix != nil
+        values = RetentionRule(name: name, recipient: recipient ?? prefix ?? "", isPrefix: prefix != nil)
+        values.untilHandled = try fields.flag("untilHandled")
+        values.isPaused = try fields.flag("paused")
+        values.limits = try RetentionPolicy(fields, bytesMin: MessageRetention.Rule.bytesMin)
+        let action: MessageRetention.WhenFull? = try fields.choice("whenFull")
+        values.whenFull = action.map { $0 == .refuse ? .refuse : .drop }
+    }
+
+    /// - Parameter base: has the omitted settings. With nil, they get their defaults.
+    func applied(to base: RetentionRule?) throws(Problem) -> RetentionRule {
+        var rule = values
+        if let base {
+            if !given.contains("untilHandled") { rule.untilHandled = base.untilHandled }
+            if !given.contains("maxAge") { rule.limits.maxAge = base.limits.maxAge }
+            if !given.contains("maxMessages") { rule.limits.maxMessages = base.limits.maxMessages }
+            if !given.contains("maxBytes") { rule.limits.maxBytes = base.limits.maxBytes }
+            if !given.contains("whenFull") { rule.whenFull = base.whenFull }
+            if !given.contains("paused") { rule.isPaused = base.isPaused }
+        }
+        if !hasScope {
+            guard let base, !given.contains(base.scopeField) else {
+                let advice = "is missing; give it or recipientPrefix, where \"\" matches all recipients"
+                throw .invalidField("recipient", advice)
+            }
+            rule.recipient = base.recipient
+            rule.isPrefix = base.isPrefix
+        }
+        guard rule.whenFull == nil || rule.limits.maxMessages != nil || rule.limits.maxBytes != nil else {
             throw .invalidField("whenFull", "has no effect without a size limit; add maxMessages or maxBytes")
         }
-        whenFull = action == .refuse ? .refuse : .drop
+        return rule
     }
+}
+
+extension RetentionRule {
+    /// The field that has `recipient` in JSON.
+    var scopeField: String { isPrefix ? "recipientPrefix" : "recipient" }
 }
 
 extension JSONFields {
@@ -69,6 +100,14 @@ extension JSONFields {
         return try value(name, expected) { value in
             guard let time = value.text.flatMap({ Duration(shortForm: $0) }), time >= least else { return nil }
             return UInt64(time / .milliseconds(1))
+        }
+    }
+
+    fileprivate func bytes(_ name: String, atLeast least: UInt64) throws(Problem) -> UInt64? {
+        try value(name, "a number of bytes, or a size such as \"64MiB\" or \"1GiB\", of at least \(least) bytes") {
+            value in
+            let size = value.text.flatMap { Int(shortSize: $0) }.map { UInt64($0) } ?? value.wholeNumber
+            return size.flatMap { (least...UInt64(Int.max)).contains($0) ? $0 : nil }
         }
     }
 

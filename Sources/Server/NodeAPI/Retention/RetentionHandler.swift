@@ -1,3 +1,4 @@
+import Consumers
 import HTTPAPI
 import HTTPServer
 import HTTPTypes
@@ -5,6 +6,7 @@ import Messaging
 import Node
 import Raft
 import Replica
+import Synchronization
 import TandemAPI
 
 /// `/retention`: the cluster's policy, its rules, and the disk usage of recipients.
@@ -66,16 +68,30 @@ struct RetentionHandler: Sendable {
         }
     }
 
+    /// `PUT` replaces the rule, and `PATCH` changes the given settings of an existing one.
     func setRule(_ call: RoutedRequest) throws(Problem) {
+        let isPatch = call.exchange.request.method == .patch
         // Ignore `name`, so that a client can send the response of `GET` back.
-        let fields: JSONFields = try clients.fields(
+        let fields = try clients.fields(
             of: call,
-            RetentionRule.fieldNames,
+            RulePatch.fieldNames,
             ignoring: ["name"],
-            example: #"{"recipientPrefix":"jobs.","untilHandled":true}"#
+            example: isPatch ? #"{"paused":true}"# : #"{"recipientPrefix":"jobs.","untilHandled":true}"#
         )
-        let rule = try RetentionRule(name: call.ruleName, fields)
-        perform(.setRule(rule), for: call) { .json(MessageRetention.Rule(rule)) }
+        let patch = try RulePatch(name: call.ruleName, fields)
+        // Report an invalid body without asking the primary.
+        let decided = DecidedRule(isPatch ? nil : try patch.applied(to: nil))
+        let change = RetentionChange.updateRule(call.ruleName) { current in
+            if isPatch, current == nil { throw Problem(RuleRefusal.noSuchRule) }
+            try call.checkPreconditions(of: "rule", exists: current != nil)
+            let rule = try patch.applied(to: isPatch ? current : nil)
+            decided.rule.withLock { $0 = rule }
+            return rule
+        }
+        perform(change, for: call, deciding: decided) {
+            guard let rule = decided.rule.withLock({ $0 }) else { preconditionFailure("a stored rule was decided") }
+            return .json(MessageRetention.Rule(rule))
+        }
     }
 
     func removeRule(_ call: RoutedRequest) throws(Problem) {
@@ -116,6 +132,7 @@ struct RetentionHandler: Sendable {
     private func perform(
         _ change: RetentionChange,
         for call: RoutedRequest,
+        deciding decided: DecidedRule? = nil,
         _ render: @escaping @Sendable () -> Response
     ) {
         administration.change(call) { pending in
@@ -123,7 +140,7 @@ struct RetentionHandler: Sendable {
                 replica.retain(change) { outcome in
                     switch outcome {
                     case .set: pending.exchange.respond(with: render)
-                    case .refused(let refusal): pending.refuse(Problem(refusal, of: change))
+                    case .refused(let refusal): pending.refuse(Problem(refusal, of: decided?.rule.withLock { $0 }))
                     case .notAccepted(let reason): relay.settle(pending, after: reason)
                     }
                 }
@@ -132,21 +149,30 @@ struct RetentionHandler: Sendable {
     }
 }
 
+/// Passes the rule that the replica has decided on to the response.
+private final class DecidedRule: Sendable {
+    let rule: Mutex<RetentionRule?>
+
+    init(_ rule: RetentionRule?) { self.rule = Mutex(rule) }
+}
+
 extension RoutedRequest {
     fileprivate var ruleName: ExactText { ExactText(pathValues["name"] ?? "") }
 }
 
 extension Problem {
-    fileprivate init(_ refusal: RuleRefusal, of change: RetentionChange? = nil) {
+    fileprivate init(_ refusal: RuleRefusal, of rule: RetentionRule? = nil) {
         switch refusal {
         case .noSuchRule:
             self.init(.noSuchRule, "No retention rule has this name. List the rules with tandem retention rule list.")
         case .conflict(let other):
-            let isPrefix: Bool = if case .setRule(let rule) = change { rule.isPrefix } else { false }
             self = .invalidField(
-                isPrefix ? "recipientPrefix" : "recipient",
+                rule?.scopeField ?? "recipient",
                 "is the same as in the rule \(other.text); change or remove that rule instead"
             )
+        case .rejected(let rejection):
+            guard let problem = rejection.error as? Problem else { preconditionFailure("updates throw only problems") }
+            self = problem
         case .tooManyRules:
             self.init(
                 .invalidBody,

@@ -43,7 +43,7 @@ final class RetentionRuleRouteTests: SystemTestCase {
             // These variables are meant for `tandem consumer`, and must not affect retention.
             environment: [
                 "TANDEM_URL": try XCTUnwrap(cluster).urls.joined(separator: ","), "TANDEM_KEEP": "1",
-                "TANDEM_PREFIX": "x",
+                "TANDEM_PREFIX": "x", "TANDEM_TO": "x",
             ]
         )
         XCTAssertEqual(result.status, status, "\(command): \(result.errors)", line: line)
@@ -61,7 +61,17 @@ final class RetentionRuleRouteTests: SystemTestCase {
     func testRetentionSettingsSurviveAFailoverAndInvalidRequestsChangeNothing() async throws {
         let (cluster, backup) = try await start()
         try await backup.expect(200, "PUT /retention/rules/audit", #"{"recipient":"audit","maxAge":"365d"}"#)
-        try tandem("retention rule set jobs --prefix jobs. --until-handled")
+        try await backup.expect(
+            412,
+            "PUT /retention/rules/audit",
+            #"{"recipient":"a"}"#,
+            headers: ["If-None-Match": "*"]
+        )
+        try tandem("retention rule set jobs --to jobs --max-age 1d")
+        try tandem("retention rule pause jobs")
+        XCTAssertTrue(try tandem("retention rule set jobs --to-prefix jobs. --until-handled").contains("paused"))
+        try await backup.expect(422, "PATCH /retention/rules/jobs", #"{"recipient":"audit"}"#)
+        try tandem("retention rule resume jobs")
         try tandem("retention rule set .. --recipient old")
         try tandem("retention rule remove ..")
         try tandem("retention set --max-age 7d --when-full refuse")
@@ -69,7 +79,9 @@ final class RetentionRuleRouteTests: SystemTestCase {
         try await backup.expect(422, "PUT /retention/rules/second", #"{"recipientPrefix":"jobs."}"#)
         try await backup.expect(422, "PUT /retention/rules/audit", #"{"recipient":"audit","whenFull":"drop"}"#)
         try await backup.expect(404, "DELETE /retention/rules/second")
-        XCTAssertTrue(try tandem("retention rule add x", status: 2).contains("Use one of: list, set, resume, remove"))
+        XCTAssertTrue(
+            try tandem("retention rule add x", status: 2).contains("Use one of: list, set, pause, resume, remove")
+        )
 
         let expected: [MessageRetention.Rule] = [
             .init(name: "audit", scope: .recipient("audit"), maxAge: .seconds(365 * 86_400)),

@@ -37,6 +37,27 @@ final class SchedulingRouteTests: CommandTestCase {
         }
     }
 
+    func testPatchChangesOnlyTheGivenFields() async throws {
+        try await node.expect(404, "PATCH \(path)", #"{"paused":true}"#)
+        try await node.expect(201, "PUT \(path)", #"{"cron":"0 9 ? * monday","timeZone":"utc","message":\#(draft())}"#)
+        let changed = draft().replacing(#""n":1"#, with: #""n":2"#)
+        let steps = [
+            (#"{"paused":true}"#, "0 9 * * mon UTC paused 1"),
+            (#"{"timeZone":"europe/berlin"}"#, "0 9 * * mon Europe/Berlin paused 1"),
+            (#"{"cron":"@daily"}"#, "@daily Europe/Berlin paused 1"),
+            (#"{"message":\#(changed)}"#, "@daily Europe/Berlin paused 2"),
+            (#"{"paused":false,"timeZone":null}"#, "@daily UTC active 2"),
+        ]
+        for (number, (body, expected)) in steps.enumerated() {
+            let new = try await nodes[number % nodes.count].expect(200, "PATCH \(path)", body)
+            XCTAssertEqual("\(new.cron) \(new.timeZone) \(new.state) \(new.message.content.n)", expected)
+        }
+        try await node.expect(200, "PATCH \(path)", #"{"every":"1h"}"#)
+        for body in [#"{"timeZone":"UTC"}"#, #"{"every":null}"#, #"{"message":null}"#] {
+            try await node.expect(422, "PATCH \(path)", body)
+        }
+    }
+
     func testIntervalStoresMessagesWithTheirNameAndPlannedTime() async throws {
         let first = try await node.expect(201, "PUT \(path)", #"{"every":"1s","message":\#(draft())}"#).next[0]
         let message = try await node.expect(200, "GET /messages?recipient=\(party)&wait=20s").messages[0]
@@ -122,21 +143,23 @@ final class SchedulingRouteTests: CommandTestCase {
             state() { awk -v name=$PARTY '$1 == name { print $6 }'; }
             t recurring set $PARTY --every 1h --from a --to $PARTY --group g --priority 7 --content-json '[1.0]' | state
             t recurring pause $PARTY | state
+            t recurring set $PARTY --every 2h --from a --to $PARTY --group g --priority 7 --content-json '[1.0]' | state
             t recurring list | state
             t recurring resume $PARTY | state
-            t recurring show $PARTY | grep -o '"content":"[^"]*"\|"priority":7'
+            t recurring show $PARTY --json | grep -o '"content":"[^"]*"\|"priority":7'
             t recurring set $PARTY --cron '0 0 30 2 *' --from a --to b c 2>&1 | grep -o 'never fires' || true
             t recurring remove $PARTY
             id=$(t send --from a --to $PARTY --deliver 1h later)
             t scheduled list --to $PARTY | grep -c "^$id .*: later"
-            t scheduled show $id | grep -o later
+            t scheduled show $id --json | grep -o later
             TANDEM_TO=$PARTY t scheduled cancel 2>/dev/null || echo $?
             t scheduled cancel --to $PARTY
             t scheduled show $id 2>/dev/null || echo $?
             """#
         )
         let expected: [String] = [
-            "active", "paused", "paused", "active", #""content":"[1.0]""#, #""priority":7"#, "never fires", "1",
+            "active", "paused", "paused", "paused", "active", #""content":"[1.0]""#, #""priority":7"#, "never fires",
+            "1",
             "later",
             "2", "Cancelled 1 scheduled message.", "1",
         ]

@@ -21,6 +21,7 @@ final class SchedulingAccessTests: SecuredClusterTestCase {
             for query in ["recipient=bob", "sender=alice"] {
                 try await api.expect(403, "GET /scheduled?\(query)", headers: stranger)
             }
+            try await api.expect(404, "PATCH /recurring/r", #"{"paused":true}"#, headers: stranger)
             let listed = try await api.expect(200, "GET /recurring", headers: stranger)
             XCTAssertEqual(listed.recurring.items.count, 0)
         }
@@ -37,7 +38,16 @@ final class SchedulingAccessTests: SecuredClusterTestCase {
         let cancelled = try await api.expect(200, "DELETE /scheduled?sender=alice", headers: alice)
         XCTAssertEqual("\(cancelled.count)", "1")
 
+        // The operator pauses and resumes it with PATCH, and then as version 0.3.0 did. It still belongs to Alice.
+        for paused in [true, false] { try await cluster.client().setRecurring("r", paused: paused) }
+        for paused in [true, true, false] {
+            var recurring = try await cluster.client().recurring("r")
+            recurring.paused = paused
+            try await cluster.client().setRecurring(recurring)
+        }
+        try await cluster.client().setRecurring("r", paused: true)
         try await cluster.client().revoke(subject: "alice", issuer: "shop")
+        try await cluster.client().setRecurring("r", paused: false)
         let stopped: RecurringMessage = try await cluster.client().recurring("r")
         XCTAssertEqual(stopped.state, "revoked")
         XCTAssertEqual(stopped.next, [])

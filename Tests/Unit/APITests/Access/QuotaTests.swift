@@ -182,6 +182,23 @@ final class QuotaTests: SecuredTestCase {
         XCTAssertEqual(try timetables.map { try setRecurring("r", $0) }, ["invalid-field", "waiting", "waiting"])
     }
 
+    func testResumedRecurringMessageMustFitTheDailyAllowance() throws {
+        let definition = Recurring.Definition(
+            Draft(sender: "eve", recipient: "bob", content: String(repeating: "x", count: 10_000)),
+            timetable: .every(.seconds(1)),
+            creator: Recurring.Creator(issuer: "shop", subject: "eve", issuedAt: Self.now)
+        )
+        let paused = Recurring(name: "r", definition: definition, progress: .init(state: .paused, next: .latest))
+        replica.update { $0.consumers.apply(.recurring(.define(paused))) }
+        let refused = try exchange(
+            .patch,
+            "/recurring/r",
+            Self.json + user("eve"),
+            bytes: Array(#"{"paused":false}"#.utf8)
+        )
+        XCTAssertTrue(refused.text.contains("at least 21s"), refused.text)
+    }
+
     func testRecurringMessagesOfAllSubjectsMustFitTheAllowanceOfTheirIssuer() throws {
         configuration.subjectLimits.quotasPerIssuer[.stored] = 200_000
         let definition = Recurring.Definition(

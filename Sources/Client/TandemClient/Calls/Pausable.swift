@@ -1,0 +1,78 @@
+import HTTPTypes
+
+/// A named resource that can be paused.
+protocol Pausable: Codable {
+    /// The path of the collection, with a final slash.
+    static var collection: String { get }
+    /// The name of the problem that says that the resource does not exist.
+    static var missingProblem: String { get }
+    var name: String { get }
+    var paused: Bool { get set }
+    func encodeWithoutPause(to encoder: any Encoder) throws
+}
+
+extension Pausable {
+    static func call(_ method: HTTPRequest.Method, _ name: String, body: (any Encodable)? = nil) throws(TandemError)
+        -> Call
+    {
+        var call = Call(method, collection + name.asPathSegment, isWrite: method != .get)
+        call.isIdempotent = true
+        if let body { call.body = try TandemClient.encode(body) }
+        return call
+    }
+}
+
+private struct WithoutPause<Resource: Pausable>: Encodable {
+    let resource: Resource
+
+    func encode(to encoder: any Encoder) throws { try resource.encodeWithoutPause(to: encoder) }
+}
+
+// Version 0.3.0 lacks `PATCH` for these resources. There, the client reads the resource and writes it back.
+extension TandemClient {
+    func setPaused<Resource: Pausable>(_ paused: Bool, of name: String) async throws(TandemError) -> Resource {
+        do throws(TandemError) {
+            return try await resultWithMessages(of: Resource.call(.patch, name, body: ["paused": paused]))
+        } catch {
+            guard error.isUnknownMethod else { throw error }
+        }
+        var resource: Resource = try await resultWithMessages(of: Resource.call(.get, name))
+        resource.paused = paused
+        return try await replace(resource)
+    }
+
+    func replace<Resource: Pausable>(_ resource: Resource) async throws(TandemError) -> Resource {
+        try await resultWithMessages(of: Resource.call(.put, resource.name, body: resource))
+    }
+
+    /// Creates or replaces a resource. One that is paused stays paused.
+    func replaceKeepingPause<Resource: Pausable>(_ new: Resource) async throws(TandemError) -> Resource {
+        guard !new.paused else { return try await replace(new) }
+        var resource = new
+        do throws(TandemError) {
+            return try await resultWithMessages(of: Resource.call(.patch, new.name, body: WithoutPause(resource: new)))
+        } catch {
+            if error.isUnknownMethod {
+                resource.paused = try await isStoredAsPaused(new)
+            } else if error.problem?.name != Resource.missingProblem {
+                throw error
+            }
+        }
+        return try await replace(resource)
+    }
+
+    private func isStoredAsPaused<Resource: Pausable>(_ resource: Resource) async throws(TandemError) -> Bool {
+        do throws(TandemError) {
+            let stored: Resource = try await resultWithMessages(of: Resource.call(.get, resource.name))
+            return stored.paused
+        } catch {
+            guard error.problem?.name == Resource.missingProblem else { throw error }
+            return false
+        }
+    }
+}
+
+extension TandemError {
+    /// Whether the node, or the primary to which it has forwarded the call, is too old for the method.
+    var isUnknownMethod: Bool { ["method-not-allowed", "not-supported-yet"].contains(problem?.name) }
+}
