@@ -71,9 +71,9 @@ struct FilterOptions: ParsableArguments {
         return advice
     }
 
-    private static func isPattern(_ text: String) -> Bool {
+    static func isPattern(_ text: String) -> Bool {
         text.contains("*") || text.hasSuffix(".>") || text.hasSuffix("#")
     }
 
-    private static func isList(_ text: String) -> Bool { text.contains(",") || text.contains("|") }
+    static func isList(_ text: String) -> Bool { text.contains(",") || text.contains("|") }
 }
