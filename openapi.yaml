@@ -3782,6 +3782,7 @@ components:
         push: { $ref: '#/components/schemas/Push' }
         name: { type: string, readOnly: true }
         unread: { type: integer, readOnly: true }
+        unreadIsLowerBound: { type: boolean, readOnly: true }
         backlog: { type: integer, readOnly: true }
         backlogAgeSeconds: { type: integer, readOnly: true }
         leased: { type: integer, readOnly: true }
@@ -3878,6 +3879,11 @@ components:
           format: int64
           minimum: 0
           description: 'Messages that were never leased, counted up to 100,000. Only in responses to `GET`.'
+        unreadIsLowerBound:
+          type: boolean
+          description: >-
+            Present if the node ran out of time to count. `unread` and `backlog` may then be too low, and
+            `backlogAgeSeconds` too high.
         backlog:
           type: integer
           format: int64

@@ -11,6 +11,7 @@ import { badge } from "./widgets.js"
  *   maxLeasedPerGroup?: number, ordered: boolean, keep: boolean, paused: boolean, deadTo?: string,
  *   push?: {url: string}, labels?: Record<string, string>}} Settings
  * @typedef {Settings & {name: string, after: number, unread: number, backlog: number, backlogAgeSeconds: number,
+ *   unreadIsLowerBound?: boolean,
  *   leased: number, waiting: number, dead: number, gap: boolean}} Consumer
  * @typedef {{consumer: Consumer, attention: string[], reason?: string}} Backlog
  * @typedef {{id: number, attempt?: number, time: string, reason?: string}} Failure
@@ -34,10 +35,12 @@ export const mayChange = ({ push }) => !push || may("admin")
  * Nodes stop counting unread messages at 100,000.
  * @param {Consumer} consumer
  */
-export const backlogText = ({ backlog, unread }) => count(backlog) + (unread >= 100000 ? "+" : "")
+export const backlogText = ({ backlog, unread, unreadIsLowerBound }) =>
+  count(backlog) + (unread >= 100000 || unreadIsLowerBound ? "+" : "")
 
 /** @param {Consumer} consumer */
-export const oldestText = ({ backlog, backlogAgeSeconds }) => backlog ? age(backlogAgeSeconds) : "–"
+export const oldestText = ({ backlog, backlogAgeSeconds, unreadIsLowerBound }) =>
+  backlog || unreadIsLowerBound ? age(backlogAgeSeconds) : "–"
 
 /** @param {Consumer} consumer */
 export function filterText({ sender, recipient, recipientPrefix, recipients, match = {} }) {

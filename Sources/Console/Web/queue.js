@@ -154,7 +154,7 @@ function pushRow(tone, label, { time, status, durationMilliseconds, reason, resp
 
 /** The fields that the title, the badges and the counts cover. */
 const SHOWN_ELSEWHERE = new Set(["name", "recipient", "recipientPrefix", "recipients", "match", "sender", "ordered",
-  "paused", "unread", "backlog", "backlogAgeSeconds", "leased", "waiting", "dead"])
+  "paused", "unread", "unreadIsLowerBound", "backlog", "backlogAgeSeconds", "leased", "waiting", "dead"])
 
 /**
  * A setting that has no caption here appears under its name in the API.

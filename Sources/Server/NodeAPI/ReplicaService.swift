@@ -42,7 +42,7 @@ package protocol ReplicaService: MessageSource, ConsumerService, TokenAuthority 
     /// Reads the key stub that compaction left for the write that starts at this id.
     func stub(at id: UInt64, completion: @escaping @Sendable (Result<KeyStub?, ReadFailure>) -> Void)
     /// Counts the messages of a query, up to its limit.
-    func count(_ query: MessageQuery, completion: @escaping @Sendable (Result<Int, ReadFailure>) -> Void)
+    func count(_ query: MessageQuery, completion: @escaping @Sendable (Result<MessageCount, ReadFailure>) -> Void)
     /// Like `consumers(completion:)`, but completes on a thread where slow work is allowed.
     func consumerSnapshot(completion: @escaping @Sendable (ConsumerSnapshot?) -> Void)
     func handleRPC(
@@ -56,7 +56,10 @@ package protocol ReplicaService: MessageSource, ConsumerService, TokenAuthority 
 extension NodeRuntime: ReplicaService {
     package var time: Timestamp { reader.now }
 
-    package func count(_ query: MessageQuery, completion: @escaping @Sendable (Result<Int, ReadFailure>) -> Void) {
+    package func count(
+        _ query: MessageQuery,
+        completion: @escaping @Sendable (Result<MessageCount, ReadFailure>) -> Void
+    ) {
         reader.count(
             query.filter,
             lane: query.lane,

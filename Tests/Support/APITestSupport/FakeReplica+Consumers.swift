@@ -102,7 +102,15 @@ extension FakeReplica {
         completion(Result { try query(record) }.mapError { .storage("\($0)") })
     }
 
-    package func count(_ query: MessageQuery, completion: @escaping @Sendable (Result<Int, ReadFailure>) -> Void) {
-        page(query) { completion($0.map(\.messages.count)) }
+    package func count(
+        _ query: MessageQuery,
+        completion: @escaping @Sendable (Result<MessageCount, ReadFailure>) -> Void
+    ) {
+        let stop = read(\.countBudget).map { query.after + $0 }.flatMap { $0 < query.through ? $0 : nil }
+        var step = query
+        step.through = stop ?? query.through
+        page(step) {
+            completion($0.map { MessageCount($0.messages.count, emptyThrough: query.after, stoppedAt: stop) })
+        }
     }
 }

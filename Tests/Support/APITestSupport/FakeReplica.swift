@@ -50,6 +50,8 @@ package final class FakeReplica: ReplicaService {
         package var pageReadings: [MessageQuery] = []
         /// If set, replaces the page that would be built from `messages`.
         package var page: QueryResult?
+        /// How many ids one count checks.
+        package var countBudget: UInt64?
         package var peerResponse = PeerHTTPResponse.answer(Array("{}".utf8), sender: "b")
 
         package var consumers = FakeConsumers()

@@ -63,6 +63,24 @@ final class BacklogTests: APITestCase {
         XCTAssertEqual(lines.filter { $0.contains("{consumer=") }, [], "idle mailboxes have no series")
     }
 
+    func testCountContinuesWhereItsStepsStop() async throws {
+        create("jobs", jobs: 10)
+        replica.update { $0.countBudget = 4 }
+        let text = try await ask(.get, "/consumers/jobs").text
+        XCTAssertTrue(text.contains(#""unread":10,"backlog":10,"backlogAgeSeconds":600"#), text)
+    }
+
+    func testCountThatStopsEarlyIsMarkedAndStillDrawsAttention() async throws {
+        create("rare") { $0.filter.match = ["kind": ["rare"]] }
+        for _ in 0..<3 { replica.store(to: "rare", "other") }
+        replica.update { $0.countBudget = 0 }
+        let text = try await ask(.get, "/consumers/rare").text
+        XCTAssertTrue(text.contains(#""unread":0,"unreadIsLowerBound":true,"backlog":0,"backlogAgeSeconds":600"#), text)
+        try await assertSamples([#"consumer_backlog_age_seconds{consumer="rare"} 600"#])
+        let overview = try await ask(.get, "/backlogs?only=attention").text
+        XCTAssertTrue(overview.contains(#""attention":["stalled"]"#), overview)
+    }
+
     func testBacklogAgeOfARetryStartsWhenItsBackoffEnds() async throws {
         for (name, due) in [("due", time(500)), ("later", time(700))] {
             create(name)

@@ -118,8 +118,12 @@ final class CarriedReadTests: XCTestCase {
                 let count = try cluster.wait {
                     reader.count(filter, after: 0, through: last, limit: 999, completion: $0)
                 }
-                XCTAssertEqual(try count.get(), expected.count)
+                XCTAssertEqual(try count.get().count, expected.count)
             }
+            var rest = MessageQuery(after: 0, through: last, limit: 999)
+            let part = try reader.count(rest, carriedBytesMax: 1)
+            rest.after = try XCTUnwrap(part.stoppedAt, "the count read only one block")
+            XCTAssertEqual(try part.count + reader.count(rest).count, survivors.count)
             let some = survivors[77]
             XCTAssertEqual(try cluster.wait { reader.message(id: some.id, completion: $0) }.get(), some)
             XCTAssertNil(try cluster.wait { reader.message(id: some.id + 1, completion: $0) }.get())

@@ -81,7 +81,7 @@ final class IndexBitFlipTests: XCTestCase {
             XCTAssertFalse(page.more, context)
         case .count:
             let count = try cluster.wait { reader.count(filter, after: 0, through: last, limit: 1000, completion: $0) }
-            XCTAssertEqual(try count.get(), expected.count, context)
+            XCTAssertEqual(try count.get().count, expected.count, context)
         case .candidates:
             let read = CandidateRead(
                 consumer: ExactText("jobs"),

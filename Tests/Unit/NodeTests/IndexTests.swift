@@ -93,7 +93,7 @@ final class IndexTests: XCTestCase {
         func count(_ recipient: String?, limit: Int = 9) throws -> Int {
             let (filter, end) = (MessageFilter(recipient: recipient), last.rawValue)
             return try cluster.wait { reader.count(filter, after: end - 4, through: end, limit: limit, completion: $0) }
-                .get()
+                .get().count
         }
         func check(_ source: String) throws {
             XCTAssertEqual(try [count(nil), count("carol"), count("bob"), count(nil, limit: 1)], [2, 2, 0, 1], source)
@@ -111,6 +111,19 @@ final class IndexTests: XCTestCase {
         var replay = MessageQuery(after: last.rawValue - 1, through: last.rawValue, limit: 1)
         replay.withExpired = true
         XCTAssertEqual(try cluster.wait { reader.page(replay, completion: $0) }.get().messages.count, 1)
+    }
+
+    func testCountThatRunsOutOfWorkSaysWhereAndTheNextOneContinuesThere() throws {
+        let log = try makeLog()
+        let last = log.summary.last.index.rawValue
+        let reader = MessageReader(log: log, view: nil, threadsMax: 1, waitingMax: 9, onCorruption: {})
+        let counts = try (0..<2).map { _ in
+            try XCTUnwrap(cluster).wait {
+                reader.count(MessageFilter(recipient: "bob"), after: 0, through: last, limit: 9, completion: $0)
+            }.get()
+        }
+        XCTAssertEqual(counts.map(\.count), [0, 1])
+        XCTAssertEqual(counts.map(\.stoppedAt), [counts[0].emptyThrough, nil])
     }
 
     /// Creates a log that exceeds one page's scan budget. Only the last message is for bob.

@@ -133,6 +133,8 @@ extension TandemConsumer {
         /// The number of messages that were never leased, up to 100,000. Only `status()` and `consumers(prefix:)`
         /// return it.
         public let unread: Int?
+        /// True if the node ran out of time to count, so that `unread` and `backlog` may be too low. Otherwise nil.
+        public let unreadIsLowerBound: Bool?
         /// The number of messages that are unread or wait for a retry. Nil if `unread` is nil, or the node is older
         /// than 0.3.0.
         public let backlog: Int?
@@ -148,7 +150,7 @@ extension TandemConsumer {
         public let gap: Bool
 
         private enum CodingKeys: CodingKey {
-            case name, after, unread, backlog, backlogAgeSeconds, leased, waiting, dead, gap
+            case name, after, unread, unreadIsLowerBound, backlog, backlogAgeSeconds, leased, waiting, dead, gap
         }
 
         /// Decodes the flat object of the HTTP API.
@@ -156,6 +158,7 @@ extension TandemConsumer {
             settings = try Settings(from: decoder)
             let values = try decoder.container(keyedBy: CodingKeys.self)
             unread = try values.decodeIfPresent(Int.self, forKey: .unread)
+            unreadIsLowerBound = try values.decodeIfPresent(Bool.self, forKey: .unreadIsLowerBound)
             backlog = try values.decodeIfPresent(Int.self, forKey: .backlog)
             backlogAgeSeconds = try values.decodeIfPresent(Int.self, forKey: .backlogAgeSeconds)
             name = try values.decode(String.self, forKey: .name)
@@ -171,6 +174,7 @@ extension TandemConsumer {
             try settings.encode(to: encoder)
             var values = encoder.container(keyedBy: CodingKeys.self)
             try values.encodeIfPresent(unread, forKey: .unread)
+            try values.encodeIfPresent(unreadIsLowerBound, forKey: .unreadIsLowerBound)
             try values.encodeIfPresent(backlog, forKey: .backlog)
             try values.encodeIfPresent(backlogAgeSeconds, forKey: .backlogAgeSeconds)
             try values.encode(name, forKey: .name)

@@ -155,7 +155,7 @@ actor Worker {
             wait = options.untilEmpty && count > 0 ? .zero : Self.leaseWait
             if options.untilEmpty, count == 0 {
                 let status = try await consumer.status()
-                if status.unread == 0, status.leased + status.waiting == 0 { return }
+                if status.unread == 0, status.unreadIsLowerBound != true, status.leased + status.waiting == 0 { return }
             }
         }
     }

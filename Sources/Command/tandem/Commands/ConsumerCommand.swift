@@ -37,7 +37,13 @@ struct ConsumerCommand: AsyncParsableCommand {
 
     /// The age of the oldest message in the backlog, if there is one.
     static func age(of status: TandemConsumer.Status) -> String? {
-        status.backlog == 0 ? nil : status.backlogAgeSeconds.map { StatusTable.duration(UInt64(clamping: $0)) }
+        guard status.backlog != 0 || status.unreadIsLowerBound == true else { return nil }
+        return status.backlogAgeSeconds.map { StatusTable.duration(UInt64(clamping: $0)) }
+    }
+
+    /// The size of the backlog, with a plus sign if it may be larger.
+    static func backlog(of status: TandemConsumer.Status) -> String? {
+        status.backlog.map { "\($0)" + (status.unreadIsLowerBound == true ? "+" : "") }
     }
 
     static func recipients(of settings: TandemConsumer.Settings) -> String {
@@ -59,7 +65,7 @@ struct ConsumerCommand: AsyncParsableCommand {
             .flatMap { name, values in values.map { "\(name)=\($0)" } }.joined(separator: " ")
         let state: Rows = [
             "name": status.name, "to": recipients(of: settings), "from": settings.sender ?? "(any)", "match": match,
-            "after": status.after, "unread": status.unread, "backlog": status.backlog, "oldest": age(of: status),
+            "after": status.after, "unread": status.unread, "backlog": backlog(of: status), "oldest": age(of: status),
             "leased": status.leased, "waiting": status.waiting, "dead": status.dead, "gap": status.gap,
             "last-success": settings.push?.lastSuccess.map(summary),
             "last-failure": settings.push?.lastFailure.map(summary),
@@ -99,7 +105,7 @@ extension ConsumerCommand {
             let settings = status.settings
             let names = [status.name, ConsumerCommand.recipients(of: settings)].map(PlainText.line)
             let counts = ["\(status.after)", "\(status.leased)", "\(status.waiting)", "\(status.dead)"]
-            let backlog = [status.backlog?.description ?? "-", ConsumerCommand.age(of: status) ?? "-"]
+            let backlog = [ConsumerCommand.backlog(of: status) ?? "-", ConsumerCommand.age(of: status) ?? "-"]
             let mode = (settings.push == nil ? "pull" : "push") + (settings.paused ? ",paused" : "")
             return names + counts + backlog + [mode]
         }

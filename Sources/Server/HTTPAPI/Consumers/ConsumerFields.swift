@@ -11,7 +11,9 @@ package struct SettingsPatch: Sendable {
     package static let fieldNames = ConsumerSettings.table.map(\.name) + ["after"]
     /// The other fields of `GET /consumers/{name}`. They are ignored, so that a client can send the response back.
     package static let readOnlyNames = ["name"] + stateNames
-    fileprivate static let stateNames = ["unread", "backlog", "backlogAgeSeconds", "leased", "waiting", "dead", "gap"]
+    fileprivate static let stateNames = [
+        "unread", "unreadIsLowerBound", "backlog", "backlogAgeSeconds", "leased", "waiting", "dead", "gap",
+    ]
 
     private let edits: [Edit]
 

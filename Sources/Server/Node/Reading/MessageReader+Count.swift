@@ -9,39 +9,51 @@ extension MessageReader {
     private static let countedInLogBytes = 4 << 20
     /// The maximum number of pages that are read for a filter that the index can't check completely.
     private static let countedPagesMax: Int = 8
+    /// A shorter range without a match is cheap to read again.
+    private static let rememberedIDsMin: UInt64 = 1000
 
     /// Counts the messages of the filter and lane that are neither expired nor deleted, up to `limit`.
-    /// The work is bounded, so the count can be too low: if the index lags, or with over 100 000 senders and no filter.
-    /// It fails with `indexing` instead if the cause is an index that is corrupt or being rebuilt.
+    /// The work is bounded, so the count can stop early. It fails with `indexing` instead if the cause is an index that
+    /// is corrupt or being rebuilt.
     package func count(
         _ filter: MessageFilter,
         lane: LaneKey? = nil,
         after: UInt64,
         through: UInt64,
         limit: Int,
-        completion: @escaping @Sendable (Result<Int, ReadFailure>) -> Void
+        completion: @escaping @Sendable (Result<MessageCount, ReadFailure>) -> Void
     ) {
         precondition(filter.since == nil, "the index can't count by time")
         read(completion) { [self] in
-            guard limit > 0 else { return 0 }
+            guard limit > 0 else { return MessageCount(0, emptyThrough: after) }
             var query = MessageQuery(filter, after: after, through: through, limit: limit)
             query.lane = lane
-            return try count(query)
+            var rest = query
+            rest.after = emptyRanges.start(of: query)
+            let result = try count(rest)
+            let hasSearchedFar = result.emptyThrough >= rest.after + Self.rememberedIDsMin || result.stoppedAt != nil
+            if hasSearchedFar { emptyRanges.record(query, emptyThrough: result.emptyThrough) }
+            return result
         }
     }
 
-    private func countPages(_ query: MessageQuery) throws -> Int {
+    private func countPages(_ query: MessageQuery) throws -> MessageCount {
+        var result = MessageCount(0, emptyThrough: query.after)
         var rest: MessageQuery = query
         for _ in 0..<Self.countedPagesMax {
             let found: QueryResult = try page(rest)
+            if result.count == 0 { result.emptyThrough = found.firstID.map { $0 - 1 } ?? found.scannedThrough }
+            result.count += found.messages.count
             rest.limit -= found.messages.count
             rest.after = found.scannedThrough
-            guard found.more, rest.limit > 0 else { break }
+            guard found.more, rest.limit > 0 else { return result }
         }
-        return query.limit - rest.limit
+        result.stoppedAt = rest.after
+        return result
     }
 
-    private func count(_ query: MessageQuery) throws -> Int {
+    /// - Parameter carriedBytesMax: how much to read of the blocks that compaction has carried.
+    func count(_ query: MessageQuery, carriedBytesMax: Int = 8 * ScanBudget.bytesMax) throws -> MessageCount {
         let (after, last, limit) = (query.after, LogIndex(query.through), query.limit)
         let now = time.now
         let snapshot: Snapshot = try snapshot()
@@ -50,12 +62,16 @@ extension MessageReader {
         let isDeleted = snapshot.isDeleted
         var position = LogIndex(max(after, snapshot.floor))
         var count = 0
+        func stopping(at id: UInt64) -> MessageCount {
+            MessageCount(count, emptyThrough: count == 0 ? id : after, stoppedAt: id)
+        }
         if after < min(snapshot.floor, last.rawValue) {
             let ids: ClosedRange<UInt64> = after + 1...min(snapshot.floor, last.rawValue)
-            _ = try visitCarried(ids, query, in: snapshot, bytesMax: 8 * ScanBudget.bytesMax) { item in
+            let stop = try visitCarried(ids, query, in: snapshot, bytesMax: carriedBytesMax) { item in
                 if try Command.expiry(of: item.payload) ?? .latest > now, !isDeleted(item.id) { count += 1 }
                 return count < limit
             }
+            if let stop { return stopping(at: stop) }
         }
         var hasIndexFailed = false
         if let view, let plan, case let indexed = min(LogIndex(plan.indexed), last), position < indexed,
@@ -87,6 +103,6 @@ extension MessageReader {
         }
         let isIncomplete = count < limit && position < last
         if isIncomplete, hasIndexFailed || view?.isBuilding == true { throw ReadFailure.indexing }
-        return min(count, limit)
+        return isIncomplete ? stopping(at: position.rawValue) : MessageCount(min(count, limit), emptyThrough: after)
     }
 }

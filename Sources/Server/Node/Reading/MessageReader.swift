@@ -16,6 +16,7 @@ package final class MessageReader: Sendable {
     /// Called when an entry can't be read.
     private let onCorruption: @Sendable () -> Void
     let time: ClusterTime
+    let emptyRanges = EmptyRanges()
     private let contents = Mutex(LogContents())
     /// Every removed message up to this id is known to have expired.
     private let expired = Atomic<UInt64>(0)

@@ -9,17 +9,22 @@ import Threads
 struct Backlog: Sendable {
     static let unreadMax = 100_000
 
-    let consumer: Consumer
+    var consumer: Consumer
     /// The messages that were never leased, counted up to `unreadMax`.
     var unread = 0
-    /// How long the oldest message has been available: since it was stored, or since its retry became due.
+    /// Whether the count of unread messages ran out of time.
+    var isLowerBound = false
+    /// How long the oldest message has been available: since it was stored, or since its retry became due. If the
+    /// search for it ran out of time, the first message that was not checked stands in for it.
     var ageSeconds: UInt64 = 0
 
     var count: Int { unread + consumer.counts.waiting }
+    /// Whether the consumer certainly has no backlog.
+    var isEmpty: Bool { count == 0 && !isLowerBound }
 }
 
 /// Measures backlogs with the message index, so that the result does not depend on any worker or primary.
-struct BacklogReader: Sendable {
+final class BacklogReader: Sendable {
     typealias Completion<Value> = @Sendable (Result<Value, ReadFailure>) -> Void
 
     /// Collects backlogs across threads without copying the list at each step.
@@ -33,6 +38,13 @@ struct BacklogReader: Sendable {
 
     let replica: any ReplicaService
     let snapshot: ConsumerSnapshot
+    /// Until then, a count that stops early is continued. All consumers of a request share this time.
+    private let patienceEnd = MonotonicInstant.now + .seconds(1)
+
+    init(replica: any ReplicaService, snapshot: ConsumerSnapshot) {
+        self.replica = replica
+        self.snapshot = snapshot
+    }
 
     /// The maximum number of empty pages to read. A page can be empty if many messages have expired.
     private static let emptyPagesMax = 4
@@ -56,23 +68,33 @@ struct BacklogReader: Sendable {
         until deadline: MonotonicInstant?,
         completion: @escaping Completion<[Backlog]>
     ) {
-        let upToDate = consumers.prefix { !snapshot.mayHaveUnread($0) }
-        results.append(upToDate.map { backlog(of: $0, unread: 0, oldestUnread: nil) })
-        let remaining = consumers.dropFirst(upToDate.count)
-        let isLate = deadline.map { $0 <= .now } == true && !results.all.isEmpty
-        guard let next = remaining.first, !isLate else { return completion(.success(results.all)) }
-        measure(next) { result in
-            switch result {
-            case .failure(let failure): completion(.failure(failure))
-            case .success(let backlog):
-                results.append([backlog])
-                append(remaining.dropFirst(), to: results, until: deadline, completion: completion)
+        var remaining = consumers
+        while true {
+            let upToDate = remaining.prefix { !snapshot.mayHaveUnread($0) }
+            results.append(upToDate.map { aged(Backlog(consumer: $0), oldestUnread: nil) })
+            remaining = remaining.dropFirst(upToDate.count)
+            let isLate = deadline.map { $0 <= .now } == true && !results.all.isEmpty
+            guard let next = remaining.popFirst(), !isLate else { return completion(.success(results.all)) }
+            // Of this loop and the completion, the later one continues. The stack then stays flat if reads end at once.
+            let hasOtherEnded = Atomic(false)
+            measure(next) { [self, remaining] result in
+                switch result {
+                case .failure(let failure): completion(.failure(failure))
+                case .success(let backlog):
+                    results.append([backlog])
+                    guard hasOtherEnded.exchange(true, ordering: .acquiringAndReleasing) else { return }
+                    append(remaining, to: results, until: deadline, completion: completion)
+                }
             }
+            guard hasOtherEnded.exchange(true, ordering: .acquiringAndReleasing) else { return }
         }
     }
 
     /// Exact for up to `lanesCountedMax` lanes. Beyond that, it extrapolates from a sample of the younger lanes.
-    func countUnread(of consumer: Consumer, completion: @escaping Completion<Int>) {
+    ///
+    /// - Parameter completion: also gets the query for the oldest message, unless there certainly is none.
+    func countUnread(of consumer: Consumer, completion: @escaping Completion<(backlog: Backlog, oldest: MessageQuery?)>)
+    {
         let (frontier, cursors) = snapshot.lanes(of: consumer)
         let oldest: ArraySlice<LaneCursor> = cursors.prefix(Self.lanesCountedMax / 2)
         let others: ArraySlice<LaneCursor> = cursors.dropFirst(oldest.count)
@@ -84,18 +106,34 @@ struct BacklogReader: Sendable {
         count(queries[...]) { result in
             completion(
                 result.map { counts in
-                    let exact: Int = counts.dropLast(sample.count).reduce(0, +)
-                    let estimated: Int = counts.suffix(sample.count).reduce(0, +) * others.count / max(sample.count, 1)
-                    return min(exact + estimated, Backlog.unreadMax)
+                    let exact = counts.dropLast(sample.count).reduce(0) { $0 + $1.count }
+                    let sampled = counts.suffix(sample.count).reduce(0) { $0 + $1.count }
+                    var backlog = Backlog(consumer: consumer)
+                    backlog.unread = min(exact + sampled * others.count / max(sample.count, 1), Backlog.unreadMax)
+                    backlog.isLowerBound = counts.contains { $0.stoppedAt != nil }
+                    return (backlog, Self.queryForOldest(among: queries, counts))
                 }
             )
         }
     }
 
+    private static func queryForOldest(among queries: [MessageQuery], _ counts: [MessageCount]) -> MessageQuery? {
+        let candidates = zip(queries, counts).filter { $1.count > 0 || $1.stoppedAt != nil }
+        guard let (counted, found) = candidates.min(by: { $0.1.emptyThrough < $1.1.emptyThrough }) else { return nil }
+        var query = found.count > 0 ? counted : MessageQuery(after: 0, through: counted.through, limit: 1)
+        query.after = found.emptyThrough
+        query.limit = 1
+        return query
+    }
+
     /// Runs the counts one at a time.
-    func count(_ queries: ArraySlice<MessageQuery>, after counts: [Int] = [], completion: @escaping Completion<[Int]>) {
+    func count(
+        _ queries: ArraySlice<MessageQuery>,
+        after counts: [MessageCount] = [],
+        completion: @escaping Completion<[MessageCount]>
+    ) {
         guard let next = queries.first else { return completion(.success(counts)) }
-        replica.count(next) { result in
+        count(next) { [self] result in
             switch result {
             case .success(let found): count(queries.dropFirst(), after: counts + [found], completion: completion)
             case .failure(let failure): completion(.failure(failure))
@@ -103,26 +141,46 @@ struct BacklogReader: Sendable {
         }
     }
 
-    private func measure(_ consumer: Consumer, completion: @escaping Completion<Backlog>) {
-        countUnread(of: consumer) { result in
-            guard case .success(let unread) = result, unread > 0 else {
-                return completion(result.map { backlog(of: consumer, unread: $0, oldestUnread: nil) })
+    /// Counts in bounded steps, between which other reads get the thread.
+    func count(
+        _ query: MessageQuery,
+        adding earlier: MessageCount? = nil,
+        completion: @escaping Completion<MessageCount>
+    ) {
+        replica.count(query) { [self] result in
+            guard case .success(let step) = result else { return completion(result) }
+            var total = step
+            if let earlier, earlier.count > 0 {
+                total.count += earlier.count
+                total.emptyThrough = earlier.emptyThrough
             }
-            let (frontier, cursors) = snapshot.lanes(of: consumer)
-            var oldest: MessageQuery =
-                cursors.first.map { query(for: consumer, in: $0) } ?? query(for: consumer, after: frontier)
-            oldest.limit = 1
-            findOldest(oldest, pagesLeft: Self.emptyPagesMax) { result in
-                completion(result.map { backlog(of: consumer, unread: unread, oldestUnread: $0) })
+            guard let stop = step.stoppedAt, stop > query.after, .now < patienceEnd else {
+                return completion(.success(total))
+            }
+            var rest = query
+            rest.after = stop
+            rest.limit -= step.count
+            count(rest, adding: total, completion: completion)
+        }
+    }
+
+    private func measure(_ consumer: Consumer, completion: @escaping Completion<Backlog>) {
+        countUnread(of: consumer) { [self] result in
+            guard case .success(let counted) = result, let oldest = counted.oldest else {
+                return completion(result.map { aged($0.backlog, oldestUnread: nil) })
+            }
+            findOldest(oldest, pagesLeft: Self.emptyPagesMax) { [self] result in
+                completion(result.map { aged(counted.backlog, oldestUnread: $0) })
             }
         }
     }
 
     private func findOldest(_ query: MessageQuery, pagesLeft: Int, completion: @escaping Completion<Timestamp?>) {
-        replica.page(query) { result in
+        replica.page(query) { [self] result in
             switch result {
             case .success(let page) where page.messages.isEmpty && page.more && pagesLeft > 0:
-                var next = query
+                // The last page settles for the first message that was not checked.
+                var next = pagesLeft > 1 ? query : MessageQuery(after: 0, through: query.through, limit: 1)
                 next.after = page.scannedThrough
                 findOldest(next, pagesLeft: pagesLeft - 1, completion: completion)
             case .success(let page): completion(.success(page.messages.first?.timestamp))
@@ -144,12 +202,12 @@ struct BacklogReader: Sendable {
         return query
     }
 
-    private func backlog(of consumer: Consumer, unread: Int, oldestUnread: Timestamp?) -> Backlog {
-        guard let oldest = [oldestUnread, snapshot.earliestRetry(of: consumer)].compactMap({ $0 }).min() else {
-            return Backlog(consumer: consumer, unread: unread)
-        }
+    private func aged(_ backlog: Backlog, oldestUnread: Timestamp?) -> Backlog {
+        let times = [oldestUnread, snapshot.earliestRetry(of: backlog.consumer)]
+        guard let oldest = times.compactMap({ $0 }).min() else { return backlog }
         let now = max(replica.time, oldest)
-        let milliseconds = now.millisecondsSinceEpoch - oldest.millisecondsSinceEpoch
-        return Backlog(consumer: consumer, unread: unread, ageSeconds: milliseconds / 1000)
+        var backlog = backlog
+        backlog.ageSeconds = (now.millisecondsSinceEpoch - oldest.millisecondsSinceEpoch) / 1000
+        return backlog
     }
 }

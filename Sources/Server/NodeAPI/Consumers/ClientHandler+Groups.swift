@@ -47,7 +47,7 @@ extension BacklogReader {
         var firstUnread: MessageQuery = query(for: consumer, after: frontier)
         firstUnread.limit = ConsumerLimits.batchMax
         firstUnread.bytesMax = CandidateRead.bytesMax
-        replica.page(firstUnread) { page in
+        replica.page(firstUnread) { [self] page in
             if case .failure(let failure) = page { return completion(.failure(failure)) }
             var known = Set(cursors.map(\.lane))
             let found: [LaneKey] = ((try? page.get().messages) ?? []).map(\.lane).filter { known.insert($0).inserted }
@@ -59,7 +59,7 @@ extension BacklogReader {
                 for (group, leased, waiting) in active { groups[group] = GroupLoad(leased: leased, waiting: waiting) }
                 completion(
                     result.map { counts in
-                        for (cursor, unread) in zip(lanes, counts) where unread > 0 {
+                        for (cursor, unread) in zip(lanes, counts.map(\.count)) where unread > 0 {
                             groups[cursor.lane.group, default: GroupLoad()].unread += unread
                         }
                         return (groups, total)

@@ -113,7 +113,7 @@ package struct ConsumerAttempt: Sendable {
         _ next: @escaping @Sendable (Int) -> Void
     ) {
         let reader = BacklogReader(replica: replica, snapshot: snapshot)
-        reader.countUnread(of: consumer) { result in run { next(try result.get()) } }
+        reader.countUnread(of: consumer) { result in run { next(try result.get().backlog.unread) } }
     }
 
     /// Counts a consumer's messages that were stored at or after `moment`.
@@ -127,7 +127,7 @@ package struct ConsumerAttempt: Sendable {
         replica.place(before: moment, through: snapshot.log.applied) { place in
             run {
                 let query: MessageQuery = reader.query(for: consumer, after: max(try place.get(), consumer.after))
-                replica.count(query) { result in run { next(try result.get()) } }
+                reader.count(query) { result in run { next(try result.get().count) } }
             }
         }
     }

@@ -51,6 +51,7 @@ extension [UInt8] {
     mutating func add(_ backlog: Backlog, pushes: PushHistory.Latest? = nil, for caller: Caller) {
         add(backlog.consumer, pushes: pushes, for: caller)
         add("unread", backlog.unread)
+        if backlog.isLowerBound { add("unreadIsLowerBound", true) }
         add("backlog", backlog.count)
         add("backlogAgeSeconds", backlog.ageSeconds)
     }

@@ -11,7 +11,7 @@ struct BacklogMetrics: Sendable {
 
         mutating func add(_ measured: Backlog) {
             backlog += measured.count
-            consumersWithBacklog += measured.count > 0 ? 1 : 0
+            consumersWithBacklog += measured.isEmpty ? 0 : 1
             dead += measured.consumer.counts.dead
         }
     }
@@ -33,7 +33,7 @@ struct BacklogMetrics: Sendable {
 
     /// Selects any of these consumers that rank higher than the currently selected ones.
     mutating func consider(_ measured: [Backlog]) {
-        let relevant = measured.filter { isPermanent($0) || $0.count > 0 || $0.consumer.counts.total > 0 }
+        let relevant = measured.filter { isPermanent($0) || !$0.isEmpty || $0.consumer.counts.total > 0 }
         guard !relevant.isEmpty else { return }
         for backlog in relevant { backlogs[backlog.consumer.name] = backlog }
         let others = backlogs.values.filter { !isPermanent($0) }
@@ -49,8 +49,9 @@ struct BacklogMetrics: Sendable {
     /// The consumers with the results of their last measurement.
     func lastKnown(of consumers: [Consumer]) -> [Backlog] {
         consumers.map { consumer in
-            let last = backlogs[consumer.name]
-            return Backlog(consumer: consumer, unread: last?.unread ?? 0, ageSeconds: last?.ageSeconds ?? 0)
+            var last = backlogs[consumer.name] ?? Backlog(consumer: consumer)
+            last.consumer = consumer
+            return last
         }
     }
 

@@ -35,7 +35,7 @@ struct AttentionCheck {
 
     func reasons(for backlog: Backlog) -> [Attention] {
         let consumer = backlog.consumer
-        guard backlog.count > 0 || consumer.counts.total > 0 || consumer.gap else { return [] }
+        guard !backlog.isEmpty || consumer.counts.total > 0 || consumer.gap else { return [] }
         let isPaused = consumer.settings.paused
         return Attention.allCases.filter { reason in
             switch reason {
@@ -45,7 +45,7 @@ struct AttentionCheck {
             case .gap: consumer.gap && consumer.settings.keep
             case .growing: !isPaused && table.isGrowing(backlog)
             case .stalled: !isPaused && backlog.ageSeconds >= Attention.stalledSeconds
-            case .paused: isPaused && backlog.count > 0
+            case .paused: isPaused && !backlog.isEmpty
             }
         }
     }

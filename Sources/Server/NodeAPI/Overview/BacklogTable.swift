@@ -11,6 +11,7 @@ struct BacklogTable: Sendable {
     private struct Entry {
         let created: HybridTimestamp
         var unread = 0
+        var isLowerBound = false
         var ageSeconds: UInt64 = 0
         var pass = 0
         /// Growth is measured from `baseline`. `nextBaseline` replaces it once it is `baselineSeconds` old.
@@ -32,7 +33,7 @@ struct BacklogTable: Sendable {
     mutating func record(_ backlogs: [Backlog], at now: Timestamp, ignoringLimit: Bool = false) {
         for backlog in backlogs {
             let consumer = backlog.consumer
-            guard backlog.count > 0 else {
+            guard !backlog.isEmpty else {
                 entries[consumer.name] = nil
                 continue
             }
@@ -46,6 +47,7 @@ struct BacklogTable: Sendable {
             let due = entry.nextBaseline.time.millisecondsSinceEpoch + 1000 * Self.baselineSeconds
             if due <= now.millisecondsSinceEpoch { (entry.baseline, entry.nextBaseline) = (entry.nextBaseline, sample) }
             (entry.unread, entry.ageSeconds, entry.pass) = (backlog.unread, backlog.ageSeconds, pass)
+            entry.isLowerBound = backlog.isLowerBound
             entries[consumer.name] = entry
         }
     }
@@ -62,8 +64,11 @@ struct BacklogTable: Sendable {
     func backlog(of consumer: Consumer, in snapshot: ConsumerSnapshot) -> Backlog {
         var backlog = Backlog(consumer: consumer)
         guard let entry = self[consumer] else { return backlog }
-        if snapshot.mayHaveUnread(consumer) { backlog.unread = entry.unread }
-        if backlog.count > 0 { backlog.ageSeconds = entry.ageSeconds }
+        if snapshot.mayHaveUnread(consumer) {
+            backlog.unread = entry.unread
+            backlog.isLowerBound = entry.isLowerBound
+        }
+        if !backlog.isEmpty { backlog.ageSeconds = entry.ageSeconds }
         return backlog
     }
 
