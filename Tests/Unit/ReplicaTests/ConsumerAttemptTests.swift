@@ -23,6 +23,15 @@ final class ConsumerAttemptTests: XCTestCase {
         return (queue, try queue.lease())
     }
 
+    func testNackEndsItsLeaseEvenWithTheReasonOfATimeout() throws {
+        for reason in ["lease expired", "lease expired after an outage; not counted as an attempt"] {
+            let (queue, leases) = try leasedJob { $0.attempts = 5 }
+            for _ in 1...2 { try queue.run(.nack(leases, reason: reason)) }
+            XCTAssertEqual(try queue.run(.extend(leases)), .failure(.leaseLost(leases)))
+            XCTAssertEqual(open(queue).map(\.attempt), [1])
+        }
+    }
+
     func testReleasedLeaseDoesNotCountAsAnAttemptAndCannotBeExtended() throws {
         let (queue, leases) = try leasedJob()
         for _ in 1...2 { XCTAssertEqual(try queue.run(.release(leases, delay: .seconds(5))), .success(.done)) }

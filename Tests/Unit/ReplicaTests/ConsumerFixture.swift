@@ -12,6 +12,8 @@ final class ConsumerFixture {
     private(set) var lastCall: UInt64 = 0
     /// The records that reads do not find.
     var lostRecords: Set<UInt64> = []
+    /// How many ids one read of unread messages or lanes checks.
+    var scanBudget = UInt64(UInt32.max)
 
     init(
         retention: RetentionPolicy? = nil,
@@ -88,7 +90,7 @@ final class ConsumerFixture {
     }
 
     private func candidates(_ read: CandidateRead) throws -> Candidates {
-        try Candidates(of: read, among: messages(to: nil), record: record)
+        try Candidates(of: read, among: messages(to: nil), budget: scanBudget, record: record)
     }
 
     func call(_ request: ConsumerRequest, key: IdempotencyKey? = nil, _ told: Told<ConsumerOutcome>) -> ReplicaInput {
@@ -145,18 +147,20 @@ final class ConsumerFixture {
 
 extension Candidates {
     /// Performs a read on these messages.
-    init(of read: CandidateRead, among stored: [Message], record: RecordLookup) throws {
+    init(of read: CandidateRead, among stored: [Message], budget: UInt64 = 1 << 32, record: RecordLookup) throws {
         let all = stored.filter { read.filter.matches($0) }
         switch read.selection {
         case .schedules(let numbers): try self.init(schedules: numbers, record: record)
         case .ids(let ids): self.init(all.filter { ids.contains($0.id) }, through: .max)
         case .unread(let spans, let limit):
             self.init(spans: spans) { span in
-                let found = all.filter { $0.lane == span.lane && $0.id > span.after && $0.id <= span.through }
-                let through = found.count > limit ? found[limit - 1].id : span.through
+                let last = min(span.through, span.after + budget)
+                let found = all.filter { $0.lane == span.lane && $0.id > span.after && $0.id <= last }
+                let through = found.count > limit ? found[limit - 1].id : last
                 return Candidates(Array(found.prefix(limit)), through: through)
             }
-        case .lanes(let after, let through):
+        case .lanes(let after, let last):
+            let through = min(last, after + budget)
             var seen: Set<LaneKey> = [.plain]
             let firsts = all.filter { $0.id > after && $0.id <= through && seen.insert($0.lane).inserted }
             self.init(lanes: firsts.map { ($0.lane, $0.id) }, through: through)

@@ -135,9 +135,68 @@ final class LaneTests: XCTestCase {
         try queue.settle(after: .seconds(13))
         XCTAssertEqual(try lease(from: queue), "")
         try queue.run(.ack(held("a3")))
-        XCTAssertEqual(try lease(from: queue), "a1")
+        // The jitter of the backoff decides which retry is due first.
+        let first = try lease(from: queue)
+        XCTAssertTrue(["a1", "a2"].contains(first), first)
         try queue.run(.put(ConsumerSettings(recipient: "q")))
-        XCTAssertEqual(try lease(from: queue), "a2 a5")
+        XCTAssertEqual(try lease(from: queue), first == "a1" ? "a2 a5" : "a1 a5")
+    }
+
+    /// Leases repeatedly, as a slow worker does. Every job fails, and is due again at once.
+    private func failAll(_ max: Int, times: Int, of queue: ConsumerFixture) throws -> [String] {
+        try (0..<times).map { _ in
+            let jobs = try lease(max, from: queue)
+            try queue.settle(after: .seconds(3))
+            try queue.run(.nack(held(jobs), delay: .zero))
+            return jobs
+        }
+    }
+
+    func testFailingJobsStarveNeitherUnreadJobsNorOtherRetries() throws {
+        let queue = try ConsumerFixture()
+        try send("-1 -2 -3 -4 -5", to: queue)
+        let expected = ["-1 -2", "-1 -2", "-3 -4", "-1 -2", "-5 -3", "-1 -4", "-2 -3"]
+        XCTAssertEqual(try failAll(2, times: 7, of: queue), expected)
+    }
+
+    func testFailingGroupOfAnOrderedConsumerDoesNotStarveOtherGroups() throws {
+        let queue = try ConsumerFixture { $0.ordered = true }
+        try send("a1 a2 b1", to: queue)
+        XCTAssertEqual(try failAll(1, times: 5, of: queue), ["a1", "a1", "b1", "a1", "b1"])
+    }
+
+    func testRedriveDoesNotStarveUnreadJobs() throws {
+        let queue = try ConsumerFixture()
+        try send("a1 a2 a3", to: queue)
+        try queue.run(.nack(held(try lease(from: queue)), dead: true))
+        try queue.run(.redrive(ids: nil))
+        try send("b1", to: queue)
+        XCTAssertEqual(try (0..<4).map { _ in try lease(1, from: queue) }, ["a1", "b1", "a2", "a3"])
+    }
+
+    func testFailingJobSharesTheLimitOfItsGroupWithUnreadJobs() throws {
+        let queue = try ConsumerFixture { $0.maxLeasedPerGroup = 1 }
+        try send("a1 a2", to: queue)
+        for expected in ["a1", "a1", "a2"] {
+            XCTAssertEqual(try lease(from: queue), expected)
+            // Another worker's request uses up the turn of the unread jobs while the group is at its limit.
+            XCTAssertEqual(try lease(from: queue), "")
+            try queue.run(.nack(held(expected), delay: .zero))
+        }
+    }
+
+    func testFIFOQueueReturnsItsFirstJobWhileLaterOnesAreInFlight() throws {
+        let queue = try ConsumerFixture {
+            ($0.ordered, $0.maxBatchPerGroup, $0.labels) = (true, 10, [ConsumerSettings.retentionPeriodLabel: "600"])
+        }
+        try send("a1 a2 a3 a4", to: queue)
+        XCTAssertEqual(try lease(3, from: queue), "a1 a2 a3")
+        try queue.run(.nack(held("a3"), delay: .zero))
+        XCTAssertEqual(try lease(from: queue), "")
+        try queue.run(.nack(held("a1"), delay: .zero))
+        XCTAssertEqual(try lease(from: queue), "a1")
+        try queue.run(.ack(held("a1 a2")))
+        XCTAssertEqual(try lease(from: queue), "a3 a4")
     }
 
     func testHigherPriorityComesBeforeOlderJobsAndRetries() throws {

@@ -51,6 +51,11 @@ package struct Candidates: Sendable {
         self.lanes = lanes
     }
 
+    /// Whether the messages have reached a limit of their read.
+    func isFull(limit: Int) -> Bool {
+        messages.count >= limit || messages.reduce(0) { $0 + $1.cachedBytes } >= CandidateRead.bytesMax
+    }
+
     /// Performs a read of unread messages.
     package init(spans: [CandidateRead.Span], read: (CandidateRead.Span) throws -> Candidates) rethrows {
         self.init([], through: 0)

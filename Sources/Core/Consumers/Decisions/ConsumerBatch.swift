@@ -25,6 +25,8 @@ struct PendingBatch {
     private var schedulers: [(call: UInt64, schedules: Range<Int>)] = []
     var replies: [ConsumerBatch.Reply] = []
     var changesProtection: Bool = false
+    /// Whether the batch has the change of `ConsumerDispatcher.requestErasure`.
+    var requestsErasure = false
     /// The messages that move tasks have added.
     var movedCopies: [[UInt8]] = []
 

@@ -8,6 +8,8 @@ extension ConsumerDispatcher {
     private static let timeoutReason = "lease expired"
     private static let interruptedReason = "lease expired after an outage; not counted as an attempt"
 
+    private static func isReserved(_ reason: String?) -> Bool { reason == timeoutReason || reason == interruptedReason }
+
     /// The message's state after its lease times out; nil if the message itself has expired.
     func timedOut(_ message: OpenMessage, of consumer: Consumer) -> OpenMessage? {
         let timeLost = outages.timeLost(since: message.since)
@@ -28,6 +30,8 @@ extension ConsumerDispatcher {
         let isNewFailure = message.state == .leased || isInterrupted(message)
         let changesRetry = message.state == .waiting && (isDead || delay != nil)
         guard isNewFailure || changesRetry else { return nil }
+        // A worker's text must not be mistaken for a timeout, which would keep its lease resumable.
+        let reason = reason.map { Self.isReserved($0) ? $0 + " (reported by the worker)" : $0 }
         return failed(counted(message), of: consumer, reason: reason, delay: delay, isDead: isDead)
     }
 
@@ -37,8 +41,7 @@ extension ConsumerDispatcher {
     {
         let reason = storable(reason, of: name) ?? message.reason
         // An extension that arrives after the release must not revive the lease.
-        let isResumable = reason == Self.timeoutReason || reason == Self.interruptedReason
-        return uncounted(message, reason: isResumable ? nil : reason, delay: delay ?? .zero)
+        return uncounted(message, reason: Self.isReserved(reason) ? nil : reason, delay: delay ?? .zero)
     }
 
     /// Whether the message waits only because its lease timed out, so that its worker may still resume it.

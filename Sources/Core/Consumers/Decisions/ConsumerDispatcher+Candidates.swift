@@ -61,7 +61,7 @@ extension ConsumerDispatcher {
         if 2 * lanes.count >= min(queue.lanes.turns[priority].count, Self.spansMax) { read(lanes, for: queue) }
     }
 
-    private static let spansMax: Int = 256
+    static let spansMax: Int = 256
 
     private func lanesToPrefetch(priority: UInt8, of queue: DeliveryQueue) -> [Lane] {
         let share: Int = queue.lanePrefetch
@@ -70,7 +70,7 @@ extension ConsumerDispatcher {
         }
     }
 
-    private func read(_ lanes: [Lane], for queue: DeliveryQueue) {
+    func read(_ lanes: [Lane], for queue: DeliveryQueue) {
         let spans: [CandidateRead.Span] = lanes.map { .init(lane: $0.key, after: $0.scanned, through: $0.lastMatch) }
         read(.unread(spans, limit: queue.lanePrefetch), for: queue)
     }
@@ -84,16 +84,23 @@ extension ConsumerDispatcher {
             removals.isEmpty ? messages : messages.filter { !isBeingRemoved($0.id) }
         }
         switch read.selection {
-        case .unread(let spans, _):
+        case .unread(let spans, let limit):
             for (span, result) in zip(spans, found.spans) {
                 // Discard the result if a seek or an ack moved the lane's position during the read.
                 guard let lane = queue.lanes[span.lane], lane.scanned == span.after, span.through <= lane.lastMatch
                 else { continue }
                 queue.lanes.append(stored(result.messages), to: lane, through: min(result.through, span.through))
+                let wasSearching = lane.isSearching
+                lane.isSearching = result.through < span.through && !result.isFull(limit: limit)
+                guard wasSearching || lane.isSearching else { continue }
+                queue.lanes.markChanged(lane)
+                queue.lanes.hasUnsavedSearch = true
             }
-        case .lanes(let after, _):
+        case .lanes(let after, let through):
             let isCurrent: Bool = after == queue.lanes.discovered && queue.lanes.isRestored
-            if isCurrent { queue.lanes.discover(found.lanes, through: found.through) }
+            guard isCurrent else { break }
+            queue.lanes.discover(found.lanes, through: found.through)
+            if found.through < through { queue.lanes.hasUnsavedSearch = true }
         case .schedules: break
         case .ids(let ids):
             func isWanted(_ id: UInt64) -> Bool { state.open[queue.name]?[id]?.state ?? .leased != .leased }

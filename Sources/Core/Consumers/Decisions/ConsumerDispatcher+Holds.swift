@@ -54,9 +54,7 @@ extension ConsumerDispatcher {
         guard queue.lanes.count > 0 else { return }
         // Don't move the position of a consumer that has not leased. Its client may be about to pass it as `from`.
         guard state.lanes[consumer.name] != nil else { return queue.lanes.removeFinished() }
-        for lane in queue.lanes.all.filter(\.isFinished).sorted(by: { $0.key < $1.key }) {
-            queue.lanes.markChanged(lane)
-        }
+        for lane in queue.lanes.all.filter(\.isFinished).sorted(by: { $0.key < $1.key }) { retire(lane, of: queue) }
         savePosition(of: &consumer, queue)
     }
 

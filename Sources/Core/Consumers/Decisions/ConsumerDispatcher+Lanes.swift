@@ -56,13 +56,40 @@ extension ConsumerDispatcher {
             return consumer.after = leased
         }
         lanes.discover([], through: leased)
+        saveCursors(of: &consumer, queue, savesFrontier: leased > 0)
+    }
+
+    /// Stores how far the consumer has passed messages that don't match, so that no primary reads them again.
+    func saveSearch(of consumer: inout Consumer, _ queue: DeliveryQueue) {
+        let lanes = queue.lanes
+        guard queue.hasWorkers, lanes.hasUnsavedSearch || queue.filter.mayNeedScan else { return }
+        let end = min(lanes.frontier, log.lastMessage)
+        let saved = max(frontier(of: consumer), unreadAfter(consumer))
+        let hasPassedMany = lanes.plain.isFinished && end >= saved + Self.unsavedIDsMax
+        guard lanes.hasUnsavedSearch || hasPassedMany else { return }
+        lanes.hasUnsavedSearch = false
+        if writesFourthFormat {
+            lanes.discover([], through: end)
+            saveCursors(of: &consumer, queue, savesFrontier: end > saved)
+        } else if lanes.plain.position > saved {
+            savePosition(of: &consumer, queue, leased: lanes.plain.position)
+        }
+    }
+
+    /// How far the stored position of an idle consumer may fall behind, if the index can't check its filter.
+    private static let unsavedIDsMax: UInt64 = 1000
+
+    /// - Parameter savesFrontier: whether to write a change even if no cursor has moved.
+    private func saveCursors(of consumer: inout Consumer, _ queue: DeliveryQueue, savesFrontier: Bool) {
+        let name = consumer.name
+        let lanes = queue.lanes
         let frontier: UInt64 = lanes.discovered
         let plain: Lane = lanes.plain
         let plainAfter: UInt64 = plain.isFinished || plain.position >= frontier ? LaneCursor.finished : plain.position
         let cursors: [LaneCursor] = (lanes.takeChanges() + [LaneCursor(lane: .plain, after: plainAfter)]).filter {
             $0.after != state.lanes[name]?.byLane[$0.lane] ?? LaneCursor.finished
         }
-        guard leased > 0 || !cursors.isEmpty else { return }
+        guard savesFrontier || !cursors.isEmpty else { return }
         write(.advanceLanes(name, frontier: frontier, cursors, gap: isPassedByRetention(consumer)))
         consumer.after = max(consumer.after, state.lanes[name]?.position ?? frontier)
     }
@@ -70,4 +97,9 @@ extension ConsumerDispatcher {
     func isPassedByRetention(_ consumer: Consumer) -> Bool {
         unreadAfter(consumer) < log.lastRemoved(for: consumer.settings)
     }
+}
+
+extension MessageFilter {
+    /// Whether a read may have to check each message, because the index has no list for a condition.
+    fileprivate var mayNeedScan: Bool { !match.isEmpty || recipientPrefix != nil }
 }

@@ -13,6 +13,12 @@ extension ConsumerDispatcher {
     /// Removes a lease request, and returns whether it was still waiting.
     package func withdraw(_ call: UInt64, from name: ExactText) -> Bool { queues[name]?.waiters.remove(call) != nil }
 
+    /// Whether the consumer's lease requests wait for a read, or for the turn that follows one.
+    package func isReading(for name: ExactText) -> Bool {
+        guard let queue = queues[name] else { return false }
+        return queue.isReading || queue.lanes.hasUnsavedSearch
+    }
+
     func serve(_ queue: DeliveryQueue) {
         guard var consumer = self[queue.name] else { return }
         let isLeasing: Bool = queue.isMovingDead || !queue.waiters.isEmpty
@@ -21,6 +27,7 @@ extension ConsumerDispatcher {
             queue.isMovingDead = hasDeadLetters(queue.name)
         }
         guard restoreLanes(of: consumer, queue) else { return }
+        saveSearch(of: &consumer, queue)
         if queue.checksHold { releaseHold(of: &consumer, queue) }
         if let task = state.moveTasks.running(for: queue.name) { advance(task, of: &consumer, queue) }
         let hadWaiters = !queue.waiters.isEmpty
@@ -42,6 +49,7 @@ extension ConsumerDispatcher {
         }
         emptyLeases += queue.overdue.filter { queue.waiters.remove($0) != nil }
         queue.overdue = []
+        if queue.cursorCheck != nil { checkCursors(of: &consumer, queue) }
         if queues.isCacheFull, queue.byteCount > 0, !queue.isReading {
             queue.clearCache()
         } else if hadWaiters {

@@ -6,6 +6,7 @@ extension ConsumerDispatcher {
     /// Updates the state for a carry that was just appended to the log.
     package func remove(_ removal: Removal, at index: UInt64) {
         for (name, ids) in state.openIDs(in: removal) { unindex(ids, of: name) }
+        if erasure.leavesText(of: removal) { requestErasure() }
         for queue in queues.all { queue.evict(removal) }
         state.remove(removal)
         removals.append((index, removal))

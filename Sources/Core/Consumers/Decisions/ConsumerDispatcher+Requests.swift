@@ -116,6 +116,7 @@ extension ConsumerDispatcher {
             if !numbers.isEmpty { write(.unschedule(numbers)) }
         case .lease(let max, let duration, let wait):
             let queue = activate(consumer)
+            queue.hasWorkers = true
             queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: log.lastMessage))
             queue.prefetch = min(queue.prefetch + 2 * max, 2 * ConsumerLimits.batchMax)
             queue.groupBatch = min(max, consumer.settings.maxBatchPerGroup ?? 1)
@@ -225,6 +226,7 @@ extension ConsumerDispatcher {
             // When the state is full, allow only updates that don't grow it, so that an operator can drain consumers.
             if previous.map({ settings.variableBytes > $0.variableBytes }) ?? true { try requireStateSpace() }
             write(.define(consumer))
+            if let previous, settings.dropsText(of: previous) { requestErasure() }
         }
         let blocking = { (settings: ConsumerSettings) in (settings.ordered, settings.groupLimit, settings.delay) }
         if let previous, blocking(previous) != blocking(settings) {

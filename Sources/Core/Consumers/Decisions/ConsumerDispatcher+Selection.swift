@@ -1,9 +1,9 @@
 import DequeModule
 import Messaging
 
-// Chooses the messages for a lease request. Higher priorities come first. Within a priority, retries come first in id
-// order, and then the lanes take turns with one message each, or with one batch if the consumer has
-// `maxBatchPerGroup`.
+// Chooses the messages for a lease request. Higher priorities come first. Within a priority, retries come first, except
+// directly after a lease in which they did. The lanes take turns with one message each, or with one batch if the
+// consumer has `maxBatchPerGroup`.
 extension ConsumerDispatcher {
     private enum Step {
         case proceed
@@ -26,12 +26,14 @@ extension ConsumerDispatcher {
 
         var step: Step = .proceed
         for priority in LaneKey.priorities.reversed().lazy.map({ UInt8($0) }) {
-            if consumer.counts.waiting > 0, case .proceed = step { step = addRetries(priority, to: &plan, queue) }
-            if case .proceed = step { step = addUnread(priority, to: &plan, queue, horizon: waiter.horizon) }
+            guard case .proceed = step else { break }
+            step = add(priority, to: &plan, queue, horizon: waiter.horizon)
         }
         switch step {
         case .proceed, .stop:
             plan.commit(to: queue.lanes)
+            if !plan.retried.isEmpty { queue.hasLeasedRetries = true }
+            if let lane = plan.searching { readUnread(of: lane, for: queue) }
             return plan
         case .wait: plan.cancel(in: queue.lanes)
         case .read(let lane):
@@ -39,6 +41,31 @@ extension ConsumerDispatcher {
             readUnread(of: lane, for: queue)
         }
         return nil
+    }
+
+    /// Adds the retries and unread messages of one priority. They take turns, so that neither starves the other.
+    private func add(_ priority: UInt8, to plan: inout LeasePlan, _ queue: DeliveryQueue, horizon: UInt64) -> Step {
+        let hasRetries = plan.consumer.counts.waiting > 0
+        let unreadGoesFirst = queue.hasLeasedRetries && queue.lanes.unreadGoesFirst.contains(priority)
+        var step = Step.proceed
+        if unreadGoesFirst {
+            if plan.remaining > 0 { plan.nextOrder.append((priority, false)) }
+            step = addUnread(priority, to: &plan, queue, horizon: horizon)
+            if hasRetries, case .proceed = step { step = addRetries(priority, to: &plan, queue) }
+            if batchSize(of: plan.consumer) > 1, case .proceed = step {
+                // Unread messages fill up the batches that begin with retries.
+                for key in plan.retried { queue.lanes.unblock(key.group) }
+                step = addUnread(priority, to: &plan, queue, horizon: horizon)
+            }
+        } else {
+            let count = plan.retried.count
+            if hasRetries { step = addRetries(priority, to: &plan, queue) }
+            if plan.retried.count > count { plan.nextOrder.append((priority, true)) }
+            if case .proceed = step { step = addUnread(priority, to: &plan, queue, horizon: horizon) }
+        }
+        // Lower priorities wait for the search.
+        guard case .proceed = step, let lane = plan.searching else { return step }
+        return plan.messages.isEmpty ? .read(lane) : .stop
     }
 
     private func newMessagesAllowed(for consumer: Consumer) -> Int {
@@ -69,7 +96,9 @@ extension ConsumerDispatcher {
         guard consumer.settings.ordered else { return activity.leased + planned >= limit }
         // A batch is a prefix of its group: first the retries in id order, then the unread messages.
         let followsRetry: Bool = activity.waiting.ids().dropFirst(planned).prefix(1).contains { $0 < id }
-        return activity.leased > 0 || planned >= batchSize(of: consumer) || followsRetry
+        let precedesLeases = activity.leased > 0 && id < activity.leasedIDs.first ?? 0
+        let isLocked = activity.leased > 0 && !(precedesLeases && consumer.settings.retriesWithinBatch)
+        return isLocked || planned >= batchSize(of: consumer) || followsRetry
     }
 
     /// Ends a plan that has skipped too many lanes or retries. An empty one continues in the next turn.
@@ -110,18 +139,25 @@ extension ConsumerDispatcher {
             while let message = source.firstUnplanned, isUnavailable(message) { plan.pass(firstOf: source) }
             guard let message = source.firstUnplanned else {
                 guard source.isBehind else { continue }
+                guard !source.isSearching else {
+                    plan.searching = plan.searching ?? source
+                    continue
+                }
                 // Keep the lane's turn for after the read.
                 if isFirstTurn { lanes.turns[level].prepend(plan.visited.removeLast()) }
                 let missesEarlierMessages: Bool = source.scanned < horizon && queue.hasCacheSpace
                 return plan.messages.isEmpty || missesEarlierMessages ? .read(source) : .stop
             }
             guard !isExpiryInDoubt(message) else { return .stop }
-            guard message.id <= min(lanes.frontier, plan.lastID) else { continue }
-            guard endOfDelay(of: message, for: plan.consumer) == nil else { continue }
+            guard isDue(unread: message, in: plan, lanes) else { continue }
             plan.add(message, from: source)
             again.append(lane)
         }
         return .proceed
+    }
+
+    private func isDue(unread message: Message, in plan: LeasePlan, _ lanes: LaneSet) -> Bool {
+        message.id <= min(lanes.frontier, plan.lastID) && endOfDelay(of: message, for: plan.consumer) == nil
     }
 
     /// Sets aside a lane that is finished or blocked, and returns false in that case.
@@ -131,7 +167,7 @@ extension ConsumerDispatcher {
         if lane.planned == 0 { refresh(lane, floor: floor) }
         if lane.isFinished {
             lane.place = .idle
-            queue.lanes.markChanged(lane)
+            retire(lane, of: queue)
             return false
         }
         // Count the retries that start a batch, but don't set a lane aside because the plan has filled that batch.
@@ -160,6 +196,8 @@ extension ConsumerDispatcher {
         let consumer: Consumer = plan.consumer
         guard plan.remaining > 0 else { return .stop }
         let ids: [UInt64] = retries(priority, of: consumer, limit: plan.remaining, skipsLeft: &plan.skipsLeft)
+        let start = plan.messages.count
+        defer { plan.sort(from: start) }
         for id in ids where plan.remaining > 0 && id <= plan.lastID {
             guard let message = queue.loaded[id] else {
                 // If the cache is full, return fewer messages instead of reading more.
@@ -174,13 +212,34 @@ extension ConsumerDispatcher {
                 return .wait
             }
             let group: ExactText = message.lane.group
-            if !isBlocked(group, of: consumer, before: id, planned: plan.count(of: group)) {
-                plan.add(message)
-            } else if orderBarrier(of: consumer) != nil {
-                break
+            guard !isBlocked(group, of: consumer, before: id, planned: plan.count(of: group)) else {
+                if orderBarrier(of: consumer) == nil { continue } else { break }
             }
+            if let lane = laneOwedLastLease(before: message, in: plan, queue) {
+                if let next = lane.firstUnplanned {
+                    if !isUnavailable(next), !isExpiryInDoubt(next), isDue(unread: next, in: plan, queue.lanes) {
+                        plan.add(next, from: lane)
+                        continue
+                    }
+                } else if lane.isBehind, !lane.isSearching {
+                    return .read(lane)
+                }
+            }
+            plan.add(retry: message)
         }
         return plan.skipsLeft > 0 ? .proceed : pause(plan, queue)
+    }
+
+    /// The retry's lane, if an unread message should get the last lease that `maxLeasedPerGroup` allows. Otherwise
+    /// retries could keep the group at its limit whenever the lane's turn comes.
+    private func laneOwedLastLease(before retry: Message, in plan: LeasePlan, _ queue: DeliveryQueue) -> Lane? {
+        let consumer = plan.consumer
+        let group = retry.lane.group
+        let isLastLease =
+            !consumer.settings.ordered && isBlocked(group, of: consumer, planned: plan.count(of: group) + 1)
+        guard isLastLease, plan.takesNew, let lane = queue.lanes[retry.lane], lane.followsRetry else { return nil }
+        if lane.planned == 0 { refresh(lane, floor: unreadFloor(of: consumer)) }
+        return lane
     }
 
     private func readRetries(_ priority: UInt8, for plan: inout LeasePlan, _ queue: DeliveryQueue) {
@@ -197,8 +256,8 @@ extension ConsumerDispatcher {
         let barrier: UInt64 = orderBarrier(of: consumer) ?? .max
         var ids: [UInt64] = []
         var blocked: [OpenMessage] = []
-        for id in index.ready(priority, of: consumer.name) {
-            guard ids.count < limit, id < barrier, blocked.count < skipsLeft else { break }
+        for id in index.ready(priority, of: consumer.name) where id < barrier {
+            guard ids.count < limit, blocked.count < skipsLeft else { break }
             let message: OpenMessage? = consumer.settings.groupLimit == nil ? nil : open.detailed[id]
             if let message, isBlocked(message.lane.group, of: consumer, before: id) {
                 blocked.append(message)
@@ -210,11 +269,14 @@ extension ConsumerDispatcher {
                 ids.append(id)
             }
         }
-        index.block(blocked, of: consumer.name)
+        index.block(blocked, of: consumer.name, isOrdered: consumer.settings.ordered)
         skipsLeft -= blocked.count
         guard priority == LaneKey.usualPriority, !open.packed.redriven.isEmpty else { return ids }
         // An ordered consumer always gets one, because no other message can be leased to free space.
         let space: Int = max(state.spaceForLeases(open), consumer.settings.ordered ? 1 : 0)
-        return Array((ids + open.packed.ids(.waiting, limit: min(limit, space))).sorted().prefix(limit))
+        let packed = open.packed.ids(.waiting, limit: min(limit, space))
+        guard !consumer.settings.ordered else { return Array((ids + packed).sorted().prefix(limit)) }
+        let byDueTime = (ids + packed).map { (due: open[$0]?.until ?? now, id: $0) }.sorted { $0 < $1 }
+        return byDueTime.prefix(limit).map { $0.id }
     }
 }

@@ -113,14 +113,19 @@ extension ConsumerDispatcher {
         resumeMoveTasks()
         checksKeys = !state.sentKeys.byConsumer.isEmpty
         checksHolds = log.keepHoldsLog && state.hasKeepingConsumer
-        // Keep a queue that has cursors. Otherwise the same lane would get the first turn for each slow worker.
-        queues.remove { $0.isUnused && state.lanes[$0.name] == nil }
+        sweepErasure()
+        // Keep a queue that has cursors or retries. Otherwise the same ones would go first for each slow worker.
+        queues.remove { queue in
+            let hasTurns = state.lanes[queue.name] != nil || (queue.hasLeasedRetries && state.open[queue.name] != nil)
+            return queue.isUnused && !hasTurns
+        }
         for queue in queues.all {
             if queue.isUnused, queue.byteCount > 0 { queue.clearCache() }
             queue.wasUsed = false
             // Retry work that was blocked: moving dead messages (by a read or the disk), and leasing (by a full state).
             let hasUnread = !queue.lanes.isIdle
-            if hasDeadLetters(queue.name) || (hasUnread && !queue.waiters.isEmpty) { queues.wake(queue) }
+            let hasMaintenance = hasDeadLetters(queue.name) || queue.cursorCheck != nil
+            if hasMaintenance || (hasUnread && !queue.waiters.isEmpty) { queues.wake(queue) }
         }
     }
 }

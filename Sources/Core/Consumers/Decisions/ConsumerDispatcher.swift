@@ -68,6 +68,7 @@ package final class ConsumerDispatcher {
     var lostSchedules: [UInt64] = []
     var agenda: RecurringAgenda
     var hookSweep = HookSweep()
+    var erasure = ErasureWatch()
     /// Whether scheduled messages wait for disk space until the next `sweep`.
     var lacksSpace = false
     /// Whether the next `advance` releases the holds of `keep` consumers.
@@ -136,6 +137,7 @@ package final class ConsumerDispatcher {
         self.log = log
         self.lastIndex = lastIndex
         retentionHoldOfTurn = nil
+        erasure.follow(log.contents)
     }
 
     /// Does a bounded amount of the work that is due: timeouts, scheduled messages and waiting lease requests.
@@ -224,6 +226,7 @@ package final class ConsumerDispatcher {
         let open = state.open[name]?.detailed
         let messages: [OpenMessage] = ids.compactMap { open?[$0] }
         index.remove(messages, of: name)
+        if erasure.isRunning { erasure.recordChanges(of: messages) }
         for message in messages { queue?.lanes.unblock(message.lane.group) }
         for id in ids { queue?.unload(id) }
         queues.wake(queue)

@@ -36,6 +36,12 @@ final class DeliveryQueue {
     var wasUsed = true
     /// Whether to check if the consumer's retention hold can advance past messages that don't match its filter.
     var checksHold = false
+    /// Whether a lease request has arrived. Only then may a search move the position, which a mailbox's client tracks.
+    var hasWorkers = false
+    /// Whether any retry was leased, so that the queue knows whose turn it is.
+    var hasLeasedRetries = false
+    /// The progress of `ConsumerDispatcher.checkCursors`; nil if no check is due.
+    var cursorCheck: CursorCheck?
     private let usage: CacheUsage
     private unowned let queues: DeliveryQueues
 

@@ -37,6 +37,10 @@ final class Lane {
     var planned: Int = 0
     /// Whether the lane's cursor in the state may be out of date.
     var isChanged: Bool = false
+    /// Whether the latest read spent its budget on messages that don't match, so that the rest may take long.
+    var isSearching = false
+    /// Whether a retry was leased from the lane since its last unread message.
+    var followsRetry = false
     private let usage: CacheUsage
 
     init(_ key: LaneKey, after: UInt64, lastMatch: UInt64, usage: CacheUsage) {

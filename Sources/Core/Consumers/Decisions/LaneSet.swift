@@ -23,6 +23,10 @@ final class LaneSet {
     private(set) var discovered: UInt64
     /// Messages up to this id were applied without being added to `arrivals`. Only a read can discover their lanes.
     private(set) var unobserved: UInt64
+    /// Whether a long search has made progress that is not stored yet.
+    var hasUnsavedSearch = false
+    /// The priorities in which retries went first in the latest lease, so that unread messages go first in the next.
+    var unreadGoesFirst: Set<UInt8> = []
     /// The stored cursors that have no `Lane` yet.
     private var restoring: SortedMap<LaneCursor, Void>.Iterator?
     /// The messages after `unobserved` that are not plain, and whose lanes are not discovered yet.

@@ -19,6 +19,12 @@ struct LeasePlan {
     var visited: [Lane] = []
     /// The lanes whose `planned` is not zero.
     private var sources: [Lane] = []
+    /// The lanes of the retries.
+    private(set) var retried: [LaneKey] = []
+    /// For each priority in which the order matters, whether unread messages go first in the next plan.
+    var nextOrder: [(priority: UInt8, unreadGoesFirst: Bool)] = []
+    /// A lane whose turn was passed on, because its search may take long.
+    var searching: Lane?
     /// How many more lanes and retries the plan may skip, so that it does not delay heartbeats.
     var skipsLeft: Int = ConsumerDispatcher.stepsPerTurn
 
@@ -34,7 +40,15 @@ struct LeasePlan {
 
     func count(of group: ExactText) -> Int { countByGroup.isEmpty ? 0 : countByGroup[group] ?? 0 }
 
-    mutating func add(_ message: Message) {
+    mutating func add(retry message: Message) {
+        add(message)
+        retried.append(message.lane)
+    }
+
+    /// Puts the messages from `start` on in id order, which keeps the order of each group.
+    mutating func sort(from start: Int) { messages[start...].sort { $0.id < $1.id } }
+
+    private mutating func add(_ message: Message) {
         messages.append(message)
         bytes += message.cachedBytes
         if consumer.settings.groupLimit != nil { countByGroup[message.lane.group, default: 0] += 1 }
@@ -54,7 +68,16 @@ struct LeasePlan {
 
     /// Removes the messages from their lanes, and sends the visited lanes to the end of the turns.
     func commit(to lanes: LaneSet) {
+        for key in retried { lanes[key]?.followsRetry = true }
+        for (priority, unreadGoesFirst) in nextOrder {
+            if unreadGoesFirst {
+                lanes.unreadGoesFirst.insert(priority)
+            } else {
+                lanes.unreadGoesFirst.remove(priority)
+            }
+        }
         for lane in sources {
+            lane.followsRetry = false
             lane.removeFirst(lane.planned)
             lane.planned = 0
             lanes.markChanged(lane)

@@ -24,28 +24,46 @@ struct OpenIndex {
     var deadlines = SortedMap<Deadline, Void>()
     /// The expiry times of waiting and dead messages. Unlike `deadlines`, they are compared with the trusted time.
     var expiries = SortedMap<Deadline, Void>()
-    /// Waiting messages whose delay is over, as `readyKey`s.
-    private var ready: [ExactText: IDSet] = [:]
-    /// The ready messages that were set aside because their group is blocked, by consumer and group.
-    private var blocked: [ExactText: [ExactText: SortedMap<UInt64, UInt8>]] = [:]
+    /// Waiting messages whose delay is over.
+    private var ready: [ExactText: ReadySet] = [:]
+    /// The ready messages that were set aside because their group is blocked, by consumer and group, in the order in
+    /// which they return.
+    private var blocked: [ExactText: [ExactText: SortedMap<ReadyKey, ReadyKey>]] = [:]
     private(set) var dead: [ExactText: IDSet] = [:]
 
-    /// Ids have fewer bits than this, so that a priority fits above them.
-    private static let idBits: UInt64 = 60
+    private typealias ReadySet = SortedMap<ReadyKey, Void>
 
-    private static func readyKey(_ id: UInt64, _ priority: UInt8) -> UInt64 { UInt64(priority) << idBits | id }
+    private struct ReadyKey: Comparable {
+        var priority: UInt8 = 0
+        var due: UInt64 = 0
+        var id: UInt64 = 0
 
-    /// The ready messages of one priority, in id order.
+        static func < (left: Self, right: Self) -> Bool {
+            (left.priority, left.due, left.id) < (right.priority, right.due, right.id)
+        }
+    }
+
+    private static func readyKey(_ message: OpenMessage) -> ReadyKey {
+        ReadyKey(priority: message.lane.priority, due: message.until.millisecondsSinceEpoch, id: message.id)
+    }
+
+    /// A message's place among the blocked ones of its group.
+    private static func blockedKey(_ message: OpenMessage, isOrdered: Bool) -> ReadyKey {
+        ReadyKey(due: isOrdered ? 0 : message.until.millisecondsSinceEpoch, id: message.id)
+    }
+
+    /// The ready messages of one priority, in the order in which they became due. One that keeps failing therefore
+    /// can't starve the others.
     func ready(_ priority: UInt8, of name: ExactText) -> some Sequence<UInt64> {
-        let first: UInt64 = Self.readyKey(0, priority)
-        return (ready[name] ?? IDSet()).ids(after: first).lazy.map { $0 - first }.prefix { $0 >> Self.idBits == 0 }
+        let keys = (ready[name] ?? ReadySet()).elements(after: ReadyKey(priority: priority))
+        return keys.lazy.prefix(while: { $0.key.priority == priority }).map { $0.key.id }
     }
 
     mutating func insert(_ messages: [OpenMessage], of name: ExactText, now: Timestamp) {
         var (readyIDs, deadIDs) = takeSets(of: name)
         for message in messages {
             switch message.state {
-            case .waiting where message.until <= now: readyIDs.insert(Self.readyKey(message.id, message.lane.priority))
+            case .waiting where message.until <= now: readyIDs.set(Self.readyKey(message), ())
             case .waiting, .leased: deadlines.set(Deadline(message.until, message.id, name), ())
             case .dead: deadIDs.insert(message.id)
             }
@@ -61,44 +79,45 @@ struct OpenIndex {
         var (readyIDs, deadIDs) = takeSets(of: name)
         for message in messages {
             deadlines.remove(Deadline(message.until, message.id, name))
-            if !blocked.isEmpty, let next = unblockOne(after: message, of: name) { readyIDs.insert(next) }
+            if !blocked.isEmpty, let next = unblockOne(after: message, of: name) { readyIDs.set(next, ()) }
             guard message.state != .leased else { continue }
             if let time = message.expires { expiries.remove(Deadline(time, message.id, name)) }
             deadIDs.remove(message.id)
-            readyIDs.remove(Self.readyKey(message.id, message.lane.priority))
+            readyIDs.remove(Self.readyKey(message))
         }
         store(readyIDs, deadIDs, of: name)
     }
 
-    mutating func block(_ messages: [OpenMessage], of name: ExactText) {
+    mutating func block(_ messages: [OpenMessage], of name: ExactText, isOrdered: Bool) {
         for message in messages {
-            let lane: LaneKey = message.lane
-            ready[name]?.remove(Self.readyKey(message.id, lane.priority))
-            blocked[name, default: [:]][lane.group, default: SortedMap()].set(message.id, lane.priority)
+            let place = Self.blockedKey(message, isOrdered: isOrdered)
+            ready[name]?.remove(Self.readyKey(message))
+            blocked[name, default: [:]][message.lane.group, default: SortedMap()].set(place, Self.readyKey(message))
         }
     }
 
     mutating func unblockAll(of name: ExactText) {
-        for (id, priority) in (blocked.removeValue(forKey: name) ?? [:]).values.joined() {
-            ready[name, default: IDSet()].insert(Self.readyKey(id, priority))
+        for (_, key) in (blocked.removeValue(forKey: name) ?? [:]).values.joined() {
+            ready[name, default: ReadySet()].set(key, ())
         }
     }
 
-    private mutating func unblockOne(after message: OpenMessage, of name: ExactText) -> UInt64? {
+    private mutating func unblockOne(after message: OpenMessage, of name: ExactText) -> ReadyKey? {
         guard var group = blocked[name]?.removeValue(forKey: message.lane.group) else { return nil }
-        group.remove(message.id)
+        group.remove(Self.blockedKey(message, isOrdered: true))
+        group.remove(Self.blockedKey(message, isOrdered: false))
         let next = group.first
         if let next { group.remove(next.key) }
         if !group.isEmpty { blocked[name]?[message.lane.group] = group }
         if blocked[name]?.isEmpty == true { blocked[name] = nil }
-        return next.map { Self.readyKey($0.key, $0.value) }
+        return next?.value
     }
 
-    private mutating func takeSets(of name: ExactText) -> (IDSet, IDSet) {
-        (ready.removeValue(forKey: name) ?? IDSet(), dead.removeValue(forKey: name) ?? IDSet())
+    private mutating func takeSets(of name: ExactText) -> (ReadySet, IDSet) {
+        (ready.removeValue(forKey: name) ?? ReadySet(), dead.removeValue(forKey: name) ?? IDSet())
     }
 
-    private mutating func store(_ readyIDs: IDSet, _ deadIDs: IDSet, of name: ExactText) {
+    private mutating func store(_ readyIDs: ReadySet, _ deadIDs: IDSet, of name: ExactText) {
         if !readyIDs.isEmpty { ready[name] = readyIDs }
         if !deadIDs.isEmpty { dead[name] = deadIDs }
     }

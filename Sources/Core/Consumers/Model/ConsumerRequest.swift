@@ -144,6 +144,8 @@ package enum ConsumerError: Error, Hashable, Sendable {
     /// Compaction may have removed one of the request's messages since the caller read it. The caller should read
     /// again.
     case outdatedRead
+    /// A lease request ran out of time while the primary searched the stored messages. A retry continues the search.
+    case stillSearching
     /// The scheduled messages of this recipient have used up their share of the state.
     case schedulesFull(recipient: String)
     /// The keys of `sendOnce` have used up the consumer's share of the state.

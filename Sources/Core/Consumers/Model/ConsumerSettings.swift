@@ -86,6 +86,16 @@ package struct ConsumerSettings: Hashable, Sendable {
     /// them until then.
     var movesDeadOnLease: Bool { push == nil && retentionPeriod != nil }
 
+    /// Whether a group's first message can be leased again while the rest of its batch is still leased, as in SQS.
+    var retriesWithinBatch: Bool { maxBatchPerGroup != nil && retentionPeriod != nil }
+
+    /// Whether these settings lack a label, a name or a webhook's URL, secret or header that the previous ones had.
+    func dropsText(of previous: ConsumerSettings) -> Bool {
+        let dropsLabel = previous.labels.contains { labels[$0.key] != $0.value }
+        let dropsName = previous.deadTo != nil && previous.deadTo != deadTo
+        return dropsLabel || dropsName || (previous.push != nil && previous.push != push)
+    }
+
     /// The total size of the variable-length settings: the labels, and the push URL and headers.
     var variableBytes: Int { labelBytes + (push.map { $0.url.utf8.count + $0.headerBytes } ?? 0) }
 

@@ -3,13 +3,20 @@ import Messaging
 /// The leased and waiting messages of one group, which decide whether its next message may be leased.
 struct GroupActivity: Sendable {
     var leased: Int = 0
+    /// Empty for the messages without a group, so that plain jobs don't pay for it.
+    var leasedIDs = IDSet()
     var waiting = IDSet()
 
     var isEmpty: Bool { leased == 0 && waiting.isEmpty }
 
     fileprivate mutating func count(_ message: OpenMessage, _ sign: Int) {
-        guard message.state == .waiting else { return leased += sign }
-        if sign > 0 { waiting.insert(message.id) } else { waiting.remove(message.id) }
+        if message.state == .waiting {
+            if sign > 0 { waiting.insert(message.id) } else { waiting.remove(message.id) }
+            return
+        }
+        leased += sign
+        guard !message.lane.group.text.isEmpty else { return }
+        if sign > 0 { leasedIDs.insert(message.id) } else { leasedIDs.remove(message.id) }
     }
 }
 

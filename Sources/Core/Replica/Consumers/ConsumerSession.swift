@@ -264,7 +264,7 @@ final class ConsumerSession: ReplicaComponent {
             waits.removeMin()
             guard let lease = calls[next.call]?.lease else { continue }
             if next.isFinal {
-                withdraw(next.call)?.completion(.notAccepted(obstacle(bytes: 0, copies: 1) ?? .overloaded))
+                withdraw(next.call)?.completion(outcome(ofLateLeaseFrom: lease.consumer))
             } else {
                 dispatcher.endWait(of: next.call, on: lease.consumer)
                 waits.insert(WaitDeadline(at: now + Self.readGrace, call: next.call, isFinal: true))
@@ -272,6 +272,11 @@ final class ConsumerSession: ReplicaComponent {
         }
         // A node that is shutting down must not keep its clients waiting.
         if requests.isLeaving { for id in calls.keys.sorted() { cancelLease(id) } }
+    }
+
+    private func outcome(ofLateLeaseFrom name: ExactText) -> ConsumerOutcome {
+        if let reason = obstacle(bytes: 0, copies: 1) { return .notAccepted(reason) }
+        return dispatcher.isReading(for: name) ? .failure(.stillSearching) : .notAccepted(.overloaded)
     }
 
     private func withdraw(_ id: UInt64) -> ConsumerCall? {

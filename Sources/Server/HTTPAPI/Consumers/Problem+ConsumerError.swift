@@ -23,6 +23,9 @@ extension Problem {
         case .noSuchMessage:
             self.init(.noSuchMessage, "No such message is scheduled. It may already be delivered or cancelled.")
         case .outdatedRead: self.init(.overloaded, "The messages were compacted during the request. Retry it.")
+        case .stillSearching:
+            let cause = "The primary is still searching the stored messages for the consumer's next match."
+            self.init(.overloaded, cause + " Retry the request to continue the search.")
         case .schedulesFull(let recipient):
             self.init(
                 .stateFull,
