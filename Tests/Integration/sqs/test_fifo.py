@@ -50,10 +50,17 @@ def test_a_receive_fills_up_from_one_group_and_locks_it(fifo):
     assert bodies(first) == ["a1", "a2", "a3", "b1"]
     assert [message["Attributes"]["SequenceNumber"] for message in first] == [numbers[at] for at in (0, 2, 4, 1)]
     fifo.delete_message(ReceiptHandle=first[0]["ReceiptHandle"])
-    fifo.change_message_visibility(ReceiptHandle=first[1]["ReceiptHandle"], VisibilityTimeout=0)
+    fifo.change_message_visibility(ReceiptHandle=first[2]["ReceiptHandle"], VisibilityTimeout=0)
     assert bodies(fifo.receive()) == ["c1"]
-    fifo.change_message_visibility(ReceiptHandle=first[2]["ReceiptHandle"], VisibilityTimeout=1)
+    fifo.change_message_visibility(ReceiptHandle=first[1]["ReceiptHandle"], VisibilityTimeout=1)
     assert bodies(fifo.receive()) == ["a2", "a3"]
+
+
+def test_the_first_message_returns_while_a_later_one_is_in_flight(fifo):
+    send(fifo, "a1 a2 a3")
+    first = fifo.receive(MaxNumberOfMessages=2)
+    fifo.change_message_visibility(ReceiptHandle=first[0]["ReceiptHandle"], VisibilityTimeout=0)
+    assert bodies(fifo.receive()) == ["a1"]
 
 
 def test_an_expired_handle_cannot_delete(fifo):
