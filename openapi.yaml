@@ -1371,6 +1371,9 @@ paths:
         With `next`, the request also leases messages, without waiting for any. The status describes the ack alone: if
         nothing can be leased, `deliveries` is empty. A rejected or replayed ack leases nothing.
 
+        No rate or daily allowance refuses an ack with `leases`, a nack, a release or an extension. What they cost delays
+        the subject's next lease instead.
+
         ```
         curl -i http://127.0.0.1:12345/consumers/jobs/ack -d '{"leases":["3-019ab1f3c2580000"]}'
         ```
@@ -1468,7 +1471,6 @@ paths:
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/Misdirected' }
         '422': { $ref: '#/components/responses/InvalidContent' }
-        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/ConsumerUnavailable' }
@@ -1513,7 +1515,6 @@ paths:
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/Misdirected' }
         '422': { $ref: '#/components/responses/InvalidContent' }
-        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/ConsumerUnavailable' }
@@ -1563,7 +1564,6 @@ paths:
         '415': { $ref: '#/components/responses/UnsupportedMediaType' }
         '421': { $ref: '#/components/responses/Misdirected' }
         '422': { $ref: '#/components/responses/InvalidContent' }
-        '429': { $ref: '#/components/responses/RateLimited' }
         '431': { $ref: '#/components/responses/HeadersTooLarge' }
         '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
         '503': { $ref: '#/components/responses/ConsumerUnavailable' }
@@ -4451,7 +4451,7 @@ components:
           items: { $ref: '#/components/schemas/StatusProblem' }
         notices:
           type: array
-          description: Conditions of a healthy cluster, such as a full recipient. Only the primary reports them.
+          description: Conditions of a healthy cluster, such as a full recipient. Only the primary reports most of them.
           items: { $ref: '#/components/schemas/StatusProblem' }
     StatusNode:
       type: object
@@ -4583,6 +4583,7 @@ components:
             - secret-differs
             - state-filling
             - state-full
+            - subject-refused
             - unhandled-removed
         detail: { type: string }
     GatewayStatus:

@@ -127,6 +127,15 @@ groups:
           description: Find the recipient in `tandem status`. Add workers, or raise the limit of its rule.
           runbook_url: docs/operate/alerts.md#tandemquotarefusing
 
+      - alert: TandemSubjectRefused
+        expr: max by (job) (tandem_notice{name="subject-refused"}) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A limit of {{ $labels.job }} refuses a subject"
+          description: Find the subject in `tandem status`. Raise its limit, or slow it down or revoke it.
+          runbook_url: docs/operate/alerts.md#tandemsubjectrefused
+
       - alert: TandemErasureOverdue
         expr: tandem_problem{name="erasure-overdue"} == 1
         for: 5m

@@ -29,8 +29,9 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
     case secretDiffers = "secret-differs"
     case stateFilling = "state-filling"
     case stateFull = "state-full"
+    case subjectRefused = "subject-refused"
     case unhandledRemoved = "unhandled-removed"
 
     /// Whether `/status` lists it in `notices`. Scripts and alerts treat a node with any `problems` as unhealthy.
-    package var isNotice: Bool { self == .keepHoldsLog || self == .recipientFull || self == .recurringBlocked }
+    package var isNotice: Bool { [.keepHoldsLog, .recipientFull, .recurringBlocked, .subjectRefused].contains(self) }
 }

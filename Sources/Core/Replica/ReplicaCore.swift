@@ -90,6 +90,8 @@ package final class ReplicaCore: ReplicaComponent {
             leaderChanges: leaderChanges,
             commits: requests.commitTimes,
             replications: peers.replicationTimes,
+            appliedKeys: keys.writes.appliedCount,
+            copiedBytes: consumers.copiedBytes,
             heldRequests: requests.waiting.heldCount,
             pendingWrites: requests.waiting.submittedCount,
             unhandledRemovals: retention.unhandledRemovals

@@ -1,4 +1,5 @@
 package import Coding
+package import Consumers
 import Storage
 
 /// A replica's metrics. Counters start at zero on each boot.
@@ -9,6 +10,10 @@ package struct ReplicaMetrics: Hashable, Sendable {
     package var commits = LatencyHistogram()
     /// The time from sending entries to a peer until it acknowledges them as durable.
     package var replications = LatencyHistogram()
+    /// The idempotency keys that this node has applied.
+    package var appliedKeys = 0
+    /// On a primary, the dead letters that it has copied.
+    package var copiedBytes = CopiedBytes()
     /// The number of requests that wait for a primary, and of submitted requests that wait for a result.
     package var heldRequests = 0
     package var pendingWrites = 0

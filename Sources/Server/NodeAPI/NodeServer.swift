@@ -111,9 +111,15 @@ package final class NodeServer: Sendable {
     ) -> Router {
         let relay = Relay(configuration, replica: replica, sender: sender, waitingSender: waitingSender)
         let origins = OriginPolicy(allowed: configuration.corsOrigins) { MemberOrigins(replica.status).contains($0) }
-        let authorizer = Authorizer(configuration: configuration, authority: replica)
+        let scarcity = Scarcity(replica: replica)
+        let authorizer = Authorizer(configuration: configuration, authority: replica) { scarcity.affects($0) }
         let health = HealthHandler(lifecycle: lifecycle) { replica.status.readinessChecks }
-        let consumers = ConsumerReport(replica: replica, activity: activity, pushOrigins: configuration.pushOrigins)
+        let consumers = ConsumerReport(
+            replica: replica,
+            activity: activity,
+            pushOrigins: configuration.pushOrigins,
+            authorizer: authorizer
+        )
         let clients = ClientHandler(
             relay: relay,
             lifecycle: lifecycle,

@@ -84,13 +84,24 @@ package final class SQSAdapter: ConsumerAdapter {
         "StartMessageMoveTask": "SourceArn", "CancelMessageMoveTask": "TaskHandle",
     ]
 
-    package func auditedAction(of request: Request) -> AuditedAction? {
-        guard let operation = request.header(.adapterOperation), let field = Self.audited[operation] else { return nil }
+    private static let settling: Set<String> = [
+        "DeleteMessage", "DeleteMessageBatch", "ChangeMessageVisibility", "ChangeMessageVisibilityBatch",
+    ]
+
+    package func isAudited(_ request: Request) -> Bool { Self.audited[request.header(.adapterOperation) ?? ""] != nil }
+
+    package func settlesLease(_ request: Request) -> Bool {
+        Self.settling.contains(request.header(.adapterOperation) ?? "")
+    }
+
+    package func action(of request: Request) -> AuditedAction {
+        guard let operation = request.header(.adapterOperation) else { return AuditedAction("SQS", target: "") }
+        let field = Self.audited[operation] ?? "QueueUrl"
         // An invalid body has no target. The handler reports the error.
-        let others: [String] = [
-            "Attributes", "Tags", "TagKeys", "tags", "DestinationArn", "MaxNumberOfMessagesPerSecond",
-        ]
-        let fields = try? JSONFields(request, [field] + others)
+        var fields: JSONFields?
+        if case .object(let members)? = try? JSONScanner.document(request.body, membersMax: 16) {
+            fields = try? JSONFields(request, members.map { $0.name })
+        }
         let queue: String? =
             switch field {
             case "QueueUrl": try? fields?.queueName().text
@@ -98,7 +109,7 @@ package final class SQSAdapter: ConsumerAdapter {
             case "TaskHandle": try? fields?.taskHandle().source.text
             default: try? fields?.required(field)
             }
-        return AuditedAction("SQS \(operation)", target: queue ?? "")
+        return AuditedAction("SQS \(operation.excerpt)", target: queue ?? "")
     }
 
     package func handle(_ call: ConsumerAttempt) throws {

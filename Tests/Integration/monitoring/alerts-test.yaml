@@ -282,6 +282,18 @@ tests:
         exp_samples:
           - { labels: '{job="tandem",severity="warning"}', value: 1 }
 
+  - name: TandemSubjectRefused
+    interval: 1m
+    input_series:
+      - { series: 'tandem_notice{job="tandem",instance="a",name="subject-refused"}', values: 1x20 }
+      - { series: 'tandem_notice{job="burst",instance="a",name="subject-refused"}', values: 1 1 0x20 }
+    alert_rule_test: [{ alertname: TandemSubjectRefused, eval_time: 9m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemSubjectRefused",alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{job="tandem",severity="warning"}', value: 1 }
+
   - name: TandemUnhandledMessagesRemoved
     interval: 1m
     input_series:

@@ -148,6 +148,8 @@ def test_bad_neighbour_fails_no_call_of_another_user(sandbox, report):
     assert eve.exitcode == 0
     report("p99 in ms: " + ", ".join(f"{name} {usual[name]:.1f} -> {disturbed[name]:.1f}" for name in usual))
 
+    [refusal] = [item["detail"] for item in node.status()["notices"] if item["name"] == "subject-refused"]
+    assert "eve of shop" in refusal
     options = ["--url", node.url, "--secret", secret.path]
     [row] = json.loads(sandbox.run(TANDEM, "usage", "--by=rejections", "--json", *options))
     assert (row["usage"]["issuer"], row["usage"]["subject"]) == ("shop", "eve")

@@ -51,6 +51,10 @@ def first_rejection(call):
     return response
 
 
+def refusals(node):
+    return " ".join(item["detail"] for item in node.status()["notices"] if item["name"] == "subject-refused")
+
+
 @pytest.mark.timeout(1800)
 def test_application_gets_a_quarter_of_the_schedules_also_after_a_failover(sandbox, report):
     secret = Secret(sandbox)
@@ -60,6 +64,7 @@ def test_application_gets_a_quarter_of_the_schedules_also_after_a_failover(sandb
         primary = find_primary(nodes)
         rejection = first_rejection(lambda primary=primary: greedy.schedule(primary))
         assert rejection.status_code == 507 and "their share" in rejection.text
+        assert "server of shop is refused. The scheduled messages" in refusals(primary)
         count = primary.status()["consumers"]["scheduled"]
         report(f"rejected at {count} schedules")
         assert 1_800_000 < count < 2_200_000
@@ -88,6 +93,7 @@ def test_application_gets_a_share_of_deduplication_ids_in_all_its_queues(sandbox
     turns = itertools.cycle(queues)
     rejection = first_rejection(lambda: greedy.send_fifo(node, next(turns)))
     assert "OverLimit" in rejection.text and "their share" in rejection.text
+    assert "server of shop is refused. The deduplication IDs" in refusals(node)
     report(f"rejected at {next(greedy.numbers)} IDs")
     assert greedy.send_fifo(node, queues[0], [-1]).json()["Successful"], "a retry still succeeds"
     assert len(other.send_fifo(node, other_queue).json()["Successful"]) == 10

@@ -20,8 +20,8 @@ package struct FakeConsumers: Sendable {
     package mutating func apply(_ change: ConsumerChange) { state.apply(ConsumerRecord([change]), at: 1) }
 
     /// Adds the schedules 1 to `count`, for these recipients, in turns.
-    package mutating func logSchedules(count: Int, for recipients: [String]) {
-        logged = recipients.map { Schedule(Draft(sender: $0, recipient: $0, content: "x"), due: .latest) }
+    package mutating func logSchedules(count: Int, for recipients: [String], from sender: String? = nil) {
+        logged = recipients.map { Schedule(Draft(sender: sender ?? $0, recipient: $0, content: "x"), due: .latest) }
         for number in 1...count {
             state.apply(.schedule(logged[number % logged.count], isLogged: true), at: UInt64(number))
         }

@@ -139,12 +139,16 @@ final class StatusContractTests: XCTestCase {
         }
         if PeerPath.all.contains(path) { return ["403": anonymous(.tls)] }
         guard operation.object["security"] != nil else { return [:] }
+        let denials = ["401": anonymous(.tls), "403": anonymous(.plain)]
+        // No limit refuses a call that settles a lease. An ack with `through` has none.
+        if ["/nack", "/release", "/extend"].contains(where: { path.hasSuffix($0) }) { return denials }
+        let ack = #"{"through":2,"from":1,"send":[{"sender":"a","recipient":"b","content":"c"}]}"#
         let exhausted: Way = { node in
             let token = try node.secure(transport: .tls)
             _ = try node.ask(.post, "/leader", token, Array(repeating: 0, count: 1 << 20))
-            return try node.ask(method, path, token)
+            return try node.ask(method, path, token, path.hasSuffix("/ack") ? Array(ack.utf8) : [])
         }
-        return ["401": anonymous(.tls), "403": anonymous(.plain), "429": exhausted]
+        return denials.merging(["429": exhausted]) { $1 }
     }
 
     private func documentWays(_ path: String, _ method: HTTPRequest.Method = .get) -> [String: Way] {

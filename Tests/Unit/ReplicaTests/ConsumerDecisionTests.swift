@@ -108,6 +108,8 @@ final class ConsumerDecisionTests: XCTestCase {
         XCTAssertEqual(try queue.lease(1000).count, 150)
         for _ in 1...4 { try queue.settle(after: .seconds(10)) }
         XCTAssertEqual(try queue.messages(to: "failed").map(\.content), Array(repeating: "job", count: 150))
+        let copied = queue.replica.core.metrics.copiedBytes.increase(since: CopiedBytes())
+        XCTAssertGreaterThan(copied["q"] ?? 0, 150 * "job".utf8.count)
         XCTAssertEqual(queue.consumer?.counts.total, 0)
     }
 

@@ -26,6 +26,7 @@ final class WriteDeduplicatorTests: XCTestCase {
         XCTAssertEqual(keys.admit(try key("k"), 2, leadingSince: 10, applied: 10), .inFlight)
         XCTAssertEqual(keys.admit(try key("other"), 3, leadingSince: 10, applied: 10), .new)
         XCTAssertEqual(try keys.apply(try payload("k", count: 3), at: 11), [2], "the duplicate is released")
+        XCTAssertEqual(keys.appliedCount, 1)
         XCTAssertEqual(keys.admit(try key("k"), 2, leadingSince: 10, applied: 13), .stored(11...13))
     }
 

@@ -43,6 +43,8 @@ package struct RequestLimitOptions: ParsableArguments {
     @Option(
         """
         A daily allowance for each subject of an application's tokens; repeatable. 0 disables the limit. \
+        Unless a token is confined or from an identity provider, the defaults apply only while the cluster runs \
+        out of what they protect, and never with --rate 0 or the claim rate. \
         (default: stored=4GiB, keys=100000, schedules=100000, deletions=100000)
         """
     )

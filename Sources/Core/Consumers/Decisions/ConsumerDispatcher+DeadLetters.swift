@@ -110,6 +110,7 @@ extension ConsumerDispatcher {
             }
             batch.send([Command.unstampedPayload(of: copy)])
             moved.append(id)
+            copiedBytes.add(message.cachedBytes, of: queue.name)
         }
         guard !moved.isEmpty else { return }
         write(.close(queue.name, moved, isAck: false))

@@ -85,6 +85,7 @@ package final class ConsumerDispatcher {
     var indexing: IndexingCursor? = IndexingCursor()
     var reads: Deque<CandidateRead> = []
     var redrives: Deque<Redrive> = []
+    package internal(set) var copiedBytes = CopiedBytes()
     /// The consumers that may have dead letters to pack.
     var packable = SortedMap<ExactText, Void>()
     var emptyLeases: [UInt64] = []

@@ -71,10 +71,11 @@ extension ConsumerSnapshot {
     /// The size of the schedules that `sampleScheduledRecipients` draws from.
     package var scheduleBytes: Int { state.schedules.logged.encodedSize }
 
-    /// The recipients of about `size` pending schedules. The state itself has only their hashes.
-    package func sampleScheduledRecipients(size: Int, record: RecordLookup) throws -> [ExactText] {
+    /// The senders of about `size` pending schedules, which only the log has.
+    package func sampleScheduledSenders(size: Int, record: RecordLookup) throws -> [ExactText] {
         let numbers: [UInt64] = state.schedules.logged.sample(size: size)
-        return try numbers.compactMap { try record($0).flatMap(Schedule.init(record:)).map { ExactText($0.recipient) } }
+        let schedules: [Schedule] = try numbers.compactMap { try record($0).flatMap(Schedule.init(record:)) }
+        return try schedules.compactMap { try Command.parties(of: $0.payload) }.map { ExactText($0.sender) }
     }
 }
 

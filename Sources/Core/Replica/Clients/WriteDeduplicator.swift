@@ -25,6 +25,8 @@ package struct WriteDeduplicator<Waiting> {
     private var leadingSince: LogIndex?
     /// Whether the keys from before this boot have been loaded.
     private var hasEarlier = false
+    /// How many keys were applied since this boot.
+    package private(set) var appliedCount = 0
 
     package init(capacity: Int = KeyTable.usualCapacity) {
         stored = KeyTable(capacity: capacity)
@@ -83,6 +85,7 @@ package struct WriteDeduplicator<Waiting> {
     package mutating func apply(_ payload: [UInt8], at id: UInt64) throws(ByteCodingError) -> [Waiting] {
         guard let key = try Command.key(of: payload) else { return [] }
         stored.record(key, at: id)
+        appliedCount += 1
         return inFlight.removeValue(forKey: key.key) ?? []
     }
 

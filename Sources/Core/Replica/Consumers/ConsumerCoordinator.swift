@@ -32,6 +32,8 @@ package final class ConsumerCoordinator: ReplicaComponent {
     /// The number of client requests whose changes are proposed, but not applied yet.
     package var proposedCallCount: Int { session?.proposedCallCount ?? 0 }
 
+    var copiedBytes: CopiedBytes { session?.copiedBytes ?? CopiedBytes() }
+
     private var isUnused: Bool { held.isEmpty && session == nil && published.isEmpty && applier.consumers.isEmpty }
 
     func handle(_ input: ConsumerInput) {

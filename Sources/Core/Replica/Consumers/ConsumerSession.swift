@@ -98,6 +98,8 @@ final class ConsumerSession: ReplicaComponent {
         }
     }
 
+    var copiedBytes: CopiedBytes { dispatcher.copiedBytes }
+
     var proposedCallCount: Int { proposed.reduce(0) { $0 + $1.calls } }
 
     /// The requests that are safe to decide again.

@@ -17,6 +17,7 @@ extension QueueHandler {
         let name: ExactText = try call.consumerName()
         let (count, duration) = try messages.leaseRequest(in: call)
         let wait: Duration = try call.wait()
+        try authorizer?.requireNoDebt(call.caller)
         let hangUp = CancellationToken()
         let request = QueueBroker.LeaseRequest(count: count, duration: duration, hangUp: hangUp)
         try serve(call, wait: wait, onHangUp: { hangUp.cancel() }) { [self] () throws(Problem) in
@@ -46,6 +47,7 @@ extension QueueHandler {
             let queue: Queue = try await queue(name, for: call.caller)
             try await broker.send(.handled, for: broker.deliveries(of: ack.leases, in: queue), of: queue)
             guard let next = ack.next else { return Response(status: .noContent) }
+            if authorizer?.isInDebt(call.caller) == true { return Self.response(with: []) }
             // After a slow ack, the client may have given up, and new leases would only cost attempts.
             let request = QueueBroker.LeaseRequest(count: next.count, duration: next.duration)
             let jobs: [LeasedMessage] = .now < begun + .seconds(1) ? await broker.next(request, from: queue) : []

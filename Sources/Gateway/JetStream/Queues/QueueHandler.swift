@@ -28,7 +28,7 @@ extension JetStreamLog {
 final class QueueHandler: Sendable {
     let broker: QueueBroker
     let messages: MessageHandler
-    private let authorizer: Authorizer?
+    let authorizer: Authorizer?
 
     init(broker: QueueBroker, messages: MessageHandler, authorizer: Authorizer?) {
         self.broker = broker

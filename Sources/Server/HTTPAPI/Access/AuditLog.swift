@@ -84,7 +84,21 @@ final class AuditLog: Sendable {
         return TransformingResponder(exchange: exchange) { entry.finish(with: $0) }
     }
 
-    /// Logs a problem if it is a denial. The arguments are evaluated only if the line is written.
+    /// Logs a response if it is a denial. The arguments are evaluated only if the line is written.
+    func record(
+        _ response: Response,
+        to request: Request,
+        _ action: @autoclosure () -> AuditedAction,
+        by caller: @autoclosure () -> Caller,
+        from address: @autoclosure () -> String?
+    ) {
+        guard Self.denialStatuses.contains(response.status.code) else { return }
+        write(status: response.status.code, problem: Problem(response)) {
+            Self.fields(action(), caller(), request, address())
+        }
+    }
+
+    /// The same for a problem that has not become a response yet.
     func record(
         _ problem: Problem,
         of request: Request,
@@ -95,14 +109,6 @@ final class AuditLog: Sendable {
         let status: Int = problem.type.status.code
         guard Self.denialStatuses.contains(status) else { return }
         write(status: status, problem: problem) { Self.fields(action(), caller(), request, address) }
-    }
-
-    /// Logs the response to a request in another protocol, if it denies the request's credentials.
-    func record(_ response: Response, ofAdapted request: Request) {
-        guard Self.denialStatuses.contains(response.status.code) else { return }
-        write(status: response.status.code, problem: Problem(response)) {
-            Self.fields(AuditedAction("POST /", target: ""), .anonymous, request, request.remoteAddress)
-        }
     }
 
     private static func fields(_ action: AuditedAction, _ caller: Caller, _ request: Request, _ address: String?)

@@ -4,142 +4,158 @@ package import Security
 import Synchronization
 package import TandemAPI
 
+/// What happens to a cost that exceeds the rate.
+enum ChargeTerms {
+    /// The request is refused, and pays nothing.
+    case refusable
+    /// The request is refused, but pays for the work that is already done.
+    case spent
+    /// The request proceeds, and the debt delays the next lease. Refusing an ack would only make its job run again.
+    case debt
+}
+
+extension RoutedRequest {
+    var terms: ChargeTerms { settlesLease ? .debt : .refusable }
+}
+
 /// Charges requests to their subjects. The node that the client has called does this, not the primary.
 extension Authorizer {
     /// Charges for decompressing a body. That work is already done, so a rejected request pays for it too.
     func charge(_ call: RoutedRequest, inflatedBytes: Int) throws(Problem) {
         let request = call.exchange.request
         let paid = RateLimiter.cost(bodyBytes: request.body.count)
-        try charge(RateLimiter.cost(bodyBytes: inflatedBytes), paid: paid, isSpent: true, request, call.caller)
+        try charge(RateLimiter.cost(bodyBytes: inflatedBytes), paid: paid, as: .spent, request, call.caller)
     }
 
     /// Charges the remaining cost of a write. The full cost is known only after the body is parsed.
     package func charge(_ call: RoutedRequest, messages: Int, bodyBytes: Int) throws(Problem) {
         let request = call.exchange.request
         let paid = RateLimiter.cost(bodyBytes: max(bodyBytes, request.body.count))
-        try charge(messages, paid: paid, request, call.caller)
-    }
-
-    /// An estimate of what a message occupies in the log and the index, besides its own bytes.
-    package static let messageOverheadBytes: Int = 64
-
-    /// Takes messages and their idempotency key from the daily allowances.
-    package func charge(_ call: RoutedRequest, storedBytes: Int, messages: Int) throws(Problem) {
-        guard call.caller.token?.attachment != nil else { return }
-        let request: Request = call.exchange.request
-        let hasKey: Bool = request.header(.idempotencyKey) != nil
-        if hasKey { try paceKey(of: call.caller) }
-        guard !request.isForwardedByPeer else { return }
-        if hasKey { try take(1, of: .keys, from: call.caller) }
-        try take(storedBytes + messages * Self.messageOverheadBytes, of: .stored, from: call.caller)
-    }
-
-    /// Takes an amount from the daily allowances on this node, even for a forwarded request.
-    package func take(_ amount: Int, of quota: Quota, from caller: Caller) throws(Problem) {
-        guard let token = caller.token, let account = token.account else { return }
-        let now: Duration = uptime
-        do throws(Problem) {
-            try account.take(amount, of: quota, limits: allowances(of: quota, for: token), now: now)
-        } catch {
-            countQuotaRejection(of: account)
-            throw error
-        }
-    }
-
-    /// Forwarded requests count too, so that the primary limits a confined application's keys for the whole cluster.
-    private func paceKey(of caller: Caller) throws(Problem) {
-        guard let token = caller.token, token.claims.prefix != nil, let account = token.account else { return }
-        let limit: Int = allowances(of: .keys, for: token).issuer
-        guard limit > 0 else { return }
-        do throws(Problem) {
-            try account.issuer.paceKey(perDay: limit, burst: limits.keyBurst, now: uptime)
-        } catch {
-            countQuotaRejection(of: account)
-            throw error
-        }
-    }
-
-    private func countQuotaRejection(of account: SubjectAccount) {
-        quotaRejections.add(1, ordering: .relaxed)
-        account.count(now: uptime) { $0.rejections += 1 }
+        try charge(messages, paid: paid, as: call.terms, request, call.caller)
     }
 
     /// Charges a webhook to the token that set its hook, even if it was forwarded: a witness knows no hooks.
     package func charge(webhookBytes bytes: Int, hasKey: Bool, to claims: TokenClaims) throws(Problem) {
         let token: VerifiedToken = verifier.standIn(for: claims)
-        try charge(RateLimiter.cost(bodyBytes: bytes), paid: 0, isSpent: false, to: token)
+        try charge(RateLimiter.cost(bodyBytes: bytes), paid: 0, as: .refusable, to: token)
         if hasKey {
-            try paceKey(of: .token(token))
+            try paceKey(of: token)
             try take(1, of: .keys, from: .token(token))
         }
         try take(bytes + Self.messageOverheadBytes, of: .stored, from: .token(token))
     }
 
-    /// The caller's daily allowances of stored bytes; 0 means no limit.
-    package func storedAllowances(of caller: Caller) -> (subject: Int, issuer: Int) {
-        guard let token = caller.token, token.account != nil else { return (0, 0) }
-        return allowances(of: .stored, for: token)
-    }
-
-    private func allowances(of quota: Quota, for token: VerifiedToken) -> (subject: Int, issuer: Int) {
-        let claimed: Int? = token.claims.quotas[quota]
-        guard token.claims.isFromApplication else { return (claimed ?? 0, 0) }
-        return (
-            claimed ?? limits.quotasPerSubject[quota] ?? quota.defaults.subject,
-            limits.quotasPerIssuer[quota] ?? quota.defaults.issuer
-        )
+    /// Charges the dead letters that a consumer has copied to `deadTo` like a write, as a debt.
+    package func charge(copiedBytes bytes: Int, to caller: Caller) throws(Problem) {
+        guard let token = caller.token else { return }
+        overdraw(bytes / RateLimiter.writtenBytesPerUnit, isWaivable: false, to: token)
+        try take(bytes, of: .stored, from: caller, mayOverdraw: true)
     }
 
     /// - Parameter paid: 0 for the first charge of a request.
-    func charge(_ cost: Int, paid: Int, isSpent: Bool = false, _ request: Request, _ caller: Caller) throws(Problem) {
+    func charge(_ cost: Int, paid: Int, as terms: ChargeTerms, _ request: Request, _ caller: Caller) throws(Problem) {
         guard cost > paid, caller.isLimited, let token = caller.token, !request.isForwardedByPeer else { return }
-        try charge(cost, paid: paid, isSpent: isSpent, to: token)
+        try charge(cost, paid: paid, as: terms, to: token)
     }
 
-    private func charge(_ cost: Int, paid: Int, isSpent: Bool, to token: VerifiedToken) throws(Problem) {
+    private func charge(_ cost: Int, paid: Int, as terms: ChargeTerms, to token: VerifiedToken) throws(Problem) {
         let now: Duration = uptime
         if paid == 0 { token.account?.count(now: now) { $0.requests += 1 } }
-        let rate: UInt64 = rate(of: token)
-        let total: UInt64 = token.claims.prefix != nil && token.claims.isFromApplication ? limits.ratePerIssuer : 0
+        // The call itself adds nothing to a debt, or the extensions of long jobs could make it grow without a bound.
+        guard terms != .debt else { return overdraw(cost - paid, isWaivable: paid == 0, to: token) }
+        let (rate, total) = (self.rate(of: token), issuerRate(of: token))
+        let isSpent = terms == .spent
         do throws(Problem) {
             try limiter.withLock { limiter throws(Problem) in
                 if rate > 0 {
                     try limiter.charge(cost, paid: paid, isSpent: isSpent, to: token.owner, rate: rate, now: now)
                 }
                 guard total > 0 else { return }
-                // No owner has a colon.
-                let issuer: String = ":" + token.claims.issuer
-                try limiter.charge(cost, paid: paid, isOfIssuer: true, to: issuer, rate: total, now: now)
+                try limiter.charge(cost, paid: paid, isOfIssuer: true, to: token.issuerBucket, rate: total, now: now)
             }
         } catch {
             rateRejections.add(1, ordering: .relaxed)
-            token.account?.count(now: now) { $0.rejections += 1 }
-            throw error
+            throw counting(error, against: token)
         }
     }
 
-    /// Returns a responder that charges the size of the response.
-    func metering(_ exchange: any Responder, of caller: Caller) -> any Responder {
-        guard let token = caller.token, token.account != nil, !exchange.request.isForwardedByPeer else {
-            return exchange
+    private func overdraw(_ cost: Int, isWaivable: Bool, to token: VerifiedToken) {
+        let now = uptime
+        func take(from owner: @autoclosure () -> String, rate: UInt64, isOfIssuer: Bool) {
+            guard rate > 0 else { return }
+            let bucket = owner()
+            let wait = limiter.withLock { $0.overdraw(cost, isWaivable: isWaivable, to: bucket, rate: rate, now: now) }
+            guard wait > .zero else { return }
+            let kind = Debts.Kind(quota: nil, isOfIssuer: isOfIssuer)
+            token.account?.add(Debts.Debt(kind: kind, limit: Int(rate), end: now + wait))
         }
-        // Leased messages cost as much as written ones, because a nack can copy them to `deadTo`.
-        let isLease: Bool = exchange.request.method == .post
-        let unit: Int = isLease ? RateLimiter.writtenBytesPerUnit : RateLimiter.readBytesPerUnit
-        return TransformingResponder(exchange: exchange) { [self] response in
-            _ = charge(token, sentBytes: response.body.count, bytesPerUnit: unit)
+        take(from: token.owner, rate: rate(of: token), isOfIssuer: false)
+        take(from: token.issuerBucket, rate: issuerRate(of: token), isOfIssuer: true)
+    }
+
+    /// Whether the caller must wait before it gets more work.
+    package func isInDebt(_ caller: Caller) -> Bool { caller.token.flatMap { longestDebt(of: $0) } != nil }
+
+    package func requireNoDebt(_ caller: Caller) throws(Problem) {
+        guard let token = caller.token, let debt = longestDebt(of: token) else { return }
+        if debt.kind.quota == nil {
+            rateRejections.add(1, ordering: .relaxed)
+        } else {
+            quotaRejections.add(1, ordering: .relaxed)
         }
+        let detail =
+            "The token's \(debt.kind.holder) has exceeded its limit \(debt.kind.policy) of \(debt.limit) on this node, "
+            + "with acks, the messages that they sent, or copies to deadTo. It gets more work after Retry-After."
+        let seconds = max(1, Int(((debt.end - uptime) / .seconds(1)).rounded(.up)))
+        let problem = Problem.rateLimited(detail, policy: debt.kind.policy, limit: debt.limit, retryAfter: seconds)
+        throw counting(problem, against: token)
+    }
+
+    private func longestDebt(of token: VerifiedToken) -> Debts.Debt? {
+        guard let account = token.account else { return nil }
+        let now = uptime
+        let debts = account.debts.open(at: now) + account.issuer.debts.open(at: now)
+        return debts.filter { isEnforced($0.kind, for: token) }.max { $0.end < $1.end }
+    }
+
+    /// Counts a refusal for `/usage` and `/status`, and returns it.
+    func counting(_ refusal: Problem, against token: VerifiedToken) -> Problem {
+        let now = uptime
+        token.account?.count(now: now) { $0.rejections += 1 }
+        refused.record(token.claims, detail: refusal.detail, retryAfter: refusal.headers[.retryAfter], now: now)
+        return refusal
+    }
+
+    /// Notes a response that refuses the caller for any limit, including the shares that a node's handlers check.
+    func noteRefusal(in response: Response, of caller: Caller) {
+        guard let token = caller.token, [429, 507].contains(response.status.code), let problem = Problem(response),
+            problem.type == .rateLimited || problem.type == .stateFull
+        else { return }
+        refused.record(token.claims, detail: problem.detail, retryAfter: response.header(.retryAfter), now: uptime)
+    }
+
+    /// Describes some of the subjects that this node is refusing.
+    package var refusals: [String] { refused.descriptions(now: uptime) }
+
+    /// Charges the size of a response.
+    func charge(_ response: Response, to request: Request, of caller: Caller) {
+        guard let token = caller.token, token.account != nil, !request.isForwardedByPeer else { return }
+        _ = charge(token, sentBytes: response.body.count, isRead: request.method != .post)
     }
 
     /// Charges bytes that are already sent, as a debt.
     ///
+    /// - Parameter isRead: false for leased messages.
     /// - Returns: how long a stream should pause.
-    func charge(_ token: VerifiedToken, sentBytes: Int, bytesPerUnit: Int) -> Duration {
+    func charge(_ token: VerifiedToken, sentBytes: Int, isRead: Bool = true) -> Duration {
         let now: Duration = uptime
         token.account?.count(now: now) { $0.responseBytes += sentBytes }
         let rate: UInt64 = rate(of: token)
-        guard rate > 0, sentBytes >= bytesPerUnit else { return .zero }
-        return limiter.withLock { $0.addDebt(sentBytes / bytesPerUnit, to: token.owner, rate: rate, now: now) }
+        let cost = sentBytes / RateLimiter.readBytesPerUnit
+        guard rate > 0, cost > 0, !liftsDefaults(token) else { return .zero }
+        // Leases harm nobody when space is short, because handling messages is what frees it.
+        guard !predatesAllowances(token) || (isRead && Quota.allCases.contains(where: isScarce)) else { return .zero }
+        return limiter.withLock { $0.addDebt(cost, to: token.owner, rate: rate, now: now) }
     }
 
     /// A subject gets one more concurrent read for each multiple of this rate.
@@ -163,8 +179,7 @@ extension Authorizer {
                 read(account.reads)
             } catch {
                 rateRejections.add(1, ordering: .relaxed)
-                account.count(now: now) { $0.rejections += 1 }
-                exchange.refuse(error)
+                exchange.refuse(counting(error, against: token))
                 account.reads.end()
             }
         }
@@ -174,6 +189,10 @@ extension Authorizer {
         token.claims.rate ?? (token.claims.isFromApplication ? limits.rate : 0)
     }
 
+    private func issuerRate(of token: VerifiedToken) -> UInt64 {
+        token.claims.prefix != nil && token.claims.isFromApplication ? limits.ratePerIssuer : 0
+    }
+
     package func largestUsers(of resource: SubjectUsage.Resource, limit: Int) -> [SubjectUsage] {
         ledger.largest(by: resource, limit: limit, now: uptime)
     }
@@ -181,4 +200,7 @@ extension Authorizer {
 
 extension VerifiedToken {
     var account: SubjectAccount? { attachment as? SubjectAccount }
+
+    /// The issuer's key in the rate limiter. No owner has a colon.
+    fileprivate var issuerBucket: String { ":" + claims.issuer }
 }

@@ -2,7 +2,7 @@ import Dispatch
 import HTTPServer
 import HTTPTypes
 package import Messaging
-import Security
+package import Security
 import Synchronization
 
 /// Knows which tokens are still valid.
@@ -20,6 +20,9 @@ package final class Authorizer: Sendable {
     let streamRejections = Atomic(0)
     let quotaRejections = Atomic(0)
     let ledger: SubjectLedger
+    let refused = RefusedSubjects()
+    let isScarce: @Sendable (Quota) -> Bool
+    let providerNames: Set<String>
     /// The memory of all requests that only a signature of their body authenticates.
     let unverifiedMemory: MemoryShare
     let limits: SubjectLimits
@@ -32,10 +35,17 @@ package final class Authorizer: Sendable {
 
     var uptime: Duration { ContinuousClock.now - startedAt }
 
-    package init?(configuration: APIConfiguration, authority: any TokenAuthority) {
+    /// - Parameter isScarce: whether the cluster is running out of what an allowance protects.
+    package init?(
+        configuration: APIConfiguration,
+        authority: any TokenAuthority,
+        isScarce: @escaping @Sendable (Quota) -> Bool = { _ in true }
+    ) {
         let credentials = configuration.server.credentials
         guard credentials.mode != .off else { return nil }
         self.authority = authority
+        self.isScarce = isScarce
+        providerNames = Set(credentials.providers.map { $0.settings.name })
         limits = configuration.subjectLimits
         hold = configuration.hold
         allowsInsecure = credentials.mode == .mixed
@@ -50,21 +60,22 @@ package final class Authorizer: Sendable {
     }
 
     /// Identifies the caller, checks the requirement and charges the request. Uses only the request's head.
-    func admit(_ request: Request, for requirement: Requirement) throws(Problem) -> Caller {
+    func admit(_ request: Request, for requirement: Requirement, settlesLease: Bool) throws(Problem) -> Caller {
         let caller = try authorize(request, for: requirement)
         guard requirement != .nothing else { return caller }
         let lacksToken: Bool = caller.token == nil && requirement != .signature && !request.isFromPeer
         if allowsInsecure, request.transport == .plain || lacksToken {
             insecureRequests.add(1, ordering: .relaxed)
         }
-        try charge(1, paid: 0, request, caller)
+        try charge(1, paid: 0, as: settlesLease ? .debt : .refusable, request, caller)
         return caller
     }
 
     /// Checks a complete request. Its token may have become invalid while the body arrived.
-    func confirm(_ request: Request, from caller: Caller) throws(Problem) {
-        if let problem = caller.token.flatMap({ denial(of: $0) }) { throw problem }
-        try charge(RateLimiter.cost(bodyBytes: request.body.count), paid: 1, request, caller)
+    func confirm(_ call: RoutedRequest) throws(Problem) {
+        if let problem = call.caller.token.flatMap({ denial(of: $0) }) { throw problem }
+        let request = call.exchange.request
+        try charge(RateLimiter.cost(bodyBytes: request.body.count), paid: 1, as: call.terms, request, call.caller)
     }
 
     private func authorize(_ request: Request, for requirement: Requirement) throws(Problem) -> Caller {
@@ -186,7 +197,7 @@ package final class Authorizer: Sendable {
         let time = outlastsExpiry ? authority.time : nil
         var meter: GuardedRead.Meter?
         if staysOpen, token.account != nil, !call.exchange.request.isForwardedByPeer {
-            meter = { [self] in charge(token, sentBytes: $0, bytesPerUnit: RateLimiter.readBytesPerUnit) }
+            meter = { [self] in charge(token, sentBytes: $0) }
         }
         let read = GuardedRead(call.exchange, registry: staysOpen ? openReads : nil, meter: meter) { [self] in
             denial(of: token, at: time) ?? removal(for: call.exchange.request)
@@ -195,9 +206,8 @@ package final class Authorizer: Sendable {
         let isLimited = limit > 0 && token.claims.isFromApplication && !call.exchange.request.isForwardedByPeer
         guard !staysOpen || openReads.add(read, owner: isLimited ? token.owner : nil, limit: limit) else {
             streamRejections.add(1, ordering: .relaxed)
-            token.account?.count(now: uptime) { $0.rejections += 1 }
             let detail = "The token's subject already has \(limit) streams and long polls on this node. Close one."
-            throw .rateLimited(detail, policy: "streams", limit: limit, retryAfter: 1)
+            throw counting(.rateLimited(detail, policy: "streams", limit: limit, retryAfter: 1), against: token)
         }
         call.exchange.onHangUp { read.close(notifying: true) }
         return read

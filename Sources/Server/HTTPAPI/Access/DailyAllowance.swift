@@ -21,5 +21,14 @@ struct DailyAllowance {
         return excess <= 0 ? 0 : Int(min(excess / perSecond, Self.secondsPerDay).rounded(.up))
     }
 
+    /// The same for a limit that applies only at times. Otherwise, this makes room, so that taking the amount leaves
+    /// the bucket full but without a debt.
+    mutating func wait(for amount: Int, limit: Int, now: Int64, isEnforced: () -> Bool) -> Int {
+        let seconds = wait(for: amount, limit: limit, now: now)
+        guard seconds > 0, !isEnforced() else { return seconds }
+        used = Double(limit - amount)
+        return 0
+    }
+
     mutating func take(_ amount: Int) { used += Double(amount) }
 }

@@ -65,7 +65,20 @@ struct RateLimiter {
     mutating func addDebt(_ cost: Int, to owner: String, rate: UInt64, now: Duration) -> Duration {
         let used = max(.zero, (fullAt[owner] ?? now) - now) + Self.time(for: cost, at: rate)
         fullAt[owner] = now + used
+        prune(now: now)
         return max(.zero, used - Self.burst / 2)
+    }
+
+    /// Takes `cost` from a bucket even if it is empty.
+    ///
+    /// - Parameter isWaivable: whether a bucket that is already overdrawn pays nothing.
+    /// - Returns: the time until the bucket is no longer overdrawn.
+    mutating func overdraw(_ cost: Int, isWaivable: Bool, to owner: String, rate: UInt64, now: Duration) -> Duration {
+        func overdraft(fullAt: Duration?) -> Duration { max(.zero, (fullAt ?? now) - now - Self.burst) }
+        if !isWaivable || overdraft(fullAt: fullAt[owner]) == .zero {
+            _ = addDebt(cost, to: owner, rate: rate, now: now)
+        }
+        return overdraft(fullAt: fullAt[owner])
     }
 
     /// Takes `cost` from a bucket. A request that costs more than the burst needs a full bucket, and leaves a debt.
@@ -100,6 +113,10 @@ struct RateLimiter {
         }
         if let index { return fullAt.values[index] = now + used + unpaid }
         fullAt[owner] = now + used + unpaid
+        prune(now: now)
+    }
+
+    private mutating func prune(now: Duration) {
         guard fullAt.count > pruneAbove else { return }
         fullAt = fullAt.filter { $0.value > now }
         pruneAbove = max(1024, 2 * fullAt.count)

@@ -7,18 +7,24 @@ import TandemAPI
 final class IssuerAccount: Sendable {
     let memory: MemoryShare
     let allowances = Mutex<[DailyAllowance]>(Quota.allCases.map { _ in DailyAllowance() })
+    let debts = Debts()
     private let recentKeys: Mutex<DailyAllowance> = Mutex(DailyAllowance())
 
     init(memory: MemoryShare) { self.memory = memory }
 
     /// Spreads the issuer's daily allowance of idempotency keys over the day, so that it can't displace recent ones.
-    func paceKey(perDay limit: Int, burst: Int, now: Duration) throws(Problem) {
+    func paceKey(perDay limit: Int, burst: Int, mayOverdraw: Bool, now: Duration) throws(Problem) {
         let wait: Int = recentKeys.withLock { keys in
             let wait: Int = keys.wait(for: 1, limit: limit, burst: burst, now: now.components.seconds)
-            if wait == 0 { keys.take(1) }
+            if wait == 0 || mayOverdraw { keys.take(1) }
             return wait
         }
         guard wait > 0 else { return }
+        if mayOverdraw {
+            return debts.add(
+                .init(kind: .init(quota: .keys, isOfIssuer: true), limit: limit, end: now + .seconds(wait))
+            )
+        }
         let detail: String =
             "The token's issuer uses idempotency keys faster than its allowance of \(limit) a day refills. "
             + "Send more slowly, or in batches."
@@ -52,6 +58,7 @@ final class SubjectAccount: Sendable {
 
     let memory: MemoryShare
     let reads = ReadTurns()
+    let debts = Debts()
     let issuer: IssuerAccount
     private let names: (issuer: String, subject: String)
     private let state = Mutex(State())
@@ -73,34 +80,54 @@ final class SubjectAccount: Sendable {
 
     /// Takes the amount from the allowances of both the subject and its issuer, or from neither.
     ///
-    /// - Parameter limits: 0 for none.
-    func take(_ amount: Int, of quota: Quota, limits: (subject: Int, issuer: Int), now: Duration) throws(Problem) {
-        let seconds: Int64 = now.components.seconds
-        let index: Int = quota.rawValue
-        let refusal: (isOfIssuer: Bool, wait: Int)? = state.withLock { state in
-            let own: Int = state.allowances[index].wait(for: amount, limit: limits.subject, now: seconds)
-            guard own == 0 else { return (false, own) }
+    /// - Parameters:
+    ///   - limits: 0 for none.
+    ///   - mayOverdraw: whether an exceeded allowance leaves a debt instead of refusing.
+    ///   - isEnforced: whether an exceeded allowance applies now.
+    func take(
+        _ amount: Int,
+        of quota: Quota,
+        limits: (subject: Int, issuer: Int),
+        mayOverdraw: Bool = false,
+        now: Duration,
+        isEnforced: (Debts.Kind) -> Bool = { _ in true }
+    ) throws(Problem) {
+        let seconds = now.components.seconds
+        let index = quota.rawValue
+        let ofSubject = Debts.Kind(quota: quota, isOfIssuer: false)
+        let ofIssuer = Debts.Kind(quota: quota, isOfIssuer: true)
+        let waits: (subject: Int, issuer: Int) = state.withLock { state in
+            let own: Int = state.allowances[index]
+                .wait(for: amount, limit: limits.subject, now: seconds, isEnforced: { isEnforced(ofSubject) })
+            guard own == 0 || mayOverdraw else { return (own, 0) }
             let shared: Int = issuer.allowances.withLock { allowances in
-                let wait: Int = allowances[index].wait(for: amount, limit: limits.issuer, now: seconds)
-                if wait == 0 { allowances[index].take(amount) }
+                let wait: Int = allowances[index]
+                    .wait(for: amount, limit: limits.issuer, now: seconds, isEnforced: { isEnforced(ofIssuer) })
+                if limits.issuer > 0, wait == 0 || mayOverdraw { allowances[index].take(amount) }
                 return wait
             }
-            guard shared == 0 else { return (true, shared) }
+            guard shared == 0 || mayOverdraw else { return (0, shared) }
             if limits.subject > 0 { state.allowances[index].take(amount) }
             state.advance(to: now)
             state.current.taken[index] += amount
-            return nil
+            return (own, shared)
         }
-        guard let refusal else { return }
-        let holder: String = refusal.isOfIssuer ? "issuer" : "subject"
-        let limit: Int = refusal.isOfIssuer ? limits.issuer : limits.subject
-        throw .rateLimited(
-            "The token's \(holder) has used its daily allowance of \(limit) \(quota.unit) on this node.",
-            policy: (refusal.isOfIssuer ? "issuer-" : "") + quota.name,
-            limit: limit,
-            retryAfter: refusal.wait
-        )
+        guard waits != (0, 0) else { return }
+        let allowances = [(ofSubject, limits.subject, waits.subject), (ofIssuer, limits.issuer, waits.issuer)]
+        for (kind, limit, wait) in allowances where wait > 0 {
+            guard mayOverdraw else {
+                throw .rateLimited(
+                    "The token's \(kind.holder) has used its daily allowance of \(limit) \(quota.unit) on this node.",
+                    policy: kind.policy,
+                    limit: limit,
+                    retryAfter: wait
+                )
+            }
+            add(Debts.Debt(kind: kind, limit: limit, end: now + .seconds(wait)))
+        }
     }
+
+    func add(_ debt: Debts.Debt) { (debt.kind.isOfIssuer ? issuer.debts : debts).add(debt) }
 
     func usage(now: Duration) -> SubjectUsage {
         let periods: [Counts] = state.withLock { state in

@@ -122,6 +122,14 @@ extension StatusProblemName {
                     + "used, new consumers and scheduled messages fail with 507. `detail` names the largest part.",
                 remedy: "Remove unused consumers, discard dead letters, or cancel scheduled messages."
             )
+        case .subjectRefused:
+            ProblemPage(
+                title: "A limit is refusing a subject",
+                meaning: "This node has refused the subject in `detail` for a rate, a daily allowance, or a share of "
+                    + "the consumer state. The notice lasts until a minute after the subject could retry.",
+                remedy: "Check `tandem usage --by rejections`. Raise the limit that `detail` names, or slow down or "
+                    + "revoke the subject."
+            )
         case .unhandledRemoved:
             ProblemPage(
                 title: "Retention has removed unhandled messages",

@@ -18,8 +18,14 @@ package protocol ProtocolAdapter: Sendable {
     /// - Parameter now: nil if only the head has arrived, in which case a signature can't be verified yet.
     func normalize(_ request: Request, now: Timestamp?) throws(Failure) -> Request
 
-    /// Describes a normalized request for the audit log; nil unless it is administrative or destructive.
-    func auditedAction(of request: Request) -> AuditedAction?
+    /// Describes a normalized request for the audit log.
+    func action(of request: Request) -> AuditedAction
+
+    /// Whether a normalized request is administrative or destructive.
+    func isAudited(_ request: Request) -> Bool
+
+    /// Whether a normalized request ends or extends leases.
+    func settlesLease(_ request: Request) -> Bool
 
     /// Converts any response, including a problem, to the adapter's protocol.
     func translate(_ response: inout Response)
@@ -35,7 +41,7 @@ extension ProtocolAdapter {
             return TransformingResponder(exchange: exchange, replacement: request, amend: translate)
         } catch {
             let response: Response = error.response(to: exchange.request)
-            audit?.record(response, ofAdapted: exchange.request)
+            record(response, to: exchange.request, in: audit) { _ in .anonymous }
             TransformingResponder(exchange: exchange, amend: translate).respond(response)
             return nil
         }
@@ -52,10 +58,17 @@ extension ProtocolAdapter {
             return .accept(AdaptedUpload(memoryShare: share))
         } catch {
             var response = (error as? any ResponseError ?? Problem(.tokenInvalid, "\(error)")).response(to: head)
-            audit?.record(response, ofAdapted: head)
+            record(response, to: head, in: audit) { authorizer?.identify($0) ?? .anonymous }
             if !head.isForwarded { translate(&response) }
             return .refuse(response)
         }
+    }
+
+    /// Logs the denial of a request that has not reached its route.
+    private func record(_ denial: Response, to received: Request, in audit: AuditLog?, caller: (Request) -> Caller) {
+        guard let audit else { return }
+        let request = (received.isForwarded ? nil : try? normalize(received, now: nil)) ?? received
+        audit.record(denial, to: received, action(of: request), by: caller(request), from: received.remoteAddress)
     }
 }
 

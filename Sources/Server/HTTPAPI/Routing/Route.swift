@@ -27,15 +27,17 @@ package final class Route: Sendable {
     let isAudited: Bool
     /// Whether the subject pays for the response. That of `POST /messages` only repeats what it has paid for.
     let isMetered: Bool
+    /// Whether it ends or extends leases.
+    let settlesLease: Bool
     let handler: Handler
     let metrics = RouteMetrics()
     let observer: RouteMetrics.Observer
 
+    private static let settlingPaths = Set(["ack", "nack", "release", "extend"].map { "/consumers/{name}/\($0)" })
     /// The writes of everyday work. Every other write is audited, so that a new route is never forgotten.
-    private static let routineWrites: Set<String> = Set(
-        ["/", "/messages", "/hooks/{name}"]
-            + ["lease", "ack", "nack", "release", "extend"].map { "/consumers/{name}/\($0)" }
-    )
+    private static let routineWrites = settlingPaths.union([
+        "/", "/messages", "/hooks/{name}", "/consumers/{name}/lease",
+    ])
 
     /// Define an OPTIONS route only if it must do more than list the path's methods, which `Router` does by default.
     package init(
@@ -57,6 +59,7 @@ package final class Route: Sendable {
         let isRoutine: Bool = method == .post ? Self.routineWrites.contains(path) : [.get, .options].contains(method)
         isAudited = path == "/backup" || (requirement != .peer && !isRoutine)
         isMetered = requirement != .nothing && (method != .post || path != "/messages")
+        settlesLease = Self.settlingPaths.contains(path)
         self.handler = handler
         observer = RouteMetrics.Observer(metrics, isLongPoll: false)
     }
@@ -69,6 +72,8 @@ package struct RoutedRequest: Sendable {
     package let pathValues: [String: String]
     package let query: Query
     package let caller: Caller
+    /// If true, no rate or allowance refuses the call. What exceeds them delays the caller's next lease.
+    package var settlesLease: Bool
     /// Every route with the same path.
     let siblings: [Route]
     /// Every route.

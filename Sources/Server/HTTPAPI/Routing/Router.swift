@@ -129,12 +129,7 @@ package struct Router: Sendable {
         }
         // From here on, every response is counted, and logged if request logging is enabled.
         exchange.observe(with: route.observer)
-        var followed = log.follow(exchange)
-        let action: AuditedAction? = auditedAction(of: request, route, pathValues)
-        if let action, let audit { followed = audit.follow(followed, action, by: caller, from: received.remoteAddress) }
-        if route.isMetered, let authorizer { followed = authorizer.metering(followed, of: caller) }
-        let answering = followed
-        let unaudited: Request? = action == nil ? received : nil
+        let (answering, unaudited) = watch(log.follow(exchange), route, pathValues, by: caller, received: received)
         do throws(Problem) {
             let query = try Query(request.query, for: route)
             let call = RoutedRequest(
@@ -142,6 +137,7 @@ package struct Router: Sendable {
                 pathValues: pathValues,
                 query: query,
                 caller: caller,
+                settlesLease: settlesLease(request, route),
                 siblings: candidates,
                 table: measuredRoutes
             )
@@ -163,15 +159,49 @@ package struct Router: Sendable {
         }
     }
 
-    private func auditedAction(of request: Request, _ route: Route, _ pathValues: [String: String]) -> AuditedAction? {
-        if route.isAudited { return AuditedAction(route, request, pathValues: pathValues) }
-        return route === adapterRoute ? adapted?.adapter.auditedAction(of: request) : nil
+    private func adapter(of route: Route?) -> (any ProtocolAdapter)? {
+        route != nil && route === adapterRoute ? adapted?.adapter : nil
+    }
+
+    private func settlesLease(_ request: Request, _ route: Route?) -> Bool {
+        adapter(of: route)?.settlesLease(request) ?? route?.settlesLease ?? false
+    }
+
+    /// Charges and audits the response, whichever thread or node produces it.
+    ///
+    /// - Returns: the responder that the handler must use, and the argument `unaudited` of `run`.
+    private func watch(
+        _ exchange: any Responder,
+        _ route: Route,
+        _ pathValues: [String: String],
+        by caller: Caller,
+        received: Request
+    ) -> (any Responder, unaudited: Request?) {
+        guard let authorizer, let audit else { return (exchange, nil) }
+        let request = exchange.request
+        let adapter = self.adapter(of: route)
+        let isAudited = adapter?.isAudited(request) ?? route.isAudited
+        // Other calls, such as an operator's sends, can be denied only before their handlers return.
+        let mayBeDeniedLater =
+            route.requirement == .signature || caller.isLimited || (route.isMetered && caller.token != nil)
+        guard isAudited || mayBeDeniedLater else { return (exchange, received) }
+        let action: @Sendable () -> AuditedAction = {
+            adapter?.action(of: request) ?? AuditedAction(route, request, pathValues: pathValues)
+        }
+        let followed = isAudited ? audit.follow(exchange, action(), by: caller, from: received.remoteAddress) : exchange
+        let watched = TransformingResponder(exchange: followed) { response in
+            if route.isMetered { authorizer.charge(response, to: request, of: caller) }
+            guard response.status.code >= 400 else { return }
+            authorizer.noteRefusal(in: response, of: caller)
+            if !isAudited { audit.record(response, to: request, action(), by: caller, from: received.remoteAddress) }
+        }
+        return (watched, nil)
     }
 
     /// - Parameter unaudited: the request as it arrived, unless the audit log already follows its response.
     private func run(_ route: Route, _ call: RoutedRequest, unaudited: Request?) {
         do throws(Problem) {
-            try authorizer?.confirm(call.exchange.request, from: call.caller)
+            try authorizer?.confirm(call)
             try route.handler(call)
         } catch {
             if let unaudited {
@@ -215,13 +245,15 @@ package struct Router: Sendable {
         guard let authorizer else { return .unrestricted }
         if let admitted = request.attachment as? AdmittedCaller { return admitted.caller }
         do throws(Problem) {
-            return try authorizer.admit(request, for: route?.requirement ?? .nothing)
+            let requirement = route?.requirement ?? .nothing
+            return try authorizer.admit(request, for: requirement, settlesLease: settlesLease(request, route))
         } catch {
             guard let route else { throw error }
             audit?.record(
                 error,
                 of: request,
-                AuditedAction(route, request, pathValues: found?.pathValues ?? [:]),
+                adapter(of: route)?.action(of: request)
+                    ?? AuditedAction(route, request, pathValues: found?.pathValues ?? [:]),
                 by: authorizer.identify(request),
                 from: received.remoteAddress
             )

@@ -20,7 +20,7 @@ struct EngineReports: Sendable {
             connected: status.isConnected,
             partitions: status.partitions,
             problems: status.problems + credentials.problems.map(\.detail),
-            warnings: status.warnings
+            warnings: status.warnings + (http.authorizer?.refusals ?? [])
         )
         call.exchange.respond(.json(report))
     }

@@ -23,6 +23,14 @@ extension Caller {
         owner != nil && owner?.issuer == creator?.issuer && owner?.subject == creator?.subject
     }
 
+    /// Whether the caller may remove or overwrite it. Any sender can take a name inside a confined application's
+    /// prefix, because the cluster knows no prefixes. The application can take it back, except from the operator.
+    func mayReplace(_ recurring: Recurring) -> Bool {
+        if mayChange(recurring) { return true }
+        let isOfOperator = recurring.definition.creator?.issuer ?? Issuer.builtIn == Issuer.builtIn
+        return prefix != nil && mayUse(name: recurring.name) && hasWithinPrefix(.send(nil)) && !isOfOperator
+    }
+
     /// A `send` scope alone does not reveal what another subject has written.
     func maySee(_ recurring: Recurring) -> Bool {
         guard mayUse(name: recurring.name) else { return false }
@@ -31,7 +39,7 @@ extension Caller {
     }
 
     func requireChange(of name: ExactText, from current: Recurring?) throws(Problem) {
-        guard let current, !mayChange(current) else { return }
+        guard let current, !mayReplace(current) else { return }
         throw .scopeMissing(.send(nil), hint: " The name \(name.text) belongs to another sender; choose another name.")
     }
 }

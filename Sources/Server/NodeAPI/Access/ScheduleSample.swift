@@ -4,11 +4,12 @@ import Messaging
 import Node
 import Synchronization
 
-/// The recipients of some pending schedules, which show what part of all schedules a prefix has. A sample needs no
-/// replicated counter, and still reflects cancellations and the time before a failover.
+/// The senders of some pending schedules, which show what part of all schedules a prefix has. Recipients would not do,
+/// because anyone can send to a prefix. A sample needs no replicated counter, and still reflects cancellations and the
+/// time before a failover.
 final class ScheduleSample: Sendable {
     private struct State {
-        var recipients: [ExactText] = []
+        var senders: [ExactText] = []
         var expiry: ContinuousClock.Instant = .now
     }
 
@@ -21,13 +22,13 @@ final class ScheduleSample: Sendable {
     /// Returns nil to the one caller that must renew the sample. Others get the old one meanwhile.
     func current() -> [ExactText]? {
         state.withLock { state in
-            if .now < state.expiry { return state.recipients }
+            if .now < state.expiry { return state.senders }
             state.expiry = .now + Self.lifetime
             return nil
         }
     }
 
-    func renew(with recipients: [ExactText]) { state.withLock { $0.recipients = recipients } }
+    func renew(with senders: [ExactText]) { state.withLock { $0.senders = senders } }
 }
 
 extension ConsumerAttempt {
@@ -41,20 +42,20 @@ extension ConsumerAttempt {
         // All schedules together are usually smaller than the share, so that nothing needs to be read.
         guard let prefix = caller.prefix, totalBytes >= limit else { return try next() }
 
-        let check: @Sendable ([ExactText]) throws -> Void = { recipients in
-            let ownBytes: Int = totalBytes * recipients.count { $0.hasPrefix(prefix) } / max(1, recipients.count)
+        let check: @Sendable ([ExactText]) throws -> Void = { senders in
+            let ownBytes: Int = totalBytes * senders.count { $0.hasPrefix(prefix) } / max(1, senders.count)
             guard ownBytes >= limit else { return try next() }
             let detail: String =
                 "The scheduled messages of the token's prefix have used their share of the state. "
                 + "Cancel some, or wait until they are due."
             throw Problem(.stateFull, detail)
         }
-        if let recipients = handler.scheduleSample.current() { return try check(recipients) }
+        if let senders = handler.scheduleSample.current() { return try check(senders) }
         readSchedules {
-            try snapshot.sampleScheduledRecipients(size: ScheduleSample.size, record: $0)
-        } then: { recipients in
-            handler.scheduleSample.renew(with: recipients)
-            try check(recipients)
+            try snapshot.sampleScheduledSenders(size: ScheduleSample.size, record: $0)
+        } then: { senders in
+            handler.scheduleSample.renew(with: senders)
+            try check(senders)
         }
     }
 }

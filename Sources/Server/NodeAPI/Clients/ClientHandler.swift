@@ -23,6 +23,7 @@ final class ClientHandler: Sendable {
     let unverifiedRate: UnverifiedRate = UnverifiedRate()
     let progressMeter: ShareMeter = ShareMeter { $0.progressBytes(inside: $1) }
     let sentKeyMeter: ShareMeter = ShareMeter { $0.sentKeyBytes(inside: $1) }
+    let copyMeter = CopyMeter()
     let scheduleSample: ScheduleSample = ScheduleSample()
 
     init(

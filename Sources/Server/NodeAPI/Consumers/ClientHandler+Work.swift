@@ -27,6 +27,20 @@ extension ClientHandler {
 
     func acknowledge(_ call: RoutedRequest) throws(Problem) {
         let ack: AckRequest = try messages.ackRequest(in: call)
+        var limited = call
+        if ack.next != nil, authorizer?.isInDebt(call.caller) == true {
+            limited.exchange = ack.withholdingNext(from: call.exchange)
+            return try acknowledge(limited)
+        }
+        if ack.through != nil, ack.send != nil {
+            // It needs no lease, so delaying leases would not limit what it sends.
+            limited.settlesLease = false
+            try authorizer?.requireNoDebt(call.caller)
+        }
+        try acknowledge(ack, in: limited)
+    }
+
+    private func acknowledge(_ ack: AckRequest, in call: RoutedRequest) throws(Problem) {
         let (through, from, leases) = (ack.through, ack.from, ack.leases)
         let next: ConsumerOperation? = ack.next.map { .lease(max: $0.count, duration: $0.duration) }
         let operation: @Sendable ([[UInt8]]) -> ConsumerOperation = { send in

@@ -45,25 +45,59 @@ extension ConsumerAttempt {
         let attachLeases = deliveries.isEmpty ? nil : tracking(deliveries, of: name)
         let size = deliveries.indices.reduce(0) { $0 + deliveries[$1].message.approximateBytes }
         let isLarge = size > MemoryBudget.exemptBytesMax
-        let reservation = isLarge ? handler.configuration.server.memory.reserve(size, for: .responses) : nil
+        let memory = handler.configuration.server.memory
+        let reservation = isLarge ? memory.reserve(size, for: .responses, share: caller.memoryShare) : nil
         // Release the leases instead of waiting for memory, which would delay the ack's response.
         if isLarge, reservation == nil { return amendment(adding: [], of: name) }
         return { response in
             guard response.status.kind == .successful else { return }
-            let sent = response.body
-            response.body = .object { json in
-                json.reserveCapacity(size + sent.count)
-                json.add("deliveries", objects: deliveries) { $0.add($1) }
-                guard !sent.isEmpty else { return }
-                json.append(jsonKey: "sent")
-                json += sent
-            }
-            if response.status == .noContent {
-                response.status = .ok
-                response.headers[.contentType] = MediaType.json
-            }
+            response.add(deliveries, size: size)
             response.reservation = reservation
             attachLeases?(&response)
+        }
+    }
+}
+
+extension Response {
+    /// Converts the successful response to an ack into that to an ack with `next`.
+    fileprivate mutating func add(_ deliveries: [LeasedMessage], size: Int) {
+        let sent = body
+        body = .object { json in
+            json.reserveCapacity(size + sent.count)
+            json.add("deliveries", objects: deliveries) { $0.add($1) }
+            guard !sent.isEmpty else { return }
+            json.append(jsonKey: "sent")
+            json += sent
+        }
+        if status == .noContent {
+            status = .ok
+            headers[.contentType] = MediaType.json
+        }
+    }
+}
+
+extension AckRequest {
+    /// Makes the ack proceed without its `next`, even on a primary that does not know why. The response has no
+    /// deliveries.
+    func withholdingNext(from exchange: any Responder) -> any Responder {
+        let original = exchange.request
+        let body = [UInt8].object { json in
+            json.add("leases", leases.map(\.description))
+            guard let send else { return }
+            json.append(jsonKey: "send")
+            json += send
+        }
+        let request = Request(
+            method: original.method,
+            target: original.target,
+            path: original.path,
+            query: original.query,
+            headers: original.headers,
+            body: body,
+            transport: original.transport
+        )
+        return TransformingResponder(exchange: exchange, replacement: request) { response in
+            if response.status.kind == .successful { response.add([], size: 0) }
         }
     }
 }

@@ -32,6 +32,8 @@ package struct ConsumerAttempt: Sendable {
     let copies: Int
     /// How long the request may wait for messages, from its arrival.
     package let wait: Duration
+    /// See `RoutedRequest.settlesLease`.
+    fileprivate(set) var settlesLease = false
 
     init(handler: ClientHandler, pending: PendingRequest, caller: Caller, copies: Int, wait: Duration) {
         values = Values(handler: handler, pending: pending, caller: caller)
@@ -73,7 +75,7 @@ package struct ConsumerAttempt: Sendable {
     func charge(_ amount: Int, of quota: Quota, then next: @escaping @Sendable () throws -> Void) {
         guard caller.isLimited else { return run(next) }
         onPrimary {
-            try handler.authorizer?.take(amount, of: quota, from: caller)
+            try handler.authorizer?.take(amount, of: quota, from: caller, mayOverdraw: settlesLease)
             try next()
         }
     }
@@ -182,8 +184,11 @@ package struct ConsumerAttempt: Sendable {
         otherwise recover: @escaping @Sendable (ConsumerError) throws -> Void = { throw Problem($0) },
         submitted: @escaping @Sendable (UInt64) -> Void = { _ in }
     ) {
-        authorize(change, alsoLeases: lease != nil) {
-            let id = replica.perform(change, key: key, copies: copies, hold: pending.hold, next: lease) { outcome in
+        authorize(change, alsoLeases: lease != nil) { permitted, mayLease in
+            if !mayLease { lease?.completion(.success(.leased([]), copies: 0)) }
+            let allowed = mayLease ? lease : nil
+            let id = replica.perform(permitted, key: key, copies: copies, hold: pending.hold, next: allowed) {
+                outcome in
                 handler.activity.record(change, outcome, holder: caller.token?.claims.slotHolder, at: now)
                 switch outcome {
                 case .success(let result, let copies): run { try next(result, copies) }
@@ -197,23 +202,52 @@ package struct ConsumerAttempt: Sendable {
         }
     }
 
-    /// Checks the scopes that depend on the consumer's settings. The replica checks the recipient itself.
-    private func authorize(_ change: ConsumerRequest, alsoLeases: Bool, then next: @escaping @Sendable () -> Void) {
-        guard case .consumer(let name, let operation, _) = change, !caller.has(.admin) else { return next() }
-        // These two are checked by `update` and `storeOnce`.
-        if case .set = operation { return next() }
-        if case .sendOnce = operation { return next() }
-        settings(of: name) { settings in
-            guard let settings, caller.mayConsume(settings.filter) else { return next() }
-            try caller.require(operation, on: settings)
-            let leases: Bool = if case .lease = operation { true } else { alsoLeases }
-            if leases, caller.isTenant { try caller.requireShareOfOpenMessages(for: name, in: replica.recentConsumers) }
-            let storesReason: Bool = if case .nack(_, _, _?, _) = operation { true } else { false }
-            if leases || storesReason, caller.prefix != nil {
-                try caller.requireShareOfProgress(for: name, in: replica.recentConsumers, meter: handler.progressMeter)
-            }
-            next()
+    /// Checks the scopes and limits that depend on the consumer's settings. The replica checks the recipient itself.
+    ///
+    /// - Parameter next: gets what is within the limits. An ack can lose its `next`, and a nack its reason, because
+    ///   refusing them would make the job run again.
+    private func authorize(
+        _ change: ConsumerRequest,
+        alsoLeases: Bool,
+        then next: @escaping @Sendable (ConsumerRequest, _ mayLease: Bool) -> Void
+    ) {
+        guard case .consumer(let name, let operation, let visible) = change, caller.isLimited || !caller.has(.admin)
+        else {
+            return next(change, true)
         }
+        // These two are checked by `update` and `storeOnce`.
+        if case .set = operation { return next(change, true) }
+        if case .sendOnce = operation { return next(change, true) }
+        settings(of: name) { settings in
+            guard let settings, caller.mayConsume(settings.filter) else { return next(change, true) }
+            try caller.require(operation, on: settings)
+            if case .lease = operation { try requireLease(from: name, settings) }
+            if case .nack(let leases, let delay, _?, let dead) = operation, !hasSpaceForReasons(of: name) {
+                return next(.consumer(name, .nack(leases, delay: delay, dead: dead), visible: visible), true)
+            }
+            next(change, !alsoLeases || (try? requireLease(from: name, settings)) != nil)
+        }
+    }
+
+    private func hasSpaceForReasons(of name: ExactText) -> Bool {
+        guard caller.prefix != nil else { return true }
+        let snapshot = replica.recentConsumers
+        return (try? caller.requireShareOfProgress(for: name, in: snapshot, meter: handler.progressMeter)) != nil
+    }
+
+    /// Checks the caller's debts and its shares of open messages.
+    private func requireLease(from name: ExactText, _ settings: ConsumerSettings) throws(Problem) {
+        guard caller.isLimited, let authorizer = handler.authorizer else { return }
+        if settings.deadTo != nil {
+            for (payer, bytes) in handler.copyMeter.collect(from: replica, leasing: name, by: caller) {
+                try authorizer.charge(copiedBytes: bytes, to: payer)
+            }
+        }
+        try authorizer.requireNoDebt(caller)
+        guard caller.isTenant else { return }
+        let snapshot = replica.recentConsumers
+        try caller.requireShareOfOpenMessages(for: name, in: snapshot)
+        try caller.requireShareOfProgress(for: name, in: snapshot, meter: handler.progressMeter)
     }
 
     /// Atomically replaces a consumer's settings, or creates it, if the caller's scopes allow the change.
@@ -255,7 +289,8 @@ extension ClientHandler {
         let exchange = guarded ?? call.exchange
         let responder = isRead ? exchange : leaseReturn.watching(exchange)
         var pending = PendingRequest(responder, configuration: configuration, wait: wait) { [self] in
-            let step = ConsumerAttempt(handler: self, pending: $0, caller: call.caller, copies: copies, wait: wait)
+            var step = ConsumerAttempt(handler: self, pending: $0, caller: call.caller, copies: copies, wait: wait)
+            step.settlesLease = call.settlesLease
             step.run { try attempt(step) }
         }
         pending.isIdempotent = isRead || isRepeatable

@@ -20,6 +20,7 @@ struct ConsumerReport: Sendable {
     let replica: any ReplicaService
     let activity: ConsumerActivity
     let pushOrigins: Set<PushOrigin>
+    let authorizer: Authorizer?
 
     /// The maximum number of consumers that `/status` names for one kind of problem.
     private static let namedMax = 10
@@ -53,6 +54,9 @@ struct ConsumerReport: Sendable {
             status.problems.append(.init(name: .stateFilling, detail: detail))
         }
         status.consumerNotices += RecurringReport(snapshot.state.recurring).notices
+        for detail in authorizer?.refusals ?? [] {
+            status.consumerNotices.append(.init(name: .subjectRefused, detail: detail))
+        }
         let removals = status.metrics.unhandledRemovals.recent.sorted { $0.key < $1.key }
         for (name, count) in removals.prefix(Self.namedMax) {
             let detail =

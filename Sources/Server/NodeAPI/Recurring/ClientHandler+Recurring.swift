@@ -39,7 +39,7 @@ extension ClientHandler {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let request = RecurringRequest(try call.name(of: "recurring message"), .remove) { current in
             // Another user's recurring message is reported like a missing one.
-            guard let current, call.caller.mayChange(current) else { throw Problem(ConsumerError.noSuchRecurring) }
+            guard let current, call.caller.mayReplace(current) else { throw Problem(ConsumerError.noSuchRecurring) }
         }
         try begin(call) { $0.perform(.recurring(request), then: $0.respond(with:copies:)) }
     }

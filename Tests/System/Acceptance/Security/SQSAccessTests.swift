@@ -1,3 +1,4 @@
+import Foundation
 import TandemTesting
 import XCTest
 
@@ -68,8 +69,21 @@ final class SQSAccessTests: SecuredClusterTestCase {
             assertHas(try call("ReceiveMessage", queue, at: url, key: "reader"), Self.confidential, " 200")
         }
 
+        // One large message uses the key's rate for a minute.
+        let large = #"{"QueueUrl":"jobs","MessageBody":"\#(String(repeating: "x", count: 1_000_000))"}"#
+        try large.write(to: cluster.directory.appendingPathComponent("large"), atomically: true, encoding: .utf8)
+        try shell("tandem token new slow --sqs --rate 1 --scope send:sqs --scope receive --secret tandem.secret >slow")
+        assertHas(try call("SendMessage", "@large", at: cluster.urls[0], key: "slow"), " 200")
+        assertHas(try call("ReceiveMessage", queue, at: cluster.urls[0], key: "slow"), "#RequestThrottled")
+        let deletion = #"{"QueueUrl":"jobs","ReceiptHandle":"jobs:1-1"}"#
+        assertHas(try call("DeleteMessage", deletion, at: cluster.urls[0], key: "slow"), " 200")
+
         let primary = cluster.url(of: try await cluster.primary())
         try shell("tandem token revoke reader --secret tandem.secret")
         assertHas(try call("ReceiveMessage", queue, at: primary, key: "reader"), "#InvalidClientTokenId", " 403")
+        // The nodes write their logs asynchronously.
+        for denial in ["SQS SendMessage.*denied.*subject=reader target=jobs", "token-revoked.*subject=reader"] {
+            try shell("until grep -q 'audit .*\(denial)' a.log b.log; do sleep 0.05; done")
+        }
     }
 }

@@ -1,4 +1,5 @@
 import APITestSupport
+import Consumers
 import HTTPServer
 import HTTPTypes
 import Logging
@@ -67,6 +68,23 @@ final class AuditLogTests: SecuredTestCase {
             lines.map { $0["problem"] },
             ["scope-missing", "token-revoked", "token-invalid"].map { "/problems/\($0)" }
         )
+    }
+
+    func testDenialAfterTheHandlerHasReturnedIsLoggedOnce() throws {
+        configuration.subjectLimits.quotasPerSubject[.schedules] = 1
+        let message = #"{"sender":"eve","recipient":"bob","content":"x","deliver":"1h"}"#
+        let outcomes = try (1...2).map { _ in limit(of: try post("/messages", user("eve"), message)) }
+        XCTAssertEqual(outcomes, ["waiting", "schedules"])
+        var settings = ConsumerSettings(recipient: "bob")
+        settings.push = .init(url: "https://hooks.test/", secrets: ["whsec_x"])
+        replica.update { $0.consumers.apply(.create("bob", settings)) }
+        XCTAssertEqual(
+            try post("/consumers/bob/lease", user("bob") { $0.issuer = "tandem" }, "{}").outcome,
+            "scope-missing"
+        )
+        XCTAssertEqual(lines.map { $0["action"] }, ["POST /messages", "POST /consumers/{name}/lease"])
+        XCTAssertEqual(lines.map { $0["subject"] }, ["eve", "bob"])
+        XCTAssertEqual(lines.map { $0["status"] }, ["429", "403"])
     }
 
     func testOnlyAPeerCanSayThatItForwardedACall() throws {

@@ -95,8 +95,12 @@ final class ConsumerShareTests: SecuredTestCase {
         XCTAssertEqual(try call("a.other", "lease", as: own), "waiting")
         fill("z", mebibytes: 76)
         XCTAssertEqual(try call("a.other", "lease", as: own), #""open""#)
-        XCTAssertEqual(try call("a.other", "nack", #"{"leases":["1-1"],"reason":"x"}"#, as: own), #""open""#)
+        XCTAssertEqual(try call("a.other", "nack", #"{"leases":["1-1"],"reason":"x"}"#, as: own), "waiting")
+        guard case .consumer(_, .nack(_, _, nil, _), _)? = replica.read(\.consumers.requests).last else {
+            return XCTFail("the reason takes no space")
+        }
         XCTAssertEqual(try call("a.other", "ack", #"{"leases":["1-1"]}"#, as: own), "waiting")
+        XCTAssertEqual(try call("a.other", "ack", #"{"leases":["1-1"],"next":{}}"#, as: own), "waiting")
         XCTAssertEqual(try call("a.full", "lease", as: own), "waiting")
         XCTAssertEqual(try call("b.other", "lease", as: application("b.")), "waiting")
     }
@@ -111,6 +115,32 @@ final class ConsumerShareTests: SecuredTestCase {
         XCTAssertEqual(try schedule(to: "a."), "waiting")
         fill("z", mebibytes: 50)
         XCTAssertEqual(try ["a.", "b.", "a."].map(schedule), ["state-full", "waiting", "state-full"])
+        XCTAssertTrue(try get("/status", staff(.status)).text.contains("server of shop is refused. The scheduled"))
+    }
+
+    func testSchedulesOfOtherSendersDoNotUseTheShareOfAConfinedApplication() throws {
+        replica.update { $0.consumers.logSchedules(count: 160_000, for: ["a.1"], from: "eve") }
+        fill("z", mebibytes: 50)
+        let body = #"{"sender":"a.","recipient":"a.new","content":"x","deliver":"1h"}"#
+        XCTAssertEqual(try post("/messages", application("a."), body).outcome, "waiting")
+    }
+
+    func testConfinedApplicationCanTakeBackARecurringNameExceptFromTheOperator() throws {
+        func mayReplace(_ name: ExactText, of issuer: String, scope: Scope = .send(nil)) throws -> Bool {
+            let definition = Recurring.Definition(
+                Draft(sender: "eve", recipient: "eve", content: "x"),
+                timetable: .every(.seconds(60)),
+                creator: Recurring.Creator(issuer: issuer, subject: "eve", issuedAt: Self.now)
+            )
+            let taken = Recurring(name: name, definition: definition, progress: .init(state: .active, next: .latest))
+            let owner = try caller { ($0.scopes, $0.prefix) = ([scope], "a/") }
+            XCTAssertFalse(owner.maySee(taken))
+            return (try? owner.requireChange(of: name, from: taken)) != nil
+        }
+        XCTAssertTrue(try mayReplace("a/nightly", of: "blog"))
+        XCTAssertFalse(try mayReplace("a/nightly", of: "tandem"))
+        XCTAssertFalse(try mayReplace("b/nightly", of: "blog"))
+        XCTAssertFalse(try mayReplace("a/nightly", of: "blog", scope: .send("a/user")))
     }
 
     func testSampleOfSchedulesIsNotBiasedByAPeriodicOrder() {

@@ -18,11 +18,6 @@ final class QuotaTests: SecuredTestCase {
         return try post("/messages", user(name, change), body)
     }
 
-    /// The name of the exceeded limit, or the status.
-    private func limit(of exchange: FakeExchange) -> String {
-        exchange.response?.headers[.rateLimit].map { String($0.split(separator: "\"")[0]) } ?? exchange.outcome
-    }
-
     private func usage(by resource: String) throws -> [SubjectUsage] {
         let listing = try get("/usage?by=\(resource)", staff(.admin))
         eventually { listing.response != nil }
@@ -34,6 +29,7 @@ final class QuotaTests: SecuredTestCase {
     }
 
     func testLargePageLeavesADebtOnlyForItsReader() throws {
+        setDiskFilling(true)
         configuration.subjectLimits.rate = 1
         replica.store(String(repeating: "x", count: 4 << 20))
         XCTAssertEqual(try get("/messages?recipient=bob", user("bob")).outcome, "200")
@@ -43,6 +39,7 @@ final class QuotaTests: SecuredTestCase {
     }
 
     func testReadsThatWaitedBehindALargeOneAreRejectedWithoutReading() throws {
+        setDiskFilling(true)
         configuration.subjectLimits.rate = 1
         replica.store(String(repeating: "x", count: 1 << 20))
         let head = try Request.reading(.get, "/messages", headers: user("bob"), body: [], transport: .tls)
@@ -56,16 +53,8 @@ final class QuotaTests: SecuredTestCase {
         XCTAssertEqual(reads.map(limit(of:)), ["200", "rate"])
     }
 
-    func testLeasedBytesCostAsMuchAsWrittenOnes() throws {
-        configuration.subjectLimits.rate = 1
-        replica.store(String(repeating: "x", count: 600 << 10))
-        replica.update { $0.consumers.outcomes = [.leased($0.messages[0])] }
-        XCTAssertEqual(try post("/consumers/bob/lease", user("bob"), "{}").outcome, "200")
-        let wait = try get("/messages/1", user("bob")).response?.headers[.retryAfter].flatMap { Int($0) }
-        XCTAssertGreaterThan(wait ?? 0, 10)
-    }
-
     func testStreamPausesWhileItsSubjectIsInDebt() throws {
+        setDiskFilling(true)
         configuration.subjectLimits.rate = 1
         let target = "/messages?recipient=bob&follow=true"
         let streams = [try get(target, user("bob")), try get(target, staff(.admin))]
@@ -77,6 +66,7 @@ final class QuotaTests: SecuredTestCase {
     }
 
     func testPausedStreamContinuesOnceTheDebtIsPaid() throws {
+        setDiskFilling(true)
         configuration.subjectLimits.rate = 12
         let read = try get("/messages?recipient=bob&follow=true", user("bob"))
         for content in [String(repeating: "x", count: 4 << 20), "second"] { replica.store(content) }
@@ -105,6 +95,28 @@ final class QuotaTests: SecuredTestCase {
         let users = try usage(by: "rejections")
         XCTAssertEqual(users.map { "\($0.issuer) \($0.subject) \($0.requests) \($0.rejections)" }, ["shop eve 5 2"])
         XCTAssertEqual(try usage(by: "storedBytes").map(\.subject), ["eve", "alice"])
+    }
+
+    func testRefusedSubjectShowsInTheStatus() throws {
+        configuration.subjectLimits.quotasPerSubject[.stored] = 1000
+        try assertMetric(#"notice{name="subject-refused"} 0"#)
+        XCTAssertEqual(try (1...2).map { _ in limit(of: try send(900, as: "eve")) }, ["201", "stored"])
+        let status = try get("/status", staff(.status)).text
+        XCTAssertTrue(status.contains("eve of shop is refused. The token's subject has used its daily"), status)
+        try assertMetric(#"notice{name="subject-refused"} 1"#)
+    }
+
+    func testRefusalsExpireAndOneIssuerCannotHideAnother() {
+        let refused = RefusedSubjects()
+        func record(_ subject: String, of issuer: String, retryAfter: String?) {
+            let claims = TokenClaims(issuer: issuer, subject: subject, scopes: [], issuedAt: 0)
+            refused.record(claims, detail: "Why.", retryAfter: retryAfter, now: .zero)
+        }
+        record("bob", of: "blog", retryAfter: "100")
+        for number in 1...100 { record("\(number)", of: "shop", retryAfter: nil) }
+        XCTAssertEqual(refused.descriptions(now: .seconds(59)).count, 10)
+        XCTAssertEqual(refused.descriptions(now: .seconds(159)), ["The subject bob of blog is refused. Why."])
+        XCTAssertEqual(refused.descriptions(now: .seconds(160)), [])
     }
 
     func testClaimRaisesTheAllowanceOfASubjectButNotOfItsIssuer() throws {

@@ -3,9 +3,11 @@ import HTTPServer
 import HTTPTransport
 import HTTPTypes
 import Messaging
+import Node
 import Raft
 import Replica
 import Security
+import TandemAPI
 import XCTest
 
 @testable import HTTPAPI
@@ -54,6 +56,17 @@ class SecuredTestCase: APITestCase {
 
     func post(_ target: String, _ headers: HTTPFields, _ body: String = draft) throws -> FakeExchange {
         try exchange(.post, target, Self.json + headers, bytes: Array(body.utf8))
+    }
+
+    /// The name of the exceeded limit, or the status.
+    func limit(of exchange: FakeExchange) -> String {
+        exchange.response?.headers[.rateLimit].map { String($0.split(separator: "\"")[0]) } ?? exchange.outcome
+    }
+
+    /// Also advances the clock, because the server measures once a second.
+    func setDiskFilling(_ isFilling: Bool) {
+        replica.update { $0.status.problems = isFilling ? [.init(name: .diskFilling, detail: "Almost full.")] : [] }
+        setClock(replica.time.seconds + 1)
     }
 
     func batch(_ count: Int) -> String { "[" + repeatElement(Self.draft, count: count).joined(separator: ",") + "]" }

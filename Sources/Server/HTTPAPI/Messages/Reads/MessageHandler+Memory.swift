@@ -29,7 +29,7 @@ extension MessageHandler {
         guard let reservation = granted ?? memory.reserve(size, for: .responses, share: share) else {
             // The dropped read was work too.
             if let token = caller.token, share != nil {
-                _ = authorizer?.charge(token, sentBytes: size, bytesPerUnit: RateLimiter.readBytesPerUnit)
+                _ = authorizer?.charge(token, sentBytes: size)
             }
             return memory.reserve(size, for: .responses, share: share, within: configuration.server.memoryWait) {
                 reservation in
