@@ -28,6 +28,8 @@ package final class ReplicaCore: ReplicaComponent {
     private var leaderChanges: UInt64 = 0
     /// The last history mismatch that was logged.
     private var lastDifference: HistoryDifference?
+    /// When each kind of disk work last logged an error. The work is retried often, so it logs once a minute.
+    private var interruptions: [String: Instant] = [:]
 
     /// - Parameters:
     ///   - directory: the data directory of a member of this cluster, with a readable log.
@@ -128,7 +130,9 @@ package final class ReplicaCore: ReplicaComponent {
         case .ownAddress(let answer, let listed): if members.receive(answer, at: listed) { drainReady() }
         case .claimed(let claim): requests.record(claim)
         case .persisted(let token): persisted(token)
-        case .diskSpace(let diskSpace): disk.update(diskSpace)
+        case .diskSpace(let diskSpace):
+            disk.update(diskSpace)
+            retention.cleaner.resumePass()
         case .health(let health): receive(health)
         case .diskWork(let outcome): receive(outcome)
         case .failed(let reason): context.fail(reason)
@@ -266,6 +270,12 @@ package final class ReplicaCore: ReplicaComponent {
             retention.logTrimmed()
             disk.renewReserve()
             applier.updateLogStart()
+        case .interrupted(let task, let error, let outcome):
+            if interruptions[task].map({ now.since($0) >= .seconds(60) }) ?? true {
+                interruptions[task] = now
+                shell.log(.warning, "can't \(task); retrying", ["error": error])
+            }
+            receive(outcome)
         case .nothing: break
         case .failed(let reason): context.fail(reason)
         }

@@ -29,7 +29,7 @@ package struct DiskSpace: Hashable, Sendable {
 }
 
 extension DiskSpace {
-    /// Space above this threshold is treated as unlimited.
+    /// A disk with this much space is far from full.
     package static let plenty = 256 << 20
 
     /// Whether the disk is far from full.
@@ -39,8 +39,8 @@ extension DiskSpace {
     package func isWorthReporting(after last: DiskSpace?) -> Bool {
         guard let last, (last.acceptsProposals, last.lacking) == (acceptsProposals, lacking) else { return true }
         if !acceptsProposals { return certainBytes != last.certainBytes }
-        let (now, before) = (min(proposalBytes, Self.plenty), min(last.proposalBytes, Self.plenty))
-        return abs(now - before) > before / 8
+        // The steps must be smaller than the gaps between the reserves of a full disk.
+        return abs(proposalBytes - last.proposalBytes) > last.proposalBytes / 32
     }
 
     private static let lowSpaceBytes = 16 << 20

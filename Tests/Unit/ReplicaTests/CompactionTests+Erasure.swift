@@ -26,6 +26,44 @@ extension CompactionTests {
         XCTAssertEqual(broker.appliedIndex, last)
     }
 
+    func testErasureBeginsAlthoughARuleChangesDuringEveryStepOfTheCensus() throws {
+        try start(format: .latest) { $0.readBytes = 4000 }
+        try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 60_000)))
+        try send(60, to: "audit")
+        try perform(.deleteMessage(stored()[30].id))
+        var rule = RetentionRule(name: "other", recipient: "other", isPrefix: false)
+        for limit in 1...UInt64(60) {
+            rule.limits.maxMessages = limit
+            try change(.setRule(rule), settles: false)
+            replica.turn(after: .milliseconds(300))
+            guard let work = replica.shell.work.popLast() else { continue }
+            replica.turn(.diskWork(work.run(in: replica.directory) {}))
+        }
+        XCTAssertGreaterThan(broker.compaction.erasureIndex, 0)
+    }
+
+    func testCutoffOutlastsOnlyChangesOfOtherRules() throws {
+        try setRule("chat") { $0.limits.maxMessages = 5 }
+        let cutoffs = Cutoffs(terms: RetentionTerms(broker), ruled: ["chat": 7], unruled: 3)
+        try setRule("other")
+        XCTAssertEqual(cutoffs.valid(under: RetentionTerms(broker)).ruled, ["chat": 7])
+        XCTAssertEqual(cutoffs.valid(under: RetentionTerms(broker)).unruled, 0)
+        try setRule("chat") { $0.limits.maxMessages = 50 }
+        XCTAssertEqual(cutoffs.valid(under: RetentionTerms(broker)).ruled, [:])
+    }
+
+    /// A census merges the sizes of more than 1024 messages.
+    func testErasureRemovesASingleMessageBeyondALargeLimit() throws {
+        try start(format: .latest, segmentBytes: 1 << 20) { $0.blockBytes = 16 << 10 }
+        try send(1101, to: "chat")
+        try send(1101, to: "news")
+        let all = try stored().map(\.id)
+        try setRule("chat") { $0.limits.maxMessages = 1100 }
+        try change(.policy(RetentionPolicy(maxMessages: 1100), RetentionOptions(eraseWithin: 60_000)))
+        try run(for: 40, step: 10)
+        XCTAssertEqual(Set(all).subtracting(try stored().map(\.id)), [all[0], all[1101]])
+    }
+
     func testFrequentDeletionsShareOneErasurePerThirdOfTheErasureDeadline() throws {
         try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 900_000)))
         try send(40, to: "audit")

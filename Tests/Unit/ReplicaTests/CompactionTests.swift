@@ -10,15 +10,19 @@ import XCTest
 /// The cleaner on a single node, with the disk work run by hand.
 final class CompactionTests: XCTestCase {
     var replica: ReplicaOnPaper!
+    /// Whether the replica learns how much space its disk has left.
+    var reportsSpace = false
     private var calls: UInt64 = 0
 
     override func setUpWithError() throws { try start(format: .latest) }
 
-    private func start(format: Format) throws {
+    func start(format: Format, segmentBytes: Int = 8192, _ configure: (inout CleaningTuning) -> Void = { _ in }) throws
+    {
         var tuning = ReplicaSettings.Tuning()
         tuning.cleaning.blockBytes = 2000
         tuning.cleaning.sampleCount = 32
-        replica = try ReplicaOnPaper(["a"], format: format, tuning: tuning, segmentBytes: 8192)
+        configure(&tuning.cleaning)
+        replica = try ReplicaOnPaper(["a"], format: format, tuning: tuning, segmentBytes: segmentBytes)
         replica.core.campaign()
         try run(for: 1)
     }
@@ -30,12 +34,14 @@ final class CompactionTests: XCTestCase {
         replica.turn()
         while !replica.shell.written.isEmpty || !replica.shell.work.isEmpty || !replica.shell.reads.isEmpty {
             try replica.writeAll()
+            reportSpace()
             if !replica.shell.reads.isEmpty {
                 let (read, token) = replica.shell.reads.removeFirst()
                 replica.turn(.consumers(.candidates(token: token, try candidates(read))))
             }
             guard !replica.shell.work.isEmpty else { continue }
             replica.turn(.diskWork(replica.shell.work.removeFirst().run(in: replica.directory) {}))
+            reportSpace()
         }
     }
 
@@ -91,13 +97,13 @@ final class CompactionTests: XCTestCase {
         return result
     }
 
-    private func createQueue(_ name: ExactText, keep: Bool = true, settles: Bool = true) throws {
+    func createQueue(_ name: ExactText, keep: Bool = true, settles: Bool = true) throws {
         var settings = ConsumerSettings(recipient: name)
         settings.keep = keep
         try perform(.consumer(name, .put(settings)), settles: settles)
     }
 
-    private func lease(_ count: Int, from name: ExactText) throws -> [Lease] {
+    func lease(_ count: Int, from name: ExactText) throws -> [Lease] {
         guard case .leased(let leased)? = try perform(.consumer(name, .lease(max: count))) else { return [] }
         return leased.map(\.lease)
     }
@@ -113,7 +119,7 @@ final class CompactionTests: XCTestCase {
         XCTAssertEqual(told.all, [.set])
     }
 
-    private func setRule(_ recipient: ExactText, _ configure: (inout RetentionRule) -> Void = { _ in }) throws {
+    func setRule(_ recipient: ExactText, _ configure: (inout RetentionRule) -> Void = { _ in }) throws {
         var rule = RetentionRule(name: recipient, recipient: recipient, isPrefix: false)
         configure(&rule)
         try change(.setRule(rule))

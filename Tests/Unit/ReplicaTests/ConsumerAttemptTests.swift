@@ -48,6 +48,14 @@ final class ConsumerAttemptTests: XCTestCase {
         XCTAssertEqual(open(queue).map(\.state), [.dead])
     }
 
+    func testRetriesThatTakeSeveralReadsAreLeasedTogether() throws {
+        let queue = try ConsumerFixture { $0.backoff = [] }
+        let job = Draft(sender: "s", recipient: "q", content: String(repeating: "x", count: 100_000))
+        let ids = try queue.send(Array(repeating: job, count: 30))
+        try queue.run(.nack(queue.lease(30)))
+        XCTAssertEqual(try queue.lease(30).map(\.id), ids)
+    }
+
     func testLeaseIsExtendedAfterAClusterOutage() throws {
         let outages: [(ConsumerFixture) throws -> Void] = [
             { try $0.stall(for: .seconds(52)) },
@@ -170,7 +178,7 @@ final class ConsumerAttemptTests: XCTestCase {
         try queue.send(1)
         let later = try queue.lease()
         var space = queue.replica.core.disk.diskSpace
-        space.proposalBytes = 2 << 20
+        space.proposalBytes = 12 << 20
         queue.replica.turn(.diskSpace(space))
         XCTAssertFalse(queue.replica.core.disk.hasSpaceForClients)
         try queue.run(.nack(later))

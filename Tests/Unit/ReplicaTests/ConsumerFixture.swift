@@ -151,7 +151,14 @@ extension Candidates {
         let all = stored.filter { read.filter.matches($0) }
         switch read.selection {
         case .schedules(let numbers): try self.init(schedules: numbers, record: record)
-        case .ids(let ids): self.init(all.filter { ids.contains($0.id) }, through: .max)
+        case .ids(let ids):
+            let wanted = all.filter { ids.contains($0.id) }
+            var bytes = 0
+            let found = wanted.prefix { message in
+                defer { bytes += message.content.utf8.count }
+                return bytes < CandidateRead.bytesMax
+            }
+            self.init(Array(found), through: found.count < wanted.count ? found[found.count - 1].id : .max)
         case .unread(let spans, let limit):
             self.init(spans: spans) { span in
                 let last = min(span.through, span.after + budget)

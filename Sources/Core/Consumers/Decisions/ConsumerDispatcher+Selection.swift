@@ -71,7 +71,9 @@ extension ConsumerDispatcher {
     private func newMessagesAllowed(for consumer: Consumer) -> Int {
         let open: OpenMessages? = state.open[consumer.name]
         guard orderBarrier(of: consumer) == nil, !state.isHeldBack(open) else { return 0 }
-        return state.spaceForLeases(open)
+        // Each retry also takes space in snapshots and checkpoints, which compaction can't reclaim.
+        let hasManyRetries = consumer.counts.waiting >= ConsumerLimits.retriesOnFullDisk
+        return hasManyRetries && !environment.hasSpace(0, true) ? 0 : state.spaceForLeases(open)
     }
 
     /// An ordered consumer's first packed retry. Its group is unknown, so no later message may overtake it.
@@ -244,7 +246,9 @@ extension ConsumerDispatcher {
 
     private func readRetries(_ priority: UInt8, for plan: inout LeasePlan, _ queue: DeliveryQueue) {
         guard !queue.isReading else { return }
-        let limit: Int = queue.mayPrefetch ? max(plan.remaining, queue.prefetch) : plan.remaining
+        // The list of retries begins with those that the plan already has.
+        let wanted = plan.messages.count + plan.remaining
+        let limit = queue.mayPrefetch ? max(wanted, queue.prefetch) : wanted
         var skipsLeft: Int = Self.stepsPerTurn
         let ids: [UInt64] = retries(priority, of: plan.consumer, limit: limit, skipsLeft: &skipsLeft)
         read(.ids(ids.filter { queue.loaded[$0] == nil }.sorted()), for: queue)

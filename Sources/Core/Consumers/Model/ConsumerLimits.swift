@@ -16,6 +16,8 @@ package enum ConsumerLimits {
     package static let monitoredMax = 1000
     /// A consumer with this many open messages gets no new ones. Packed dead letters do not count.
     package static let openMax = 100_000
+    /// On a full disk, a consumer with this many retries gets no new messages.
+    static let retriesOnFullDisk = 1000
     /// A consumer with a backlog in this many lanes looks no further ahead until some of them are empty.
     package static let lanesMax = 200_000
     /// How many of a consumer's latest dead letters keep their reason and lease. Older ones are packed.

@@ -44,6 +44,9 @@ package struct StorageUsage: Hashable, Sendable {
 }
 
 /// Reads all stored messages in id order, a slice at a time, to find what each recipient holds.
+///
+/// A census outlasts changes of the rules. It then counts only the messages whose rule is the same as when it began,
+/// which can only lower a cutoff.
 struct Census: Sendable {
     struct Result: Sendable {
         var usage: StorageUsage
@@ -63,7 +66,6 @@ struct Census: Sendable {
     }
 
     private struct Tally {
-        var cursor: UInt64 = 0
         var total = StorageUsage.Amount()
         var amounts: [ExactText: StorageUsage.Amount] = [:]
         /// The messages of each recipient whose rule limits their number or size.
@@ -93,39 +95,119 @@ struct Census: Sendable {
         }
     }
 
+    private let terms: RetentionTerms
     private var tally = Tally()
+    /// The last id that the current scan has read.
+    private var cursor: UInt64 = 0
+    /// The result of the first scan. Further scans make its cutoffs exact, if an erasure depends on them.
+    private var counted: Result?
+    /// The runs to count again for each recipient. The key nil stands for all recipients without a rule.
+    private var boundaries: [ExactText?: MessageRuns.Boundary] = [:]
 
-    /// Counts the next slice. Returns the result once the census has reached the judge's applied index.
+    init(_ terms: RetentionTerms) { self.terms = terms }
+
+    /// Counts the next slice. Returns the result once the census is complete.
     mutating func advance(in log: SegmentedLog, judge: RetentionJudge, bytesMax: Int, at time: Timestamp) throws
         -> Result?
     {
-        let contents = LogContents(judge.state.broker)
-        let applied: UInt64 = judge.state.broker.appliedIndex
-        var budget: Int = bytesMax
-        for block in contents.directory.blocks[contents.directory.position(reaching: tally.cursor + 1)...] {
-            guard budget > 0 else { return nil }
-            budget -= Int(block.summary.byteCount)
-            for item in try contents.read(block, in: log).items where item.id > tally.cursor {
-                try Self.count(item.id, item.payload, judge, &tally)
+        let broker = judge.state.broker
+        let hasSameRules = broker.compaction.rules == terms.rules
+        var budget = bytesMax
+        while counted == nil || !boundaries.isEmpty {
+            let last = boundaries.values.lazy.map(\.ids.upperBound).max() ?? broker.appliedIndex
+            let isComplete = try scan(log, broker, through: last, budget: &budget) { census, id, payload in
+                let verdict = try judge.verdict(on: id, payload)
+                let hasSameRule = hasSameRules || verdict.message.map(census.hasSameRule) != false
+                guard census.counted != nil else {
+                    return try Self.count(id, payload, verdict, hasSameRule: hasSameRule, judge, &census.tally)
+                }
+                if hasSameRule, let message = verdict.message, verdict.fate != .finished {
+                    census.recount(id, message, bytes: payload.count)
+                }
             }
-            tally.cursor = block.ids.upperBound
+            guard isComplete else { return nil }
+            if counted == nil { finishCount(broker, at: time) } else { finishRecount() }
+            cursor = (boundaries.values.lazy.map(\.ids.lowerBound).min() ?? 1) - 1
         }
-        tally.cursor = max(tally.cursor, contents.floor, log.summary.base.index.rawValue)
-        while tally.cursor < applied {
-            guard budget > 0 else { return nil }
-            let first = LogIndex(tally.cursor + 1)
-            for entry in try log.entries(from: first, through: LogIndex(applied), bytesMax: min(budget, 1 << 20)) {
-                budget -= entry.payload.count + Entry.overhead
-                tally.cursor = entry.index.rawValue
-                guard entry.kind.holdsClientData, !Carry.isCarry(entry.payload) else { continue }
-                try Self.count(tally.cursor, entry.payload, judge, &tally)
-            }
-        }
-        return Self.result(of: tally, judge.state.broker, at: time)
+        return counted
     }
 
-    private static func count(_ id: UInt64, _ payload: [UInt8], _ judge: RetentionJudge, _ tally: inout Tally) throws {
-        let verdict: RetentionJudge.Verdict = try judge.verdict(on: id, payload)
+    /// Visits the stored items after `cursor`. Returns whether it reached `last` within the budget.
+    private mutating func scan(
+        _ log: SegmentedLog,
+        _ broker: Broker,
+        through last: UInt64,
+        budget: inout Int,
+        visit: (inout Census, _ id: UInt64, _ payload: [UInt8]) throws -> Void
+    ) throws -> Bool {
+        let contents = LogContents(broker)
+        for block in contents.directory.blocks[contents.directory.position(reaching: cursor + 1)...] {
+            guard cursor < last else { return true }
+            guard budget > 0 else { return false }
+            budget -= Int(block.summary.byteCount)
+            let start = cursor
+            for item in try contents.read(block, in: log).items where item.id > start {
+                try visit(&self, item.id, item.payload)
+            }
+            cursor = block.ids.upperBound
+        }
+        cursor = max(cursor, contents.floor, log.summary.base.index.rawValue)
+        while cursor < last {
+            guard budget > 0 else { return false }
+            let first = LogIndex(cursor + 1)
+            for entry in try log.entries(from: first, through: LogIndex(last), bytesMax: min(budget, 1 << 20)) {
+                budget -= entry.payload.count + Entry.overhead
+                cursor = entry.index.rawValue
+                guard entry.kind.holdsClientData, !Carry.isCarry(entry.payload) else { continue }
+                try visit(&self, entry.index.rawValue, entry.payload)
+            }
+        }
+        return true
+    }
+
+    private func hasSameRule(_ message: RetentionJudge.Facts) -> Bool {
+        message.rule == terms.rules.rule(for: message.recipient.text)
+    }
+
+    private mutating func finishCount(_ broker: Broker, at time: Timestamp) {
+        counted = result(broker, at: time)
+        guard broker.compaction.options.eraseWithin != nil else { return }
+        for (recipient, runs) in tally.ruled {
+            guard let rule = terms.rules.rule(for: recipient.text), !rule.isQuota else { continue }
+            boundaries[recipient] = runs.boundary(keeping: rule.limits)
+        }
+        if !terms.rules.isEmpty { boundaries[nil] = tally.unruled.boundary(keeping: unruledLimits) }
+    }
+
+    private mutating func recount(_ id: UInt64, _ message: RetentionJudge.Facts, bytes: Int) {
+        let key: ExactText? = message.rule == nil ? nil : message.recipient
+        guard boundaries[key]?.ids.contains(id) == true else { return }
+        let recipients = boundaries.count
+        boundaries[key]?.runs.append(Self.run(of: id, message, bytes: bytes), recipients: recipients)
+    }
+
+    private mutating func finishRecount() {
+        for (recipient, boundary) in boundaries {
+            guard let cutoff = boundary.runs.cutoff(keeping: boundary.limits) else { continue }
+            if let recipient { counted?.cutoffs.ruled[recipient] = cutoff } else { counted?.cutoffs.unruled = cutoff }
+        }
+        boundaries = boundaries.compactMapValues { $0.runs.boundary(keeping: $0.limits, from: $0.ids.lowerBound) }
+    }
+
+    private var unruledLimits: RetentionPolicy { RetentionPolicy(maxMessages: terms.policy?.maxMessages) }
+
+    private static func run(of id: UInt64, _ message: RetentionJudge.Facts, bytes: Int) -> MessageRuns.Run {
+        MessageRuns.Run(lastID: id, bytes: bytes, newest: message.timestamp, expires: message.expires ?? .latest)
+    }
+
+    private static func count(
+        _ id: UInt64,
+        _ payload: [UInt8],
+        _ verdict: RetentionJudge.Verdict,
+        hasSameRule: Bool,
+        _ judge: RetentionJudge,
+        _ tally: inout Tally
+    ) throws {
         let erases: Bool = judge.state.broker.compaction.options.eraseWithin != nil
         let isKept: Bool = verdict.fate == .kept
         if erases, !isKept, !tally.hasRemovedContent { tally.hasRemovedContent = try hasContent(payload) }
@@ -134,14 +216,10 @@ struct Census: Sendable {
         let isUnhandled: Bool = !message.awaiting.isEmpty
         if message.expires != nil || message.rule?.limits.maxAge != nil { tally.dependsOnTime = true }
         if isKept { tally.add(bytes: payload.count, for: message.recipient, isUnhandled: isUnhandled) }
+        guard hasSameRule else { return }
 
         // Also count messages that already exceed the current limits, so that the new cutoffs still remove them.
-        let run = MessageRuns.Run(
-            lastID: id,
-            bytes: payload.count,
-            newest: message.timestamp,
-            expires: message.expires ?? .latest
-        )
+        let run = Self.run(of: id, message, bytes: payload.count)
         let recipients: Int = tally.ruled.count + tally.protected.count
         if let rule = message.rule {
             guard rule.limitsSize, isKept || !rule.isQuota else { return }
@@ -173,34 +251,34 @@ struct Census: Sendable {
         return sorted.prefix(count).map { StorageUsage.Recipient(name: $0.key, amount: $0.value) }
     }
 
-    private static func result(of tally: Tally, _ broker: Broker, at time: Timestamp) -> Result {
+    private func result(_ broker: Broker, at time: Timestamp) -> Result {
         var result = Result(
             usage: StorageUsage(measuredAt: time),
-            through: tally.cursor,
+            through: cursor,
+            cutoffs: Cutoffs(terms: terms),
             hasRemovedContent: tally.hasRemovedContent,
             dependsOnTime: tally.dependsOnTime,
             firstOverdue: tally.firstOverdue
         )
         result.usage.total = tally.total
-        result.usage.recipients = largest(tally.amounts, count: StorageUsage.recipientsMax)
+        result.usage.recipients = Self.largest(tally.amounts, count: StorageUsage.recipientsMax)
         for (recipient, runs) in tally.ruled {
-            guard let rule = broker.compaction.rules.rule(for: recipient.text) else { continue }
+            guard let rule = terms.rules.rule(for: recipient.text) else { continue }
             if rule.isQuota {
                 result.quotas[recipient] = runs
             } else {
                 result.cutoffs.ruled[recipient] = runs.cutoff(keeping: rule.limits)
             }
         }
-        let messagesMax = RetentionPolicy(maxMessages: broker.retention?.maxMessages)
-        result.cutoffs.unruled = tally.unruled.cutoff(keeping: messagesMax) ?? 0
+        result.cutoffs.unruled = tally.unruled.cutoff(keeping: unruledLimits) ?? 0
 
         guard !broker.keepHoldsLog, let most = broker.retention?.maxBytes,
-            let share = fairShare(of: Int(clamping: most / 2), among: tally.protected.values.map(\.bytes))
+            let share = Self.fairShare(of: Int(clamping: most / 2), among: tally.protected.values.map(\.bytes))
         else { return result }
         for (recipient, runs) in tally.protected where runs.bytes > share {
             if broker.compaction.options.refusesWhenFull == true {
                 result.fullRecipients.insert(recipient)
-            } else {
+            } else if broker.retention == terms.policy {
                 result.cutoffs.unprotected[recipient] = runs.cutoff(keeping: RetentionPolicy(maxBytes: UInt64(share)))
             }
         }

@@ -1,34 +1,8 @@
 import Coding
 import Consumers
-package import Messaging
+import Messaging
 import Raft
 import Storage
-
-/// The compaction status shown to operators. Only the primary collects these figures.
-package struct CleaningStatus: Hashable, Sendable {
-    /// Why a pass can't continue.
-    package enum Obstacle: Sendable {
-        /// Carried messages would have only one copy.
-        case degradedPair
-        /// A backup or a lagging member delays the deletion of entries that are already cut.
-        case trimDelayed
-        case diskFull
-    }
-
-    package var usage: StorageUsage?
-    /// An estimate of the bytes that are still needed.
-    package var liveBytes: Int?
-    package var isCleaning: Bool = false
-    package var obstacle: Obstacle?
-    /// The totals since the node started.
-    package var carriedBytes: Int = 0
-    package var removedMessages: Int = 0
-    package var refusedWrites: Int = 0
-    /// Up to 100 recipients for which a write was refused within the last minute.
-    package var fullRecipients: [ExactText] = []
-
-    package init() {}
-}
 
 /// The primary's cleaner: decides when a `CleaningRun` is due, and proposes its carries.
 ///
@@ -38,7 +12,10 @@ final class Cleaner: ReplicaComponent {
     /// The cleaner's state for one term as leader.
     private struct Work {
         var since: LogIndex?
+        /// The last id for which the policy was enforced under `terms`.
         var policyCursor: UInt64 = 0
+        var terms = RetentionTerms()
+        var recovery = ReserveRecovery()
         var target: UInt64 = 0
         /// The bytes that the current pass must still carry to keep pace with the clients.
         var debt: Int = 0
@@ -54,8 +31,7 @@ final class Cleaner: ReplicaComponent {
         var estimate: GarbageEstimate?
         var isPolicyDue: Bool = false
         var isErasureDue: Bool = false
-        /// An erasure rewrites all live data, so the next one waits for a third of `eraseWithin`.
-        var nextErasure: Instant = .zero
+        var lastErasure: Instant?
         var quotas = Quotas()
         /// The indexes of the latest proposals that removed messages (by carry or by prefix), changed the policy or a
         /// rule, and changed a `keep` consumer.
@@ -103,7 +79,11 @@ final class Cleaner: ReplicaComponent {
     var isEnabled: Bool { tuning.isEnabled && node.membership.format >= .fourth }
     var lastRemoval: UInt64 { work.since == node.leadingSince ? work.lastRemoval : 0 }
     /// Whether a pass is about to free disk space.
-    var isFreeingSpace: Bool { work.since == node.leadingSince && counters.isCleaning && counters.obstacle == nil }
+    var isFreeingSpace: Bool { isCleaningAsLeader && counters.obstacle == nil }
+    private var isCleaningAsLeader: Bool { work.since == node.leadingSince && counters.isCleaning }
+
+    /// Whether records may use the space reserved for carries, because no pass could make use of it.
+    var lendsReserve: Bool { !isEnabled || work.recovery.lendsReserve }
 
     var status: CleaningStatus {
         var status: CleaningStatus = counters
@@ -136,13 +116,10 @@ final class Cleaner: ReplicaComponent {
     func recordRuleChange() {
         checkLeadership()
         work.lastRuleChange = node.lastIndex.rawValue
-        work.policyCursor = 0
-        work.cutoffs = Cutoffs()
-        work.census = nil
+        work.recovery.growth += 2 * Entry.overhead
+        // A census in progress continues. Otherwise frequent changes would prevent every erasure and size limit.
         work.lastCensus = nil
         work.lastSample = nil
-        // The change may shorten `eraseWithin`.
-        work.nextErasure = .zero
         work.quotas.recordRuleChange()
     }
 
@@ -177,7 +154,10 @@ final class Cleaner: ReplicaComponent {
     /// Counts payloads that were just appended to the log.
     func recordProposed(_ payloads: [[UInt8]], _ applier: LogApplier) {
         // Under heavy load, the log would grow by several segments between two periodic checks.
-        for position in payloads.indices { bytesUntilDue -= payloads[position].count + Entry.overhead }
+        var bytes = 0
+        for position in payloads.indices { bytes += payloads[position].count + Entry.overhead }
+        bytesUntilDue -= bytes
+        work.recovery.growth += bytes
         if bytesUntilDue < 0 { isDue = isEnabled }
         guard applier.broker.compaction.rules.quotaCount > 0 else { return }
         checkLeadership()
@@ -195,6 +175,9 @@ final class Cleaner: ReplicaComponent {
         work.isPolicyDue = true
     }
 
+    /// Called when the free space has changed, because a pass may be waiting for a trim.
+    func resumePass() { if isCleaningAsLeader { isDue = true } }
+
     /// Starts a run if one is due, or begins an erasure. Returns whether it proposed an entry.
     ///
     /// - Parameter enforcesPolicy: false while removing a prefix of the log is enough for the policy.
@@ -203,7 +186,9 @@ final class Cleaner: ReplicaComponent {
         guard !isRunning, isCurrent(applied) else { return false }
         isDue = false
         guard node.leadingSince?.rawValue ?? .max <= applied else { return false }
-        if work.isErasureDue, now >= work.nextErasure { return beginErasure(state.broker) }
+        if mayBeginErasure(state.broker) { return beginErasure(state.broker) }
+        let terms = RetentionTerms(state.broker)
+        if terms != work.terms { (work.terms, work.policyCursor) = (terms, 0) }
         let growth: Int = log.bytes(after: measuredThrough ?? applied, through: applied)
         appended += growth
         measuredThrough = applied
@@ -213,17 +198,18 @@ final class Cleaner: ReplicaComponent {
         let hasProposed: Bool = announceFloor(of: contents)
         let stored: Int = log.bytes(after: contents.cutThrough, through: applied)
         work.target = max(work.target, max(contents.compaction.erasureIndex, 1) - 1)
-        counters.isCleaning = work.target > contents.cutThrough
+        let recoveryTarget = work.recovery.nextTarget(for: state, on: disk)
+        counters.isCleaning = max(work.target, recoveryTarget) > contents.cutThrough
         let segmentBytes: Int = log.largestSegmentBytes
         bytesUntilDue = segmentBytes / 4
         isBehind = isFreeingSpace && stored > 2 * (work.estimate?.liveBytes ?? stored) + segmentBytes * 3 / 2
         if work.census == nil, isCensusDue(state.broker, stored: stored, isBusy: growth > 0) {
-            work.census = Census()
+            work.census = Census(terms)
             work.lastCensus = (now, appended)
         }
         let takesSample: Bool = !counters.isCleaning && isSampleDue(state.broker, isBusy: growth > 0)
         let checksPolicy: Bool = enforcesPolicy && work.isPolicyDue
-        if !counters.isCleaning { counters.obstacle = nil }
+        if !counters.isCleaning, !checksPolicy { counters.obstacle = nil }
         guard counters.isCleaning || takesSample || checksPolicy || work.census != nil else { return hasProposed }
         if takesSample { work.lastSample = (now, appended) }
         work.isPolicyDue = false
@@ -231,7 +217,9 @@ final class Cleaner: ReplicaComponent {
         // Carrying two bytes for each byte of clients keeps the log within twice its live size.
         work.debt = counters.isCleaning ? work.debt + 2 * max(0, appended - lastRunAppended) : 0
         lastRunAppended = appended
-        let paced: Int = isBehind ? .max : work.debt / Self.installments
+        let usualPace = isBehind ? .max : work.debt / Self.installments
+        // On a full disk, a run must be small compared with a new segment, whose end it could leave unused.
+        let paced = disk.isReserveLow ? min(disk.spareBytes / 4, segmentBytes) / 64 : usualPace
         isRunning = true
         let run = CleaningRun(
             state: state,
@@ -242,10 +230,13 @@ final class Cleaner: ReplicaComponent {
             keysEvictedThrough: keys.writes.evictedThrough,
             policyCursor: work.policyCursor,
             target: work.target,
+            recoveryTarget: recoveryTarget,
             census: isBehind ? nil : work.census,
             enforcesPolicy: checksPolicy,
             takesSample: takesSample,
             isShortOfSpace: disk.isShortOfSpace,
+            isDiskFull: disk.isRefusingWrites,
+            spareBytes: disk.isReserveLow ? disk.spareBytes : nil,
             mayCarry: obstacleToCarrying(state) == nil,
             writeBudget: min(max(paced, tuning.writeBytes.lowerBound), tuning.writeBytes.upperBound)
         )
@@ -305,10 +296,16 @@ final class Cleaner: ReplicaComponent {
         return isTrimDelayed && !isErasing ? .trimDelayed : nil
     }
 
+    /// An erasure rewrites all live data, so the next one waits for a third of `eraseWithin`.
+    private func mayBeginErasure(_ broker: Broker) -> Bool {
+        let pause = Duration.milliseconds((broker.compaction.options.eraseWithin ?? 0) / 3)
+        return work.isErasureDue && work.lastErasure.map { now.since($0) >= pause } != false
+    }
+
     private func beginErasure(_ broker: Broker) -> Bool {
         work.isErasureDue = false
         guard let time = broker.compaction.options.eraseWithin else { return false }
-        work.nextErasure = now + .milliseconds(time / 3)
+        work.lastErasure = now
         let deadline = Timestamp(millisecondsSinceEpoch: clock.time.millisecondsSinceEpoch + time / 2)
         isDue = propose(Directive.beginErasure(deadline: min(deadline, .latest)).payload, kind: .directive)
         if isDue { recordRemoval() }
@@ -323,17 +320,24 @@ final class Cleaner: ReplicaComponent {
     func finish(_ result: CleaningRun.Result?, _ state: ReplicatedState, proposed: (Carry) -> Void) {
         isRunning = false
         checkLeadership()
-        guard let result, let since = work.since, since.rawValue <= result.basis, result.basis >= work.lastRuleChange
-        else { return }
+        guard let result, let since = work.since, since.rawValue <= result.basis else { return }
+        if let census = result.census { work.census = census }
+        if let census = result.censusResult { adopt(census, state.broker) }
+        guard result.basis >= work.lastRuleChange else {
+            work.quotas.recordRuleChange()
+            isDue = true
+            return
+        }
         if let estimate = result.estimate {
             work.estimate = estimate
             counters.liveBytes = estimate.liveBytes
         }
-        if let census = result.census { work.census = census }
-        if let census = result.censusResult { adopt(census, state.broker) }
         work.target = result.target
-        counters.obstacle = result.isBlocked ? obstacleToCarrying(state) : nil
-        isDue = work.census != nil || work.isErasureDue || (result.isPolicyUnfinished && result.carries.isEmpty)
+        work.recovery.isStuck = result.lacksSpace
+        let lackOfSpace: CleaningStatus.Obstacle? = result.lacksSpace ? .diskFull : nil
+        counters.obstacle = result.isBlocked ? obstacleToCarrying(state) ?? lackOfSpace : nil
+        let continuesPolicy = result.isPolicyUnfinished && result.carries.isEmpty && !result.isBlocked
+        isDue = work.census != nil || work.isErasureDue || continuesPolicy
         work.isPolicyDue = work.isPolicyDue || result.isPolicyUnfinished
         guard isCurrent(result.basis) else { return }
 

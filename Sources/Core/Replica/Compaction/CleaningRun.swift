@@ -35,6 +35,8 @@ package struct CleaningRun: Sendable {
         var removedMessages: Int = 0
         var isPolicyUnfinished: Bool = false
         var isBlocked: Bool = false
+        /// Whether the survivors of the oldest segment don't fit on the disk.
+        var lacksSpace: Bool = false
         var estimate: GarbageEstimate?
         /// The progress of the census after this run. `censusResult` is set if this run completed it.
         var census: Census?
@@ -52,25 +54,32 @@ package struct CleaningRun: Sendable {
     let policyCursor: UInt64
     /// The log index through which the current pass compacts. The pass ends once the log is cut through that index.
     let target: UInt64
+    /// Like `target`, but only for this run. See `ReserveRecovery`.
+    let recoveryTarget: UInt64
     let census: Census?
     let enforcesPolicy: Bool
     let takesSample: Bool
     let isShortOfSpace: Bool
+    let isDiskFull: Bool
+    /// How much the log can still grow; nil unless the reserve of a full disk is low.
+    let spareBytes: Int?
     let mayCarry: Bool
     let writeBudget: Int
 
     /// The minimum fractions of garbage at which a part of the log is compacted. `cheapShare` always applies,
-    /// `usualShare` once the log exceeds 1.5 times its live size, and `urgentShare` when disk space is short. Freeing
-    /// one byte then writes at most 1/7, 2 and 7 bytes respectively.
+    /// `usualShare` once the log exceeds 1.5 times its live size, `urgentShare` when disk space is short, and
+    /// `lastShare` if nothing else frees a full disk. Freeing one byte then writes at most 1/7, 2, 7 and 63 bytes.
     private static let cheapShare: Double = 7.0 / 8
     private static let usualShare: Double = 1.0 / 3
     private static let urgentShare: Double = 1.0 / 8
+    private static let lastShare: Double = 1.0 / 64
 
     private var broker: Broker { state.broker }
 
     func run(in log: SegmentedLog) throws -> Result {
         let contents = LogContents(broker)
         var result = Result(basis: broker.appliedIndex, policyCursor: policyCursor, target: target)
+        let cutoffs = self.cutoffs.valid(under: RetentionTerms(broker))
         var judge = RetentionJudge(state, now: trustedNow, cutoffs: cutoffs, tuning: tuning)
         judge.keysEvictedThrough = keysEvictedThrough
         // A consumer that retains the whole log may have rewound to before the policy's cursor.
@@ -90,23 +99,45 @@ package struct CleaningRun: Sendable {
             result.estimate = estimate
             result.target = max(target, passTarget(estimate, slack: log.largestSegmentBytes) ?? 0)
         }
+        var last = max(result.target, recoveryTarget)
         if enforcesPolicy {
             var policyJudge: RetentionJudge = judge
-            policyJudge.policyThrough = try policyLimit(contents, log, &result)
+            policyJudge.policyThrough = try policyLimit(contents, log, cutoffs, &result)
+            last = max(last, result.target)
             if policyJudge.policyThrough > policyCursor {
                 var sweep = Sweep(log, judge: policyJudge, tuning: tuning.cleaning, writeBudget: writeBudget)
+                sweep.mayCarry = mayCarry && spareBytes == nil
                 result.policyCursor = max(policyCursor, try sweep.enforcePolicy(after: policyCursor))
                 result.isPolicyUnfinished = result.policyCursor < policyJudge.policyThrough
                 result.take(sweep)
+                // Copies in id order free no segment, so on a full disk a pass in log order enforces the policy.
+                if sweep.isBlocked, mayCarry { (judge, last) = (policyJudge, broker.appliedIndex) }
             }
         }
         if let id = result.censusResult?.firstOverdue { result.policyCursor = min(result.policyCursor, id - 1) }
-        guard result.carries.isEmpty, result.target > contents.cutThrough else { return result }
+        guard result.carries.isEmpty, last > contents.cutThrough else { return result }
         var sweep = Sweep(log, judge: judge, tuning: tuning.cleaning, writeBudget: writeBudget)
         sweep.mayCarry = mayCarry
-        try sweep.free(through: result.target)
+        if let spareBytes {
+            // Free one segment at a time. Carrying only some of its survivors would take the space that acks need.
+            let end = log.endOfSegment(after: contents.cutThrough, through: broker.appliedIndex)
+            let fits = try survivors(through: end, in: log, judge, fitIn: spareBytes)
+            let awaitsTrim = log.possibleBeginning(through: LogIndex(contents.cutThrough)) != nil
+            last = min(last, end)
+            sweep.mayCarry = mayCarry && fits
+            result.lacksSpace = !fits && !awaitsTrim
+        }
+        try sweep.free(through: last)
         result.take(sweep)
         return result
+    }
+
+    private func survivors(through end: UInt64, in log: SegmentedLog, _ judge: RetentionJudge, fitIn bytes: Int) throws
+        -> Bool
+    {
+        guard log.bytes(after: LogContents(broker).cutThrough, through: end) > bytes else { return true }
+        let estimate = try GarbageEstimate(log, judge: judge, sampleCount: tuning.cleaning.sampleCount, through: end)
+        return estimate.liveBytes <= bytes
     }
 
     /// The log index through which to compact; nil if compaction is not worthwhile.
@@ -116,6 +147,10 @@ package struct CleaningRun: Sendable {
         // A log beyond `maxBytes` is also estimated during a pass, which must not extend it for ever.
         if tuning.cleaning.carriesNeedlessly, takesSample, isChosen { return broker.appliedIndex }
         let isWasteful: Bool = estimate.garbageBytes > estimate.liveBytes / 2 + slack
+        if isDiskFull, estimate.garbageBytes > slack {
+            return estimate.longestPrefix(withGarbageShare: Self.urgentShare, atLeast: slack)
+                ?? estimate.longestPrefix(withGarbageShare: Self.lastShare)
+        }
         if isShortOfSpace, estimate.hasRemovableContent || estimate.garbageBytes > slack {
             return estimate.longestPrefix(withGarbageShare: Self.urgentShare)
         }
@@ -133,7 +168,9 @@ package struct CleaningRun: Sendable {
     private var heldAfter: UInt64 { broker.keepHoldsLog ? state.consumers.retentionHold?.after ?? .max : .max }
 
     /// The last id that falls outside the policy's limits.
-    private func policyLimit(_ contents: LogContents, _ log: SegmentedLog, _ result: inout Result) throws -> UInt64 {
+    private func policyLimit(_ contents: LogContents, _ log: SegmentedLog, _ cutoffs: Cutoffs, _ result: inout Result)
+        throws -> UInt64
+    {
         guard let policy = broker.retention else { return 0 }
         var last: UInt64 = 0
         if let most = policy.maxMessages {

@@ -50,10 +50,11 @@ struct GarbageEstimate: Sendable {
     var garbageBytes: Int { storedBytes - liveBytes }
     private var partBytes: Int { storedBytes / max(parts.count, 1) }
 
-    init(_ log: SegmentedLog, judge: RetentionJudge, sampleCount: Int) throws {
+    /// - Parameter end: the last entry to consider.
+    init(_ log: SegmentedLog, judge: RetentionJudge, sampleCount: Int, through end: UInt64 = .max) throws {
         let contents = LogContents(judge.state.broker)
         let first: UInt64 = max(contents.cutThrough, log.summary.base.index.rawValue)
-        let last: UInt64 = judge.state.broker.appliedIndex
+        let last = min(end, judge.state.broker.appliedIndex)
         storedBytes = log.bytes(after: first, through: last)
         guard storedBytes >= sampleCount else {
             liveBytes = storedBytes

@@ -69,6 +69,15 @@ extension SegmentedLog {
         first < last ? bytes(of: LogIndex(first + 1)...LogIndex(last)) : 0
     }
 
+    /// The last entry of the segment that holds the entry after `first`; at most `last`.
+    func endOfSegment(after first: UInt64, through last: UInt64) -> UInt64 {
+        guard first < last else { return last }
+        let offset = partitionPoint(Int(last - first)) {
+            (possibleBeginning(through: LogIndex(first + UInt64($0)))?.rawValue ?? 0) > first
+        }
+        return first + UInt64(offset)
+    }
+
     /// The first index at which the total size of the entries after `first` exceeds `bytes`; at most `last`.
     func index(beyond bytes: Int, after first: UInt64, through last: UInt64) -> UInt64 {
         guard first < last else { return last }

@@ -19,6 +19,14 @@ struct MessageRuns: Sendable {
         }
     }
 
+    /// The oldest run that must partly stay. Counting its messages again, in smaller runs, gives a closer cutoff.
+    struct Boundary: Sendable {
+        let ids: ClosedRange<UInt64>
+        /// What the newer runs leave of the limits.
+        let limits: RetentionPolicy
+        var runs = MessageRuns()
+    }
+
     private var runs: [Run] = []
     /// The number of messages in a full run.
     private var runLength: Int = 1
@@ -69,6 +77,23 @@ struct MessageRuns: Sendable {
             if count >= limits.maxMessages ?? .max || bytes >= limits.maxBytes ?? .max { return run.lastID }
             count += run.count
             bytes += run.bytes
+        }
+        return nil
+    }
+
+    /// The run after the cutoff, if some of its messages may exceed the limits.
+    ///
+    /// - Parameter first: an id that no message of the runs precedes.
+    func boundary(keeping limits: RetentionPolicy, from first: UInt64 = 1) -> Boundary? {
+        var left = limits
+        for (position, run) in runs.enumerated().reversed() {
+            guard run.count >= left.maxMessages ?? .max || run.bytes >= left.maxBytes ?? .max else {
+                left.maxMessages? -= UInt64(run.count)
+                left.maxBytes? -= UInt64(run.bytes)
+                continue
+            }
+            let start = position > 0 ? runs[position - 1].lastID + 1 : first
+            return run.count > 1 ? Boundary(ids: start...run.lastID, limits: left) : nil
         }
         return nil
     }

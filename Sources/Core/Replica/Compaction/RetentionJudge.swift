@@ -1,16 +1,6 @@
 import Consumers
 import Messaging
 
-/// For each recipient, the id of the newest message that exceeds its limits. A `Census` computes these ids.
-struct Cutoffs: Sendable {
-    /// The cutoffs that result from the limits of retention rules.
-    var ruled: [ExactText: UInt64] = [:]
-    /// The cutoffs for unhandled messages that exceed their recipient's share of the policy's `maxBytes`.
-    var unprotected: [ExactText: UInt64] = [:]
-    /// The cutoff that results from the policy's `maxMessages`, counting only messages without a rule.
-    var unruled: UInt64 = 0
-}
-
 /// Decides whether a stored message is still needed. This is the only place with these rules.
 struct RetentionJudge {
     enum Fate: Equatable {

@@ -91,8 +91,10 @@ struct Sweep {
         for block in contents.directory.blocks[contents.directory.position(reaching: cursor + 1)...] {
             guard block.ids.lowerBound <= limit else { return limit }
             guard mayContinue else { return cursor }
-            cursor = min(limit, block.ids.upperBound)
-            try clip(block, through: cursor)
+            let last = min(limit, block.ids.upperBound)
+            try clip(block, through: last)
+            guard !isBlocked else { return cursor }
+            cursor = last
         }
         let broker: Broker = judge.state.broker
         let hasMessages: Bool = broker.nextID(after: floor) ?? .max <= limit
@@ -124,6 +126,8 @@ struct Sweep {
         let removed: Int = try filter(start, at: block.index, into: &carry)
         guard removed > 0 else { return }
         dropUnneededStubs(&carry)
+        isBlocked = !mayCarry && !carry.isEmpty
+        guard !isBlocked else { return }
         removedMessages += removed
         add(carry)
     }

@@ -87,6 +87,16 @@ package struct ConsumerCall: Sendable {
         }
     }
 
+    /// Whether the request may use the disk space reserved for carries. It only releases messages, and an ack can't
+    /// be written more often than leases are.
+    var onlyReleases: Bool {
+        switch request {
+        case .consumer(_, .ack(_, let send), _): send.isEmpty
+        case .consumer(_, .remove, _), .consumer(_, .purge, _): true
+        default: false
+        }
+    }
+
     /// Whether the request stores a message with a group or a priority.
     var requiresFourthFormat: Bool {
         switch request {

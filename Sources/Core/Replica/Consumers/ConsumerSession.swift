@@ -68,7 +68,7 @@ final class ConsumerSession: ReplicaComponent {
         var environment = ConsumerDispatcher.Environment(
             stamp: applier.clock.stamp,
             hasSpace: { [disk = requests.disk] bytes, isDeadLetter in
-                isDeadLetter ? disk.hasSpace(forDeadLetters: bytes) : disk.hasSpace(forMessages: bytes)
+                isDeadLetter ? disk.hasSpace(forFollowUps: bytes) : disk.hasSpace(forMessages: bytes)
             },
             lastInheritedStamp: leadership.lastInheritedStamp,
             // The cluster was available at least until the timestamp of its last entry.
@@ -91,11 +91,16 @@ final class ConsumerSession: ReplicaComponent {
 
     /// Whether a worker's ack or extension can be stored. Overload is brief, so it does not count as an outage.
     var isAvailable: Bool {
-        guard !wasRejected, requests.disk.hasSpace(forRecords: 0) else { return false }
+        guard !wasRejected, hasSpaceForRecords else { return false }
         return switch node.rejection(copies: 1, bytes: 0) {
         case nil, .overloaded?: true
         default: false
         }
+    }
+
+    private var hasSpaceForRecords: Bool {
+        let disk = requests.disk
+        return disk.hasCarryReserve || (requests.retention.cleaner.lendsReserve && disk.hasSpace(forRecords: 0))
     }
 
     var copiedBytes: CopiedBytes { dispatcher.copiedBytes }
@@ -133,7 +138,7 @@ final class ConsumerSession: ReplicaComponent {
         let hasDecided = arrived.count != count
         endWaits()
         if !wasRejected, dispatcher.idleTime == .zero {
-            let mayWork = obstacle(bytes: 0, copies: 1) == nil
+            let mayWork = obstacleToWork == nil
             if mayWork { dispatcher.advance() } else { pausedUntil = now + Self.pause }
             if mayWork || hasDecided { propose() }
         }
@@ -165,6 +170,8 @@ final class ConsumerSession: ReplicaComponent {
     private func take(_ call: ConsumerCall) -> Bool {
         if dispatcher.isBatchFull || call.messageBytes >= Self.largeBytes { propose() }
         guard !wasRejected else { return false }
+        let mayAwaitSpace = requests.retention.cleaner.isFreeingSpace && now < call.holdUntil && !call.addsWork
+        if mayAwaitSpace, !hasSpace(for: call) { return false }
         switch call.key.map({ applier.keys.admit(nil, under: $0, applied: observed) }) ?? .new {
         case .inFlight, .unknown: return false
         case .stored(let ids) where dispatcher.mayBeRetry(call.request): replies.replay(ids, to: call)
@@ -210,7 +217,23 @@ final class ConsumerSession: ReplicaComponent {
             return .recipientFull(full.text)
         }
         if call.addsWork, !requests.disk.hasSpace(forMessages: call.messageBytes) { return .diskFull }
-        return obstacle(bytes: call.messageBytes, copies: call.copies)
+        if let reason = obstacle(bytes: call.messageBytes, copies: call.copies) { return reason }
+        return hasSpace(for: call) ? nil : requests.recordLackOfSpace(bytes: call.messageBytes)
+    }
+
+    /// Whether the request leaves enough of a full disk's reserve. See `DiskSpaceMonitor`.
+    private func hasSpace(for call: ConsumerCall) -> Bool {
+        var isFollowUp = call.messageBytes > 0
+        if case .consumer(let name, .set, _) = call.request {
+            isFollowUp = ConsumerSnapshot(applier.consumers, log: LogExtent(applier.broker))[name] == nil
+        }
+        guard isFollowUp else { return call.onlyReleases || hasSpaceForRecords }
+        return requests.disk.hasSpace(forFollowUps: dispatcher.pendingBytes + call.messageBytes)
+    }
+
+    /// Why the dispatcher can't grant leases or handle timers now, if at all.
+    private var obstacleToWork: NotAccepted? {
+        obstacle(bytes: 0, copies: 1) ?? (hasSpaceForRecords ? nil : requests.recordLackOfSpace(bytes: 0))
     }
 
     /// Why a proposal would be rejected now, if at all. Checking first means that decisions rarely have to be undone.
@@ -277,7 +300,7 @@ final class ConsumerSession: ReplicaComponent {
     }
 
     private func outcome(ofLateLeaseFrom name: ExactText) -> ConsumerOutcome {
-        if let reason = obstacle(bytes: 0, copies: 1) { return .notAccepted(reason) }
+        if let reason = obstacleToWork { return .notAccepted(reason) }
         return dispatcher.isReading(for: name) ? .failure(.stillSearching) : .notAccepted(.overloaded)
     }
 

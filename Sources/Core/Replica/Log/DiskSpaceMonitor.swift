@@ -1,22 +1,40 @@
 import Consumers
-package import Raft
+import Raft
 package import Storage
 
 /// Decides whether this node and its peers have enough disk space for a write.
+///
+/// Each kind of write stops early enough to leave space for the kinds below it, which free a full disk:
+///
+/// | Write | Leaves free |
+/// |---|---|
+/// | New messages | `carryHeadroom` and `recordHeadroom` |
+/// | Follow-ups: dead letters, the messages of an ack, new consumers | `carryHeadroom` and half of `recordHeadroom` |
+/// | Leases, nacks and other records | `carryHeadroom` |
+/// | Acks, carries and directives | Nothing |
+///
+/// Records are garbage, so `ReserveRecovery` can always reclaim their space. Sizes are compared with
+/// `DiskSpace.proposalBytes`, so each headroom takes twice its size on disk.
 package final class DiskSpaceMonitor: ReplicaComponent {
     let context: ReplicaContext
     private let peers: RPCSender
     /// This node's disk space, as last reported by the log writer.
     package private(set) var diskSpace: DiskSpace
     /// When a write was last rejected for lack of space. Smaller writes may still fit.
-    package private(set) var lastRefusal: Instant?
+    private var lastRefusal: Instant?
     private var nextTransfer = Instant.zero
     /// Space reserved for acks. Without it, `keep` consumers could not release messages to free a full disk.
     private var ackHeadroom = 0
-    /// Space reserved for carries, because a carry is written before the trim that frees the old segment.
-    private var carryHeadroom = 0
-    private var recordHeadroom: Int { ackHeadroom + carryHeadroom }
+    /// A segment and a half, because the survivors of a segment are carried before the trim that frees it. Small
+    /// segments get a margin for snapshots, and for free space that is too small for another segment. A pass can also
+    /// grow the log slightly, because a carry that does not fit in a segment leaves its end unused.
+    private var carryHeadroom: Int { segmentBytes / 4 * 3 + min(segmentBytes / 2, 2 << 20) + logBytes / 128 }
+    var recordHeadroom: Int { ackHeadroom + segmentBytes / 4 + logBytes / 512 }
+    /// It does not depend on retention rules, because an operator may add the first one when the disk is full.
+    private var headroom: Int { carryHeadroom + recordHeadroom }
+    /// The size of the largest segment.
     private var segmentBytes = 0
+    private var logBytes = 0
     /// The largest snapshot that space was reserved for.
     private var reservedStateBytes = 0
 
@@ -29,6 +47,7 @@ package final class DiskSpaceMonitor: ReplicaComponent {
         context = peers.context
         self.peers = peers
         diskSpace = peers.context.directory.diskSpace
+        measureLog()
     }
 
     func update(_ diskSpace: DiskSpace) {
@@ -39,6 +58,7 @@ package final class DiskSpaceMonitor: ReplicaComponent {
             shell.log(.notice, "accepting client writes again", [:])
         }
         self.diskSpace = diskSpace
+        measureLog()
     }
 
     func update(for state: ReplicatedState) {
@@ -48,34 +68,50 @@ package final class DiskSpaceMonitor: ReplicaComponent {
         renewReserve()
     }
 
-    /// Reserves two segments if compaction may have to carry messages. Proposals use only half of the free space.
-    func reserve(forCarries isNeeded: Bool) {
-        segmentBytes = log.largestSegmentBytes
-        carryHeadroom = isNeeded ? segmentBytes : 0
+    /// Called with each periodic retention check.
+    func tick() {
+        measureLog()
+        // An idle log writer does not watch a disk with plenty of space, but a large log reserves more than that.
+        if diskSpace.hasPlenty, !hasLocalSpace(for: headroom + segmentBytes) { update(context.directory.diskSpace) }
     }
 
-    /// Whether fewer than four segments are free.
-    var isShortOfSpace: Bool { !hasSpace(for: 2 * segmentBytes + ackHeadroom) }
+    private func measureLog() { (segmentBytes, logBytes) = (log.largestSegmentBytes, log.storedBytes) }
+
+    /// Whether fewer than two segments are free for messages.
+    var isShortOfSpace: Bool { !hasSpace(for: headroom + segmentBytes) }
+
+    /// Whether a quarter of the space for records is used.
+    var isReserveLow: Bool { !hasSpace(for: carryHeadroom + recordHeadroom / 4 * 3) }
+
+    /// Whether the space for carries is untouched.
+    var hasCarryReserve: Bool { hasSpace(forRecords: carryHeadroom) }
+
+    /// How much this node's log can still grow.
+    var spareBytes: Int { 2 * diskSpace.proposalBytes }
 
     /// Restores the disk space reserve. Also called after a trim, which may have used it up.
     func renewReserve() { if reservedStateBytes > 0 { shell.begin(.reserveSpace(stateBytes: reservedStateBytes)) } }
 
     /// Whether this node and enough other voters have the disk space to commit a write.
-    package var hasSpaceForClients: Bool { hasSpace(for: recordHeadroom) }
+    package var hasSpaceForClients: Bool { hasSpace(for: headroom) }
+
+    /// Whether messages don't fit, or a write was rejected for lack of space in the last ten seconds.
+    package var isRefusingWrites: Bool {
+        !hasSpaceForClients || lastRefusal.map { now.since($0) < .seconds(10) } == true
+    }
 
     /// Whether the write fits, counting writes in flight. A write that overflows the disk would block the writes that
     /// free space.
     func hasSpace(for write: ClientWrite) -> Bool {
-        hasSpace(for: write.payloads.reduce(node.uncommittedBytes + recordHeadroom) { $0 + $1.count + Entry.overhead })
+        hasSpace(for: write.payloads.reduce(node.uncommittedBytes + headroom) { $0 + $1.count + Entry.overhead })
     }
 
-    func hasSpace(forMessages bytes: Int) -> Bool { hasSpace(forRecords: bytes + recordHeadroom) }
+    func hasSpace(forMessages bytes: Int) -> Bool { hasSpace(forRecords: bytes + headroom) }
 
-    /// Whether dead letters fit. They may use most of the space reserved for records, because moving them lets
-    /// retention free space.
-    func hasSpace(forDeadLetters bytes: Int) -> Bool { hasSpace(forRecords: bytes + recordHeadroom / 8) }
+    /// Whether a follow-up fits. It is not garbage, but refusing it would stop a queue from draining.
+    func hasSpace(forFollowUps bytes: Int) -> Bool { hasSpace(forRecords: bytes + headroom - recordHeadroom / 2) }
 
-    /// Whether a proposal that ends with a record fits.
+    /// Whether a proposal fits if it may use all remaining space.
     func hasSpace(forRecords bytes: Int) -> Bool { hasSpace(for: node.uncommittedBytes + bytes + Entry.overhead) }
 
     private func hasLocalSpace(for bytes: Int) -> Bool {
@@ -88,7 +124,7 @@ package final class DiskSpaceMonitor: ReplicaComponent {
     /// Records that a write did not fit. Returns a voter with enough space to take over leadership, if there is one.
     func recordRefusal(bytes: Int) -> NodeID? {
         lastRefusal = now
-        let bytes = bytes + recordHeadroom
+        let bytes = bytes + headroom
         guard !hasLocalSpace(for: node.uncommittedBytes + bytes), now >= nextTransfer else { return nil }
         let successor = node.membership.voters.first { voter in
             voter.kind == .voter && voter.id != context.identity.id

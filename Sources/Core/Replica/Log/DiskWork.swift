@@ -39,6 +39,8 @@ package enum DiskWork: Sendable {
         case excess(UInt64?, unhandled: UnhandledMessages = UnhandledMessages())
         /// The trim has finished or was postponed.
         case trimmed
+        /// The work met a storage error that is not fatal. It is logged, and the work ends with this outcome.
+        indirect case interrupted(task: String, error: String, Outcome)
         case nothing
         case failed(String)
     }
@@ -66,7 +68,23 @@ extension DiskWork {
         } catch {
             let isCorruption = (error as? StorageError)?.isCorruption ?? false
             if isCorruption { reportCorruption() }
-            return outcome(of: error, isCorruption: isCorruption)
+            let outcome = self.outcome(of: error, isCorruption: isCorruption)
+            if case .failed = outcome { return outcome }
+            // Entries are out of range after a concurrent trim, which is normal.
+            guard let task = retriedTask, (error as? StorageError)?.code != .outOfRange else { return outcome }
+            return .interrupted(task: task, error: "\(error)", outcome)
+        }
+    }
+
+    /// What the work does, if its outcome does not report an error.
+    private var retriedTask: String? {
+        switch self {
+        case .findExcess: "check retention"
+        case .clean: "compact the log"
+        case .trim: "trim the log"
+        case .reserveSpace: "reserve disk space"
+        case .findKey, .readKeys: "read idempotency keys"
+        case .readEntries, .readBase, .persistBoot: nil
         }
     }
 

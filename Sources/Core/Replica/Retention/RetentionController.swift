@@ -84,7 +84,7 @@ final class RetentionController: ReplicaComponent {
         if isDue {
             warnIfOptionsDiffer(broker)
             unhandledRemovals.expire(now: now)
-            disk.reserve(forCarries: !broker.directory.isEmpty || hasSurvivors(state))
+            disk.tick()
             cleaner.tick(isLeading: mayPropose)
         }
         guard mayPropose, isDue || mayClean else { return false }

@@ -35,7 +35,7 @@ extension ReplicaCore {
         if let reason = disk.diskSpace.lacking {
             found.append(.init(name: .overloaded, detail: reason + " Writes resume automatically."))
         } else if !disk.diskSpace.acceptsProposals
-            || status.role == .leader && (!disk.hasSpaceForClients || hasRefusedForSpace)
+            || status.role == .leader && disk.isRefusingWrites
         {
             found.append(
                 .init(
@@ -68,9 +68,6 @@ extension ReplicaCore {
         }
         return found
     }
-
-    /// Whether a write was rejected for lack of disk space in the last ten seconds.
-    private var hasRefusedForSpace: Bool { disk.lastRefusal.map { context.now.since($0) < .seconds(10) } ?? false }
 
     /// Describes the members whose older version blocks new features, or can't read the cluster's data format.
     private var mixedVersions: String? {

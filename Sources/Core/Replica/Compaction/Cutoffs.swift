@@ -1,0 +1,33 @@
+import Messaging
+
+/// The operator's settings that decide what retention removes.
+struct RetentionTerms: Equatable, Sendable {
+    let rules: RetentionRules
+    let policy: RetentionPolicy?
+    let options: RetentionOptions
+
+    init(_ broker: Broker = Broker()) {
+        rules = broker.compaction.rules
+        policy = broker.retention
+        options = broker.compaction.options
+    }
+}
+
+/// For each recipient, the id of the newest message that exceeds its limits. A `Census` computes these ids.
+struct Cutoffs: Sendable {
+    /// The settings under which the census began.
+    var terms = RetentionTerms()
+    /// The cutoffs that result from the limits of retention rules.
+    var ruled: [ExactText: UInt64] = [:]
+    /// The cutoffs for unhandled messages that exceed their recipient's share of the policy's `maxBytes`.
+    var unprotected: [ExactText: UInt64] = [:]
+    /// The cutoff that results from the policy's `maxMessages`, counting only messages without a rule.
+    var unruled: UInt64 = 0
+
+    /// The cutoffs that still apply. After a change, these are the ones of the recipients whose rule is the same.
+    func valid(under current: RetentionTerms) -> Cutoffs {
+        guard current != terms else { return self }
+        let unchanged = ruled.filter { terms.rules.rule(for: $0.key.text) == current.rules.rule(for: $0.key.text) }
+        return Cutoffs(terms: current, ruled: unchanged)
+    }
+}

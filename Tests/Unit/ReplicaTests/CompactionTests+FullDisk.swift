@@ -1,0 +1,190 @@
+import Consumers
+import Messaging
+import Raft
+import SimulatedDisk
+import Storage
+import XCTest
+
+@testable import Replica
+
+extension CompactionTests {
+    func reportSpace() {
+        guard reportsSpace, case let space = replica.directory.diskSpace, space != replica.core.disk.diskSpace else {
+            return
+        }
+        replica.turn(.diskSpace(space))
+    }
+
+    /// As in a real node, a block and a run are much smaller than a segment.
+    private func startWithSmallBlocks() throws {
+        try start(format: .latest, segmentBytes: 32 << 10) {
+            $0.blockBytes = 1200
+            $0.writeBytes = 1000...8000
+        }
+    }
+
+    /// Leaves this much space for the log, beyond the low-water mark.
+    private func limitDisk(toSpare bytes: Int) {
+        let preallocated = replica.directory.diskSpace.certainBytes
+        replica.disk.setCapacity(replica.disk.usedBytes - preallocated + StorageSettings().lowWaterBytes + bytes)
+        reportsSpace = true
+        reportSpace()
+    }
+
+    private func accepts(_ count: Int, to recipient: String) throws -> Bool {
+        if case .committed = try send(count, to: recipient) { true } else { false }
+    }
+
+    private func fillDisk(with recipients: String...) throws {
+        limitDisk(toSpare: 200_000)
+        while try recipients.allSatisfy({ try accepts(1, to: $0) }) {}
+    }
+
+    func testWorkersThatKeepFailingDoNotUseUpAFullDisk() throws {
+        try startWithSmallBlocks()
+        try createQueue("jobs", keep: false)
+        try setRule("jobs")
+        try fillDisk(with: "jobs")
+        let jobs = try stored()
+        let reason = String(repeating: "x", count: 250)
+        for round in 1...12 {
+            let leases = try lease(4, from: "jobs")
+            XCTAssertEqual(leases.count, 4, "round \(round)")
+            XCTAssertEqual(try perform(.consumer("jobs", .release(leases, reason: reason))), .done, "round \(round)")
+        }
+        XCTAssertEqual(try stored(), jobs)
+        try run(for: 10)
+        let last = broker.appliedIndex
+        try run(for: 60, step: 10)
+        XCTAssertEqual(broker.appliedIndex, last, "an idle cleaner writes nothing")
+    }
+
+    func testFirstRuleFreesAFullDiskBehindLiveMessages() throws {
+        try startWithSmallBlocks()
+        for _ in 1...10 { try send(10, to: "audit") }
+        try fillDisk(with: "chat")
+        try setRule("chat") { $0.limits.maxAge = 1000 }
+        try run(for: 10)
+        XCTAssertTrue(try accepts(20, to: "chat"))
+        XCTAssertEqual(try stored("audit").count, 100)
+    }
+
+    func testFullDiskIsFreedAlthoughLessThanAnEighthIsGarbage() throws {
+        try start(format: .latest, segmentBytes: 16 << 10) { $0.sampleCount = 256 }
+        for _ in 1...30 { try send(20, to: "audit") }
+        for _ in 1...3 { try send(20, to: "chat") }
+        try setRule("chat") { $0.limits.maxAge = 1000 }
+        try run(for: 12, step: 6)
+        XCTAssertEqual(broker.messageCount, 660)
+        var space = replica.directory.diskSpace
+        space.proposalBytes = 40_000
+        while replica.core.disk.hasSpaceForClients {
+            space.proposalBytes -= 200
+            replica.turn(.diskSpace(space))
+        }
+        XCTAssertFalse(replica.core.disk.isReserveLow)
+        XCTAssertFalse(try accepts(1, to: "chat"))
+        try run(for: 4)
+        XCTAssertLessThan(broker.messageCount, 610)
+    }
+
+    /// The segments to free hold blocks, so carrying the messages in id order would only use up the reserve.
+    func testPolicyFreesAFullDiskOfCarriedMessages() throws {
+        try startWithSmallBlocks()
+        try setRule("audit")
+        for _ in 1...120 {
+            try send(2, to: "audit")
+            try send(to: "chat")
+        }
+        try perform(.deleteMessage(stored()[2].id))
+        try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 86_400_000)))
+        try run(for: 4)
+        XCTAssertEqual(broker.directory.messageCount, 359)
+        limitDisk(toSpare: 60_000)
+        XCTAssertFalse(try accepts(1, to: "audit"))
+        let audit = try stored("audit")
+        try change(.policy(RetentionPolicy(maxAge: 1000)))
+        try run(for: 20)
+        XCTAssertEqual(try stored(), audit)
+    }
+
+    func testCleanerLeavesTheLastSpaceToWorkersIfItCanNotFreeASegment() throws {
+        try createQueue("jobs", keep: false)
+        try send(40, to: "jobs")
+        var space = replica.directory.diskSpace
+        space.proposalBytes = 2500
+        replica.turn(.diskSpace(space))
+        try run(for: 4)
+        XCTAssertEqual(replica.core.cleaning.obstacle, .diskFull)
+        XCTAssertEqual(broker.directory.messageCount, 0)
+        XCTAssertEqual(try lease(1, from: "jobs").count, 1)
+    }
+
+    func testMessagesOfAcksAndNewConsumersLeaveSpaceForPlainAcks() throws {
+        try createQueue("jobs")
+        try send(2, to: "jobs")
+        let leases = try lease(2, from: "jobs")
+        let next = Command.unstampedPayloads(of: [Draft(sender: "worker", recipient: "next", content: "job")])
+        limitDisk(toSpare: 12 << 20)
+        XCTAssertNotNil(try perform(.consumer("jobs", .ack([leases[0]], send: next))))
+        limitDisk(toSpare: 4 << 20)
+        XCTAssertNil(try perform(.consumer("jobs", .ack([leases[1]], send: next))))
+        XCTAssertNil(try perform(.consumer("new", .put(ConsumerSettings(recipient: "new")))))
+        XCTAssertEqual(try perform(.consumer("jobs", .ack([leases[1]]))), .done)
+    }
+
+    func testConsumerWithManyRetriesGetsNoNewMessagesOnAFullDisk() throws {
+        let queue = try ConsumerFixture { $0.keep = true }
+        try queue.send(1001)
+        var leases: [Lease] = []
+        while leases.count < 1000 { leases += try queue.lease(1000 - leases.count) }
+        try queue.run(.nack(leases, delay: .seconds(60)))
+        let plenty = queue.replica.core.disk.diskSpace
+        var scarce = plenty
+        scarce.proposalBytes = 8 << 20
+        queue.replica.turn(.diskSpace(scarce))
+        XCTAssertEqual(try queue.lease(), [])
+        queue.replica.turn(.diskSpace(plenty))
+        XCTAssertEqual(try queue.lease().count, 1)
+    }
+
+    func testPolicyCopiesNoSurvivorWhileCarryingIsForbidden() throws {
+        try setRule("audit")
+        for recipient in ["chat", "audit", "chat"] { try send(to: recipient) }
+        try change(.policy(RetentionPolicy(maxAge: 60_000)))
+        let later = Timestamp(millisecondsSinceEpoch: replica.core.clock.time.millisecondsSinceEpoch + 120_000)
+        for mayCarry in [true, false] {
+            let step = CleaningRun(
+                state: replica.core.applier.state,
+                tuning: ReplicaSettings.Tuning(),
+                trustedNow: later,
+                now: later,
+                cutoffs: Cutoffs(),
+                keysEvictedThrough: 0,
+                policyCursor: 0,
+                target: 0,
+                recoveryTarget: 0,
+                census: nil,
+                enforcesPolicy: true,
+                takesSample: false,
+                isShortOfSpace: false,
+                isDiskFull: false,
+                spareBytes: nil,
+                mayCarry: mayCarry,
+                writeBudget: 1 << 20
+            )
+            let result = try step.run(in: replica.directory.log)
+            XCTAssertEqual(result.carries.flatMap(\.items).count, mayCarry ? 1 : 0)
+            XCTAssertEqual(result.isBlocked, !mayCarry)
+        }
+    }
+
+    func testStorageErrorOfTheCleanerIsLoggedOnceAMinute() throws {
+        try setRule("audit")
+        try send(60, to: "audit")
+        let paths = try replica.disk.list("log").map { "log/" + $0 }
+        replica.disk.spoil(9000..<15000, of: try XCTUnwrap(paths.first { try (replica.disk.size($0) ?? 0) > 15000 }))
+        try run(for: 50)
+        XCTAssertEqual(replica.shell.warnings.filter { $0.contains("compact") }, ["can't compact the log; retrying"])
+    }
+}
