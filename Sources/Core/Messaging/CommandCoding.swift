@@ -91,12 +91,11 @@ extension Command {
     }
 
     /// Whether a message has JSON content, attributes or a schedule id.
-    package static func requiresThirdFormat(_ payload: [UInt8]) throws(ByteCodingError) -> Bool {
+    package static func hasJSONOrAttributes(_ payload: [UInt8]) throws(ByteCodingError) -> Bool {
         try hasExtension(in: MessageExtras.Tag.ofThirdFormat, payload)
     }
 
-    /// Whether a message has a group or a priority.
-    package static func requiresFourthFormat(_ payload: [UInt8]) throws(ByteCodingError) -> Bool {
+    package static func hasGroupOrPriority(_ payload: [UInt8]) throws(ByteCodingError) -> Bool {
         try hasExtension(in: MessageExtras.Tag.ofFourthFormat, payload)
     }
 

@@ -32,7 +32,7 @@ package struct Draft: Hashable, Sendable {
     }
 
     package var envelope: Envelope { Envelope(sender: sender, recipient: recipient, extras: extras) }
-    package var requiresFourthFormat: Bool { extras.fields.group != nil || extras.fields.priority != nil }
+    package var hasGroupOrPriority: Bool { extras.fields.group != nil || extras.fields.priority != nil }
 
     /// The size of the content and the attributes.
     package var contentBytes: Int { content.utf8.count + extras.attributeBytes }

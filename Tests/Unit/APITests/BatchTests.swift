@@ -1,6 +1,7 @@
 import APITestSupport
 import HTTPTypes
 import Messaging
+import Raft
 import Replica
 import XCTest
 
@@ -120,7 +121,7 @@ class BatchTests: APITestCase {
     }
 
     func testKeyIsRejectedIfClusterDoesNotSupportKeys() async throws {
-        replica.update { $0.writeOutcomes = [.notAccepted(.notKnownToAll("Idempotency-Key"))] }
+        replica.update { $0.writeOutcomes = [.notAccepted(.notKnownToAll(.idempotencyKeys))] }
         let reply = try await send("", [.idempotencyKey: "k"])
         try assertProblem(reply, 400, "not-supported-yet", outcome: "not-accepted")
     }

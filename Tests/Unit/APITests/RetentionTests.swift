@@ -79,7 +79,7 @@ final class RetentionTests: APITestCase {
     }
 
     func testRetentionIsRejectedWhileAMemberRunsAnOlderVersion() async throws {
-        replica.update { $0.directiveOutcomes = [.notAccepted(.notKnownToAll("Retention"))] }
+        replica.update { $0.directiveOutcomes = [.notAccepted(.notKnownToAll(.retention))] }
         try assertProblem(try await set("{}"), 400, "not-supported-yet", outcome: "not-accepted")
     }
 

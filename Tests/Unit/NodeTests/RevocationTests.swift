@@ -41,7 +41,7 @@ final class RevocationTests: XCTestCase {
         try cluster.start(cluster.nodes[0])
         cluster.replicaSettings.reads = .second
         try cluster.start(cluster.nodes[1])
-        XCTAssertEqual(try cluster.revoke(.bob), .notAccepted(.notKnownToAll("Revocation")))
+        XCTAssertEqual(try cluster.revoke(.bob), .notAccepted(.notKnownToAll(.revocations)))
         try cluster.stop(cluster.nodes[1])
         cluster.replicaSettings.reads = .third
         try cluster.start(cluster.nodes[1])

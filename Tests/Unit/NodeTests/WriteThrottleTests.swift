@@ -1,3 +1,4 @@
+import Consumers
 import Messaging
 import Raft
 import Replica
@@ -62,19 +63,36 @@ final class WriteThrottleTests: XCTestCase {
         XCTAssertEqual(try cluster.contents(on: other, recipient: "bob", through: ids.upperBound), ["last"])
     }
 
+    /// A stopped throttle refuses what reaches it, which shows the requests that it paces.
+    func testEveryRequestWithMessagesIsThrottledAndAPlainAckIsNot() throws {
+        let cluster = try LocalCluster(1)
+        defer { XCTAssertNoThrow(try cluster.tearDown()) }
+        try cluster.startAll()
+        let primary = try XCTUnwrap(cluster.primary().running?.replica)
+        primary.throttle.peerLags(until: start)
+        primary.throttle.stop()
+        func isThrottled(_ request: ConsumerRequest) throws -> Bool {
+            let outcome = try cluster.wait {
+                primary.perform(request, key: nil, copies: 1, hold: .seconds(5), next: nil, completion: $0)
+            }
+            return if case .notAccepted(.stopping) = outcome { true } else { false }
+        }
+        let draft = Draft(sender: "a", recipient: "b", content: "c")
+        let payload = Command.unstampedPayload(of: draft)
+        XCTAssertTrue(try isThrottled(.schedule([(draft, .after(.seconds(1)))])))
+        XCTAssertTrue(try isThrottled(.consumer("b", .sendOnce([(UInt128(1), payload)]))))
+        XCTAssertTrue(try isThrottled(.consumer("b", .ackThrough(1, from: 0, send: [payload]))))
+        XCTAssertFalse(try isThrottled(.consumer("b", .ackThrough(1, from: 0, send: []))))
+    }
+
     private func throttle(holding counts: [Int]) -> WriteThrottle {
-        let throttle = WriteThrottle(
-            queuedMax: 3,
-            isIndexOverloaded: { false },
-            admit: { [record] write in record.admitted.withLock { $0.append(write.payloads.count) } }
-        )
+        let throttle = WriteThrottle(queuedMax: 3) { false }
         throttle.peerLags(until: start + .seconds(60))
         for count in counts {
-            let payloads = [[UInt8]](repeating: [0], count: count)
-            let write = ClientWrite(payloads: payloads, key: nil, copies: 1, holdUntil: start) { [record] outcome in
-                if case .notAccepted(let reason) = outcome { record.refused.withLock { $0.append("\(reason)") } }
+            throttle.delay(messages: count, bytes: count, now: start) { [record] refusal in
+                guard let refusal else { return record.admitted.withLock { $0.append(count) } }
+                record.refused.withLock { $0.append("\(refusal)") }
             }
-            throttle.delay(write, now: start)
         }
         return throttle
     }

@@ -133,6 +133,35 @@ extension CompactionTests {
         XCTAssertEqual(try perform(.consumer("jobs", .ack([leases[1]]))), .done)
     }
 
+    func testScheduledAndDeduplicatedSendsWaitWhileRetentionFreesSpace() throws {
+        try createQueue("jobs", keep: false)
+        try change(.policy(RetentionPolicy(maxBytes: 1)))
+        let plenty = replica.directory.diskSpace
+        var none = plenty
+        (none.acceptsProposals, none.proposalBytes) = (false, 0)
+        replica.turn(.diskSpace(none))
+        let draft = Draft(sender: "alice", recipient: "jobs", content: "job")
+        let requests: [ConsumerRequest] = [
+            .schedule([(draft, .after(.seconds(60)))]),
+            .consumer("jobs", .sendOnce([(UInt128(1), Command.unstampedPayload(of: draft))])),
+        ]
+        let told = Told<ConsumerOutcome>()
+        for (id, request) in zip(UInt64(100)..., requests) {
+            let call = ConsumerCall(
+                id: id,
+                request: request,
+                now: replica.now,
+                hold: .seconds(5),
+                completion: told.record
+            )
+            replica.turn(.consumers(.call(call)))
+        }
+        XCTAssertTrue(told.all.isEmpty, "\(told.all)")
+        replica.turn(.diskSpace(plenty))
+        try replica.writeAll()
+        XCTAssertEqual(told.all.count { if case .success = $0 { true } else { false } }, 2)
+    }
+
     func testConsumerWithManyRetriesGetsNoNewMessagesOnAFullDisk() throws {
         let queue = try ConsumerFixture { $0.keep = true }
         try queue.send(1001)

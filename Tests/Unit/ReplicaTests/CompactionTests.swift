@@ -387,7 +387,7 @@ final class CompactionTests: XCTestCase {
         try start(format: .third)
         replica.turn(.retain(.setRule(second), completion: told.record))
         let expected: [DirectiveOutcome] = [
-            .refused(.conflict("jobs")), .refused(.noSuchRule), .notAccepted(.notKnownToAll("A retention rule")),
+            .refused(.conflict("jobs")), .refused(.noSuchRule), .notAccepted(.notKnownToAll(.retentionRules)),
         ]
         XCTAssertEqual(told.all, expected)
     }

@@ -43,7 +43,8 @@ final class GroupFormatTests: XCTestCase {
                 replica.turn(.consumers(.call(call)))
             }
         }
-        XCTAssertEqual(writes.all.count { if case .notAccepted(.groupsNotKnownToAll) = $0 { true } else { false } }, 2)
-        XCTAssertEqual(calls.all.count { if case .notAccepted(.groupsNotKnownToAll) = $0 { true } else { false } }, 4)
+        let refusal = NotAccepted.notKnownToAll(.groups)
+        XCTAssertEqual(writes.all.count { if case .notAccepted(refusal) = $0 { true } else { false } }, 2)
+        XCTAssertEqual(calls.all.count { if case .notAccepted(refusal) = $0 { true } else { false } }, 4)
     }
 }

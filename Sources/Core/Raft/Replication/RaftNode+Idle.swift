@@ -19,12 +19,12 @@ extension RaftNode {
         broadcastHeartbeat()
     }
 
-    /// Whether all members are up to date and nothing is pending. Format 1 does not support pauses.
+    /// Whether all members are up to date and nothing is pending.
     private func isIdle(_ leading: Leadership) -> Bool {
         guard log.lastIndex == leading.lastAtHeartbeat, commit == log.lastIndex, log.durableIndex == log.lastIndex,
             proposals.isEmpty, reads.isEmpty, transfer == nil, leading.removalNotices.isEmpty,
             undecidedDifference == nil,
-            membership.format >= .second, leading.backup?.isInSync != false
+            membership.format.allows(.idleHeartbeats), leading.backup?.isInSync != false
         else { return false }
         return leading.peers.allSatisfy { $0.match == log.lastIndex && !$0.isRefused }
     }

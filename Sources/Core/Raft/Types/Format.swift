@@ -1,5 +1,5 @@
 /// The version of the log and RPC formats. Each release also reads all earlier formats. A cluster writes the latest one
-/// that all its members can read.
+/// that all its members can read. `Feature` lists what each format allows.
 package enum Format: UInt8, Comparable, Sendable {
     /// The format of the first release, e8919c0.
     case first = 1

@@ -57,10 +57,12 @@ package final class ClientWrite: Sendable {
             completion: handler
         )
     }
+}
 
-    var hasExpiry: Bool { payloads.contains { (try? Command.expires($0)) == true } }
-    var requiresThirdFormat: Bool { payloads.contains { (try? Command.requiresThirdFormat($0)) == true } }
-    var requiresFourthFormat: Bool { payloads.contains { (try? Command.requiresFourthFormat($0)) == true } }
+extension ClientWrite: AdmittedWrite {
+    package var messageBytes: Int { payloads.reduce(0) { $0 + $1.count + Entry.overhead } }
+    var payloadsUnderQuota: [[UInt8]] { payloads }
+    func firstFeature(missingFrom format: Format) -> Feature? { format.firstMissingFeature(in: payloads) }
 }
 
 /// A client's request for a linearizable read.

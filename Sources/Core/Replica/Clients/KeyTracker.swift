@@ -79,8 +79,7 @@ package final class KeyTracker: ReplicaComponent {
     func loadIfNeeded() {
         guard let last = unloadedThrough, now >= nextLoad else { return }
         unloadedThrough = nil
-        // Idempotency keys were added in format 2.
-        guard node.membership.format >= .second else { return writes.add(earlier: KeyTable()) }
+        guard node.membership.format.allows(.idempotencyKeys) else { return writes.add(earlier: KeyTable()) }
         shell.begin(.readKeys(through: last, contents))
     }
 

@@ -26,8 +26,8 @@ extension RequestCoordinator {
     }
 
     func revoke(_ revocation: Revocation, _ completion: @escaping @Sendable (DirectiveOutcome) -> Void) {
-        guard node.role != .leader || node.membership.format >= .third else {
-            return completion(.notAccepted(.notKnownToAll("Revocation")))
+        guard node.role != .leader || node.membership.format.allows(.revocations) else {
+            return completion(.notAccepted(.notKnownToAll(.revocations)))
         }
         retention.propose(.revoke(revocation), for: register(.directive(completion)))
     }

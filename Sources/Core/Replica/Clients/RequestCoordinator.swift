@@ -50,23 +50,19 @@ package final class RequestCoordinator: ReplicaComponent {
         return claim
     }
 
+    var admission: Admission { Admission(requests: self) }
+
     func propose(_ write: ClientWrite) {
         guard node.role == .leader, !node.isTransferring else { return wait(for: write) }
         if let key = write.key, !admit(write, under: key) { return }
-        guard claim == nil else { return refuse(write, .removed) }
-        guard node.membership.format >= .second || !write.hasExpiry else {
-            return refuse(write, .notKnownToAll("A message that expires"))
+        switch admission.check(write, as: .messages, mayWait: waiting.heldCount < settings.heldMax) {
+        case .admit: break
+        case .refuse(let reason): return refuse(write, reason)
+        case .awaitSpace:
+            // Release the key until the write is proposed.
+            hold(keys.release(write))
+            return waiting.heldWrites.append(write.awaitingSpace)
         }
-        guard node.membership.format >= .third || !write.requiresThirdFormat else {
-            return refuse(write, .notKnownToAll("A message with JSON content or attributes"))
-        }
-        guard node.membership.format >= .fourth || !write.requiresFourthFormat else {
-            return refuse(write, .groupsNotKnownToAll)
-        }
-        if let full = retention.cleaner.fullRecipient(of: write.payloads, applier) {
-            return refuse(write, .recipientFull(full.text))
-        }
-        guard disk.hasSpace(for: write) else { return waitForSpace(write) }
         // Timestamps within one turn are consecutive.
         let firstStamp = clock.stamp()
         let stamped = write.payloads.indices.map {
@@ -80,8 +76,8 @@ package final class RequestCoordinator: ReplicaComponent {
 
     /// Whether to propose the write. If not, this method has already queued or completed it.
     private func admit(_ write: ClientWrite, under key: IdempotencyKey) -> Bool {
-        guard node.membership.format >= .second else {
-            write.completion(.notAccepted(.notKnownToAll("Idempotency-Key")))
+        guard node.membership.format.allows(.idempotencyKeys) else {
+            write.completion(.notAccepted(.notKnownToAll(.idempotencyKeys)))
             return false
         }
         switch keys.admit(write, under: key, applied: applier.broker.appliedIndex) {
@@ -96,27 +92,6 @@ package final class RequestCoordinator: ReplicaComponent {
             context.step(.confirm(ticket, indexes, copies: write.copies))
         }
         return false
-    }
-
-    /// Holds a write that lacks disk space if retention is freeing some. Otherwise rejects it.
-    private func waitForSpace(_ write: ClientWrite) {
-        let isFreeingSpace =
-            retention.cleaner.isFreeingSpace
-            || (applier.broker.retention?.maxBytes != nil && retention.schedule.isRemoving(now: now))
-        guard isFreeingSpace, disk.diskSpace.lacking == nil, now < write.holdUntil, waiting.heldCount < settings.heldMax
-        else {
-            let bytes = write.payloads.reduce(0) { $0 + $1.count + Entry.overhead }
-            return refuse(write, recordLackOfSpace(bytes: bytes))
-        }
-        // Release the key until the write is proposed.
-        hold(keys.release(write))
-        waiting.heldWrites.append(write.awaitingSpace)
-    }
-
-    /// Handles a full disk: transfers leadership if another voter has space, and returns the error for the client.
-    func recordLackOfSpace(bytes: Int) -> NotAccepted {
-        if let successor = disk.recordRefusal(bytes: bytes) { transfer(to: successor) { _ in } }
-        return disk.diskSpace.lacking == nil ? .diskFull : .overloaded
     }
 
     /// Rejects a write that was about to be proposed.

@@ -15,7 +15,7 @@ package enum WriteOutcome: Sendable {
 }
 
 /// Why a client's request was rejected.
-package enum NotAccepted: Hashable, Sendable {
+package enum NotAccepted: Error, Hashable {
     /// Another node is the primary.
     case notPrimary(Primary)
     /// No primary is known, and none was found while the request was held.
@@ -32,8 +32,8 @@ package enum NotAccepted: Hashable, Sendable {
     case recipientFull(String)
     /// A message has expired, and nothing is stored under the write's key.
     case expired
-    /// Some members run a release that lacks a feature. The text names the feature for the client.
-    case notKnownToAll(String)
+    /// Some members run a release that lacks a feature.
+    case notKnownToAll(Feature)
     /// The cluster has not been formed yet.
     case forming
     /// This node was removed from the cluster.
@@ -63,8 +63,4 @@ package enum ReadOutcome: Sendable {
     /// This node has applied every write acknowledged before the read. The client may read up to this index.
     case readable(through: UInt64)
     case notAccepted(NotAccepted)
-}
-
-extension NotAccepted {
-    static let groupsNotKnownToAll: NotAccepted = .notKnownToAll("A message with a group or a priority")
 }

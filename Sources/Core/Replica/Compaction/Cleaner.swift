@@ -76,7 +76,7 @@ final class Cleaner: ReplicaComponent {
     }
 
     private var tuning: CleaningTuning { settings.tuning.cleaning }
-    var isEnabled: Bool { tuning.isEnabled && node.membership.format >= .fourth }
+    var isEnabled: Bool { tuning.isEnabled && node.membership.format.allows(.compaction) }
     var lastRemoval: UInt64 { work.since == node.leadingSince ? work.lastRemoval : 0 }
     /// Whether a pass is about to free disk space.
     var isFreeingSpace: Bool { isCleaningAsLeader && counters.obstacle == nil }

@@ -39,8 +39,8 @@ package struct ConsumerCall: Sendable {
     private let hold: Duration
     private let handler: @Sendable (ConsumerOutcome) -> Void
     private var next: NextLease?
-    /// The approximate size of the request's messages in the log.
-    let messageBytes: Int
+    package let messageCount: Int
+    package let messageBytes: Int
     /// For a lease request, the consumer and the end of the wait.
     private(set) var lease: (consumer: ExactText, until: Instant)?
 
@@ -55,18 +55,8 @@ package struct ConsumerCall: Sendable {
         next: NextLease? = nil,
         completion: @escaping @Sendable (ConsumerOutcome) -> Void
     ) {
-        var sizes: [Int] = []
-        switch request {
-        case .schedule(let drafts), .consumer(_, .scheduling(let drafts, _), _):
-            sizes = drafts.map { $0.draft.contentBytes + 2 * Draft.partyBytesMax }
-        case .consumer(_, .ack(_, let send), _), .consumer(_, .ackThrough(_, _, let send), _): sizes = send.map(\.count)
-        case .consumer(_, .redriveMoved(let copies, discard: false, _), _):
-            sizes = copies.map { $0.contentBytes + 2 * Draft.partyBytesMax }
-        case .consumer(_, .sendOnce(let messages), _): sizes = messages.map(\.payload.count)
-        case .consumer(let name, .lease(_, _, let wait), _): lease = (name, now + wait)
-        case .recurring(let request): sizes = request.messageBytes.map { [$0] } ?? []
-        case .consumer, .hook, .cancelScheduled, .cancelSchedules, .deleteMessage: break
-        }
+        let sizes = request.messageSizes
+        if case .consumer(let name, .lease(_, _, let wait), _) = request { lease = (name, now + wait) }
         self.id = id
         self.request = request
         self.key = sizes.isEmpty ? nil : key
@@ -75,47 +65,21 @@ package struct ConsumerCall: Sendable {
         self.next = next
         handler = completion
         holdUntil = now + hold
+        messageCount = sizes.count
         messageBytes = sizes.reduce(0) { $0 + $1 + Entry.overhead }
     }
 
-    /// Whether the request adds work instead of draining a queue. If so, it can't use the disk space reserved for acks.
-    var addsWork: Bool {
+    /// - Parameter exists: whether there is a consumer with a name.
+    func purpose(exists: (ExactText) -> Bool) -> Admission.Purpose {
         switch request {
-        case .schedule, .consumer(_, .redriveMoved(_, discard: false, _), _), .consumer(_, .sendOnce, _): true
-        case .recurring(let request): if case .set(_, isPaused: false, _) = request.action { true } else { false }
-        default: false
-        }
-    }
-
-    /// Whether the request may use the disk space reserved for carries. It only releases messages, and an ack can't
-    /// be written more often than leases are.
-    var onlyReleases: Bool {
-        switch request {
-        case .consumer(_, .ack(_, let send), _): send.isEmpty
-        case .consumer(_, .remove, _), .consumer(_, .purge, _): true
-        default: false
-        }
-    }
-
-    /// Whether the request stores a message with a group or a priority.
-    var requiresFourthFormat: Bool {
-        switch request {
-        case .schedule(let drafts), .consumer(_, .scheduling(let drafts, _), _):
-            drafts.contains { $0.draft.requiresFourthFormat }
-        case .consumer(_, .ack(_, let send), _), .consumer(_, .ackThrough(_, _, let send), _):
-            send.contains { (try? Command.requiresFourthFormat($0)) == true }
-        default: false
-        }
-    }
-
-    /// The name of the request, if older nodes can't read its record.
-    var featureOfFourthFormat: String? {
-        switch request {
-        case .recurring: "A recurring message"
-        case .hook: "A hook"
-        case .consumer(_, .sendOnce, _): "Deduplication"
-        case .consumer(_, .startMove, _): "A move task"
-        default: nil
+        // These add work instead of draining a queue, so they can't use the space that is reserved for workers.
+        case .schedule, .consumer(_, .redriveMoved(_, discard: false, _), _), .consumer(_, .sendOnce, _): .messages
+        case .recurring(let request) where request.setsActiveMessage: .messages
+        case .consumer(let name, .set, _): exists(name) ? .record : .followUp
+        case _ where messageCount > 0: .followUp
+        // These only release messages, and an ack can't be written more often than leases are.
+        case .consumer(_, .ack, _), .consumer(_, .remove, _), .consumer(_, .purge, _): .release
+        default: .record
         }
     }
 
@@ -150,6 +114,50 @@ package struct ConsumerCall: Sendable {
 
     /// Completes a lease request without messages.
     func completeEmpty() { completion(.success(.leased([]), copies: 1)) }
+}
+
+extension ConsumerCall: AdmittedWrite {
+    /// Schedules are checked when they are due. Refusing the messages of an ack would make its job run again.
+    var payloadsUnderQuota: [[UInt8]] {
+        guard case .consumer(_, .sendOnce(let messages), _) = request else { return [] }
+        return messages.map(\.payload)
+    }
+
+    func firstFeature(missingFrom format: Format) -> Feature? {
+        let feature: Feature? =
+            switch request {
+            case .schedule(let drafts), .consumer(_, .scheduling(let drafts, _), _):
+                drafts.contains { $0.draft.hasGroupOrPriority } ? .groups : nil
+            case .consumer(_, .ack(_, let send), _), .consumer(_, .ackThrough(_, _, let send), _):
+                format.firstMissingFeature(in: send)
+            case .recurring: .recurringMessages
+            case .hook: .hooks
+            case .consumer(_, .sendOnce, _): .deduplication
+            case .consumer(_, .startMove, _): .moveTasks
+            default: nil
+            }
+        return feature.flatMap { format.allows($0) ? nil : $0 }
+    }
+}
+
+extension ConsumerRequest {
+    /// The approximate size of each message that the request stores.
+    @inline(__always) package var messageSizes: [Int] {
+        switch self {
+        case .schedule(let drafts), .consumer(_, .scheduling(let drafts, _), _):
+            drafts.map { $0.draft.contentBytes + 2 * Draft.partyBytesMax }
+        case .consumer(_, .ack(_, let send), _), .consumer(_, .ackThrough(_, _, let send), _): send.map(\.count)
+        case .consumer(_, .redriveMoved(let copies, discard: false, _), _):
+            copies.map { $0.contentBytes + 2 * Draft.partyBytesMax }
+        case .consumer(_, .sendOnce(let messages), _): messages.map(\.payload.count)
+        case .recurring(let request): request.messageBytes.map { [$0] } ?? []
+        case .consumer, .hook, .cancelScheduled, .cancelSchedules, .deleteMessage: []
+        }
+    }
+}
+
+extension RecurringRequest {
+    fileprivate var setsActiveMessage: Bool { if case .set(_, isPaused: false, _) = action { true } else { false } }
 }
 
 /// The inputs of a replica that concern consumers.

@@ -92,7 +92,7 @@ package final class ConsumerCoordinator: ReplicaComponent {
 
     /// Starts a session, once the applied state includes every record in the log.
     private func startSession() {
-        guard let since = node.leadingSince, node.membership.format >= .third else { return }
+        guard let since = node.leadingSince, node.membership.format.allows(.consumers) else { return }
         let earlier = previous?.leadership.since == since ? previous : nil
         guard seen >= max(earlier?.lastProposed ?? since.rawValue, requests.retention.cleaner.lastRemoval) else {
             return
@@ -114,9 +114,7 @@ package final class ConsumerCoordinator: ReplicaComponent {
 
     private func reasonToRefuse(_ call: ConsumerCall) -> NotAccepted? {
         if let primary = requests.peers.otherPrimary { return .notPrimary(primary) }
-        if node.role == .leader, node.membership.format < .third {
-            return .notKnownToAll("A consumer, scheduled message or deletion")
-        }
+        if node.role == .leader, !node.membership.format.allows(.consumers) { return .notKnownToAll(.consumers) }
         return requests.reasonNotToHold(until: call.holdUntil)
     }
 }

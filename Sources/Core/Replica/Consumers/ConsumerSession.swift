@@ -86,21 +86,17 @@ final class ConsumerSession: ReplicaComponent {
     }
 
     private var applier: LogApplier { requests.applier }
+    private var admission: Admission { requests.admission }
 
     var isOver: Bool { node.leadingSince != leadership.since || (wasRejected && now >= pausedUntil) }
 
     /// Whether a worker's ack or extension can be stored. Overload is brief, so it does not count as an outage.
     var isAvailable: Bool {
-        guard !wasRejected, hasSpaceForRecords else { return false }
+        guard !wasRejected, admission.hasSpace(for: .record) else { return false }
         return switch node.rejection(copies: 1, bytes: 0) {
         case nil, .overloaded?: true
         default: false
         }
-    }
-
-    private var hasSpaceForRecords: Bool {
-        let disk = requests.disk
-        return disk.hasCarryReserve || (requests.retention.cleaner.lendsReserve && disk.hasSpace(forRecords: 0))
     }
 
     var copiedBytes: CopiedBytes { dispatcher.copiedBytes }
@@ -123,7 +119,7 @@ final class ConsumerSession: ReplicaComponent {
         let submitted = requests.waiting.submittedCount
         observeApplied()
         while let first = proposed.first, first.index <= observed { proposed.removeFirst() }
-        dispatcher.writesFourthFormat = node.membership.format >= .fourth
+        dispatcher.writesFourthFormat = node.membership.format.allows(.extendedConsumers)
         let clock = applier.clock
         dispatcher.setTime(clock.time, trusted: clock.trustedTime, latest: clock.latestTime, isAvailable: isAvailable)
         dispatcher.begin(log: LogExtent(applier.broker), lastIndex: node.lastIndex.rawValue)
@@ -170,8 +166,6 @@ final class ConsumerSession: ReplicaComponent {
     private func take(_ call: ConsumerCall) -> Bool {
         if dispatcher.isBatchFull || call.messageBytes >= Self.largeBytes { propose() }
         guard !wasRejected else { return false }
-        let mayAwaitSpace = requests.retention.cleaner.isFreeingSpace && now < call.holdUntil && !call.addsWork
-        if mayAwaitSpace, !hasSpace(for: call) { return false }
         switch call.key.map({ applier.keys.admit(nil, under: $0, applied: observed) }) ?? .new {
         case .inFlight, .unknown: return false
         case .stored(let ids) where dispatcher.mayBeRetry(call.request): replies.replay(ids, to: call)
@@ -179,20 +173,25 @@ final class ConsumerSession: ReplicaComponent {
             let rule = "was already used for a request that did not acknowledge these messages; use a new key"
             replies.hold([(call, .failure(.invalid(field: "Idempotency-Key", rule: rule)))], until: lastProposed)
         case .new:
+            let verdict = check(call, mayWait: true)
+            if case .awaitSpace = verdict {
+                releaseKey(of: call)
+                return false
+            }
             var call = call
             let next = call.detachNext(at: now)
             decidedCount += 1
-            let isAccepted = decide(call)
+            let isAccepted = decide(call, verdict)
             guard let next else { break }
-            if isAccepted { decide(next) } else { next.completeEmpty() }
+            if isAccepted { decide(next, check(next, mayWait: false)) } else { next.completeEmpty() }
         }
         return true
     }
 
     /// Returns whether the dispatcher accepted the request.
     @discardableResult
-    private func decide(_ call: ConsumerCall) -> Bool {
-        if let reason = obstacle(to: call) {
+    private func decide(_ call: ConsumerCall, _ verdict: Admission.Verdict) -> Bool {
+        if case .refuse(let reason) = verdict {
             releaseKey(of: call)
             call.completion(.notAccepted(reason))
             return false
@@ -206,34 +205,19 @@ final class ConsumerSession: ReplicaComponent {
 
     private func releaseKey(of call: ConsumerCall) { requests.hold(applier.keys.release(key: call.key)) }
 
-    private func obstacle(to call: ConsumerCall) -> NotAccepted? {
+    private func check(_ call: ConsumerCall, mayWait: Bool) -> Admission.Verdict {
         let hasTooManyLeases = call.lease != nil && calls.count >= Self.waitingMax
-        if hasTooManyLeases || replies.count >= Self.waitingMax { return .overloaded }
-        if !dispatcher.writesFourthFormat, call.requiresFourthFormat { return .groupsNotKnownToAll }
-        if !dispatcher.writesFourthFormat, let feature = call.featureOfFourthFormat { return .notKnownToAll(feature) }
-        if case .consumer(_, .sendOnce(let messages), _) = call.request,
-            let full = requests.retention.cleaner.fullRecipient(of: messages.map(\.payload), applier)
-        {
-            return .recipientFull(full.text)
-        }
-        if call.addsWork, !requests.disk.hasSpace(forMessages: call.messageBytes) { return .diskFull }
-        if let reason = obstacle(bytes: call.messageBytes, copies: call.copies) { return reason }
-        return hasSpace(for: call) ? nil : requests.recordLackOfSpace(bytes: call.messageBytes)
-    }
-
-    /// Whether the request leaves enough of a full disk's reserve. See `DiskSpaceMonitor`.
-    private func hasSpace(for call: ConsumerCall) -> Bool {
-        var isFollowUp = call.messageBytes > 0
-        if case .consumer(let name, .set, _) = call.request {
-            isFollowUp = ConsumerSnapshot(applier.consumers, log: LogExtent(applier.broker))[name] == nil
-        }
-        guard isFollowUp else { return call.onlyReleases || hasSpaceForRecords }
-        return requests.disk.hasSpace(forFollowUps: dispatcher.pendingBytes + call.messageBytes)
+        if hasTooManyLeases || replies.count >= Self.waitingMax { return .refuse(.overloaded) }
+        let purpose = call.purpose { ConsumerSnapshot(applier.consumers, log: LogExtent(applier.broker))[$0] != nil }
+        let verdict = admission.check(call, as: purpose, pendingBytes: dispatcher.pendingBytes, mayWait: mayWait)
+        guard case .admit = verdict else { return verdict }
+        return obstacle(bytes: call.messageBytes, copies: call.copies).map { .refuse($0) } ?? .admit
     }
 
     /// Why the dispatcher can't grant leases or handle timers now, if at all.
     private var obstacleToWork: NotAccepted? {
-        obstacle(bytes: 0, copies: 1) ?? (hasSpaceForRecords ? nil : requests.recordLackOfSpace(bytes: 0))
+        if let reason = obstacle(bytes: 0, copies: 1) { return reason }
+        return admission.hasSpace(for: .record) ? nil : admission.recordLackOfSpace(bytes: 0)
     }
 
     /// Why a proposal would be rejected now, if at all. Checking first means that decisions rarely have to be undone.
@@ -241,7 +225,7 @@ final class ConsumerSession: ReplicaComponent {
         let bytes = bytes + dispatcher.pendingBytes + Entry.overhead
         if let rejection = node.rejection(copies: copies, bytes: bytes) { return NotAccepted(rejection) ?? .noPrimary }
         guard requests.claim == nil else { return .removed }
-        return requests.disk.hasSpace(forRecords: bytes) ? nil : requests.recordLackOfSpace(bytes: bytes)
+        return requests.disk.hasSpace(forRecords: bytes) ? nil : admission.recordLackOfSpace(bytes: bytes)
     }
 
     private func propose() {

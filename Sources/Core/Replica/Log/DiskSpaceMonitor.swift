@@ -100,12 +100,8 @@ package final class DiskSpaceMonitor: ReplicaComponent {
         !hasSpaceForClients || lastRefusal.map { now.since($0) < .seconds(10) } == true
     }
 
-    /// Whether the write fits, counting writes in flight. A write that overflows the disk would block the writes that
+    /// Whether messages fit, counting writes in flight. A write that overflows the disk would block the writes that
     /// free space.
-    func hasSpace(for write: ClientWrite) -> Bool {
-        hasSpace(for: write.payloads.reduce(node.uncommittedBytes + headroom) { $0 + $1.count + Entry.overhead })
-    }
-
     func hasSpace(forMessages bytes: Int) -> Bool { hasSpace(forRecords: bytes + headroom) }
 
     /// Whether a follow-up fits. It is not garbage, but refusing it would stop a queue from draining.

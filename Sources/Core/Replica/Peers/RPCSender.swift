@@ -64,7 +64,7 @@ package final class RPCSender: ReplicaComponent {
         if context.hasLeft { message.addresses = namedAddresses }
         message.known = context.directory.recordedBoot(of: message.receiver)
         message.knowsBoot = channel.knowsBoot
-        message.takesBytes = formats[peer].map { $0 >= .second } ?? false
+        message.takesBytes = formats[peer]?.allows(.binaryAppends) ?? false
         shell.send(message)
     }
 

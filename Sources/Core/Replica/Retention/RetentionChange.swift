@@ -11,6 +11,11 @@ package enum RetentionChange: Sendable {
     /// Like `setRule`, with a rule that depends on the current one. The closure runs in a turn, so it must be quick.
     case updateRule(ExactText, @Sendable (RetentionRule?) throws -> RetentionRule)
     case removeRule(ExactText)
+
+    fileprivate var feature: Feature {
+        guard case .policy(_, let options) = self else { return .retentionRules }
+        return options.isEmpty ? .retention : .retentionOptions
+    }
 }
 
 /// Why the rules did not change.
@@ -26,7 +31,9 @@ package enum RuleRefusal: Hashable, Sendable {
 extension RequestCoordinator {
     func change(_ change: RetentionChange, _ completion: @escaping @Sendable (DirectiveOutcome) -> Void) {
         guard node.role == .leader else { return completion(.notAccepted(notPrimary)) }
-        if let feature = featureUnknownToPeers(in: change) { return completion(.notAccepted(.notKnownToAll(feature))) }
+        guard node.membership.format.allows(change.feature) else {
+            return completion(.notAccepted(.notKnownToAll(change.feature)))
+        }
         let directive: Directive
         switch change {
         case .policy(let policy, let options):
@@ -51,13 +58,6 @@ extension RequestCoordinator {
             directive = .removeRule(name)
         }
         retention.propose(directive, for: register(.directive(completion)))
-    }
-
-    private func featureUnknownToPeers(in change: RetentionChange) -> String? {
-        let format: Format = node.membership.format
-        guard case .policy(_, let options) = change else { return format < .fourth ? "A retention rule" : nil }
-        if format < .fourth, !options.isEmpty { return "eraseWithin, whenFull or keep" }
-        return format < .second ? "Retention" : nil
     }
 
     /// The rules as they will be once all entries are applied; nil if the unapplied entries are not all in memory.

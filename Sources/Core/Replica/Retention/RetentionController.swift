@@ -64,7 +64,7 @@ final class RetentionController: ReplicaComponent {
     func check(_ applier: LogApplier) -> Bool {
         // Entries of earlier terms may change the policy or add a consumer with `keep`.
         let mayPropose =
-            node.leadingSince?.rawValue ?? .max <= applier.appliedIndex && node.membership.format >= .second
+            node.leadingSince?.rawValue ?? .max <= applier.appliedIndex && node.membership.format.allows(.retention)
         // Retention checks and cleaning runs both remove messages, so each must see what the other has proposed.
         let isFree: Bool = !mayPropose || (!cleaner.isRunning && cleaner.lastRemoval <= applier.appliedIndex)
         let isDue =

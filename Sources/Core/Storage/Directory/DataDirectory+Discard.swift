@@ -36,14 +36,15 @@ extension DataDirectory {
             return bootstrapRecord.index.next...range.upperBound
         }
         var mayHaveMembership = loss.end != nil
-        let knowsDirectives = identity.format >= .second
+        let knowsDirectives = identity.format.allows(.retention)
+        let knowsRecords = identity.format.allows(.consumers)
         loss.mayHaveDirective = knowsDirectives && loss.end != nil
-        loss.mayHaveRecord = identity.format >= .third && loss.end != nil
+        loss.mayHaveRecord = knowsRecords && loss.end != nil
         let newest = published.withLock { $0.memberships.newest }
         for index in loss.entries.joined() {
             let kind = try log.kindIfKnown(of: index)
             if kind == nil || kind == .directive { loss.mayHaveDirective = knowsDirectives }
-            if kind == nil || kind == .record { loss.mayHaveRecord = identity.format >= .third }
+            if kind == nil || kind == .record { loss.mayHaveRecord = knowsRecords }
             if kind == nil || kind == .membership, index > newest?.index ?? .zero { mayHaveMembership = true }
         }
         // If a membership entry may be lost, list every known member, because the current membership is unknown.

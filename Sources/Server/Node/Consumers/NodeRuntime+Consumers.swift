@@ -17,23 +17,33 @@ extension NodeRuntime: ConsumerService {
     ) -> UInt64 {
         // Every call takes two ids. The second is for `next`.
         let id = lastConsumerCall.add(2, ordering: .relaxed).newValue
+        let now = Clocks.monotonic()
         let call = ConsumerCall(
             id: id,
             request: request,
             key: key,
             copies: copies,
-            now: Clocks.monotonic(),
+            now: now,
             hold: hold,
             next: next.map { NextLease($0.operation, completion: deferring($0.completion)) },
             completion: deferring(completion)
         )
         do {
             try request.validate()
-            inbox.send(.replica(.consumers(.call(call))))
+            submit(call, at: now)
         } catch {
             call.completion(.failure(error))
         }
         return next == nil ? id : id + 1
+    }
+
+    /// A request without messages is never throttled, because it drains a queue.
+    private func submit(_ call: ConsumerCall, at now: Instant) {
+        guard call.messageCount > 0, isThrottled(at: now) else { return inbox.send(.replica(.consumers(.call(call)))) }
+        throttle.delay(messages: call.messageCount, bytes: call.messageBytes, now: now) { [inbox] refusal in
+            if let refusal { return call.completion(.notAccepted(refusal)) }
+            inbox.send(.replica(.consumers(.call(call))))
+        }
     }
 
     private func deferring(_ completion: @escaping @Sendable (ConsumerOutcome) -> Void)

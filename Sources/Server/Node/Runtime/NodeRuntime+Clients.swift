@@ -35,12 +35,14 @@ extension NodeRuntime {
             queue: answers,
             completion: completion
         )
-        // Only the primary throttles. Other nodes forward the write, which must not be delayed twice.
-        if throttle.isActive(at: now), published.leader?.id == configuration.id {
-            return throttle.delay(write, now: now)
+        guard isThrottled(at: now) else { return inbox.send(.replica(.write(write))) }
+        throttle.delay(messages: payloads.count, bytes: write.messageBytes, now: now) { [inbox] refusal in
+            if let refusal { write.completion(.notAccepted(refusal)) } else { inbox.send(.replica(.write(write))) }
         }
-        inbox.send(.replica(.write(write)))
     }
+
+    /// Only the primary throttles. Other nodes forward a write, which must not be delayed twice.
+    func isThrottled(at now: Instant) -> Bool { throttle.isActive(at: now) && published.leader?.id == configuration.id }
 
     /// A read barrier: finds the index that covers all previously acknowledged writes, and waits until this node has
     /// applied it.

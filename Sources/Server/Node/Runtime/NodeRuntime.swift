@@ -67,9 +67,7 @@ package final class NodeRuntime: Sendable {
         }
         self.view = feeder
         let isIndexOverloaded: @Sendable () -> Bool = { feeder?.isOverloaded ?? false }
-        throttle = WriteThrottle(queuedMax: configuration.heldMax, isIndexOverloaded: isIndexOverloaded) { [inbox] in
-            inbox.send(.replica(.write($0)))
-        }
+        throttle = WriteThrottle(queuedMax: configuration.heldMax, isIndexOverloaded: isIndexOverloaded)
         reader = MessageReader(
             log: directory.log,
             view: feeder,

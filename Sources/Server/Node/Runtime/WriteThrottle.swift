@@ -7,9 +7,12 @@ import Synchronization
 ///
 /// It paces writes instead of blocking them, so one backup with a hung disk can't stop the cluster.
 final class WriteThrottle: Sendable {
+    /// Submits a write to the replica, or refuses it for the given reason. It must not block.
+    typealias Release = @Sendable (NotAccepted?) -> Void
+
     private struct State {
         /// In the order of `due`.
-        var queue: [(write: ClientWrite, due: Instant)] = []
+        var queue: [(release: Release, due: Instant)] = []
         var isStopped = false
     }
 
@@ -19,22 +22,15 @@ final class WriteThrottle: Sendable {
     private let isCleanerBehind = Atomic(false)
     private let queuedMax: Int
     private let isIndexOverloaded: @Sendable () -> Bool
-    private let admit: @Sendable (ClientWrite) -> Void
 
     private static let messagesPerSecond = 10_000
     private static let bytesPerSecond = 32 << 20
     private static let delayMax = Duration.seconds(1)
     private static let checkInterval = DispatchTimeInterval.milliseconds(2)
 
-    /// - Parameter admit: proposes a write. It must not block.
-    init(
-        queuedMax: Int,
-        isIndexOverloaded: @escaping @Sendable () -> Bool,
-        admit: @escaping @Sendable (ClientWrite) -> Void
-    ) {
+    init(queuedMax: Int, isIndexOverloaded: @escaping @Sendable () -> Bool) {
         self.queuedMax = queuedMax
         self.isIndexOverloaded = isIndexOverloaded
-        self.admit = admit
     }
 
     func isActive(at now: Instant) -> Bool {
@@ -48,21 +44,17 @@ final class WriteThrottle: Sendable {
     func peerLags(until end: Instant) { peerLagsUntil.store(end.nanoseconds, ordering: .relaxed) }
 
     /// Admits the write after a delay proportional to its size, or as soon as the indexes have caught up.
-    func delay(_ write: ClientWrite, now: Instant) {
-        let bytes = write.payloads.reduce(0) { $0 + $1.count }
-        let cost = max(
-            Duration.seconds(write.payloads.count) / Self.messagesPerSecond,
-            Duration.seconds(bytes) / Self.bytesPerSecond
-        )
+    func delay(messages: Int, bytes: Int, now: Instant, then release: @escaping Release) {
+        let cost = max(Duration.seconds(messages) / Self.messagesPerSecond, .seconds(bytes) / Self.bytesPerSecond)
         let refusal = state.withLock { state -> NotAccepted? in
             guard !state.isStopped else { return .stopping }
             guard state.queue.count < queuedMax else { return .overloaded }
             if state.queue.isEmpty { scheduleCheck() }
             let start = state.queue.last?.due ?? now
-            state.queue.append((write, min(start + cost, now + Self.delayMax)))
+            state.queue.append((release, min(start + cost, now + Self.delayMax)))
             return nil
         }
-        if let refusal { write.completion(.notAccepted(refusal)) }
+        if let refusal { release(refusal) }
     }
 
     /// Refuses the queued writes and all later ones.
@@ -71,7 +63,7 @@ final class WriteThrottle: Sendable {
             defer { state = State(isStopped: true) }
             return state.queue
         }
-        for (write, _) in queue { write.completion(.notAccepted(.stopping)) }
+        for (release, _) in queue { release(.stopping) }
     }
 
     /// Admits the writes that are due, and returns whether any remain.
@@ -80,7 +72,7 @@ final class WriteThrottle: Sendable {
         return state.withLock { state in
             let count = state.queue.firstIndex { isActive && $0.due > now } ?? state.queue.count
             // Admit under the lock, so that no write reaches the replica after `stop`.
-            for (write, _) in state.queue.prefix(count) { admit(write) }
+            for (release, _) in state.queue.prefix(count) { release(nil) }
             state.queue.removeFirst(count)
             return !state.queue.isEmpty
         }

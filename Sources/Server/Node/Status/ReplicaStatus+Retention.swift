@@ -38,7 +38,7 @@ extension ReplicaStatus {
             found.append(Problem(name: .recipientFull, detail: detail))
         }
         let isUndecided: Bool = compaction.options.keepsPerMessage == nil
-        if role == .leader, keepHoldsLog, isUndecided, let format, format >= .fourth {
+        if role == .leader, keepHoldsLog, isUndecided, format?.allows(.compaction) == true {
             let detail: String =
                 "As in version 0.2.0, one unhandled message of a consumer with keep suspends retention for all later "
                 + "messages. To protect only each consumer's own messages, run tandem retention set --keep messages. "

@@ -27,38 +27,63 @@ final class ReplicaLog: MessageLog {
         let copies = try copies(write.query)
         guard !lifecycle.isStopping else { return relay.settle(pending(write, copies: copies), after: .stopping) }
         // A fast path: most writes commit at the first attempt, and never need a `PendingRequest`.
-        guard write.isPlainJSON, write.reply.body.payloadBytes <= MemoryBudget.exemptBytesMax else {
+        guard write.isPlainJSON, !write.isExpired, write.reply.body.payloadBytes <= MemoryBudget.exemptBytesMax else {
             let pending = pending(write, copies: copies)
             return pending.attempt(pending)
         }
-        propose(write, copies: copies, pending: nil, admission: nil)
+        let hold = write.exchange.request.isForwarded ? .zero : configuration.hold
+        let payloads = Command.adding(write.key, to: write.reply.body.payloads)
+        replica.propose(payloads, key: write.key, isRepetition: false, copies: copies, hold: hold) { [self] in
+            switch StoredWrite.result(of: $0) {
+            case .success(let stored): respond(to: write, stored)
+            case .failure(let reason): relay.settle(pending(write, copies: copies), after: reason)
+            }
+        }
     }
 
     private func pending(_ write: MessageWrite, copies: Int) -> PendingRequest {
         let exchange = write.exchange
         var pending = PendingRequest(exchange, configuration: configuration, begun: write.begun) { [self] pending in
-            admit(bytes: write.reply.body.payloadBytes, of: pending) { [self] in
-                propose(write, copies: copies, pending: pending, admission: $0)
+            let payloads = Command.adding(write.key, to: write.reply.body.payloads)
+            store(payloads, key: write.key, isRepetition: write.isExpired, copies: copies, for: pending) { [self] in
+                respond(to: write, $0)
+            } onRefusal: { [replica] reason in
+                reason == .expired ? write.expiryProblem(at: replica.time) : nil
             }
         }
         if !write.isPlainJSON { pending.rewritten = rewrite(exchange.request, as: write.reply.body) }
         return pending
     }
 
-    @inline(__always)
-    private func propose(_ write: MessageWrite, copies: Int, pending: PendingRequest?, admission: MemoryReservation?) {
-        let hold = pending?.hold ?? (write.exchange.request.isForwarded ? .zero : configuration.hold)
-        let payloads = Command.adding(write.key, to: write.reply.body.payloads)
-        replica.propose(payloads, key: write.key, isRepetition: write.isExpired, copies: copies, hold: hold) { [self] in
-            admission?.correct(to: 0)
-            switch $0 {
-            case .committed(let ids, let firstStamp, let copies):
-                write.respond(stored: ids, firstStamp: firstStamp, .synced(copies: copies))
-            case .repeated(let ids, let copies): replay(write.reply, ids: ids, copies: copies, to: write.exchange)
-            case .notAccepted(let reason):
-                let pending = pending ?? self.pending(write, copies: copies)
-                guard case .expired = reason else { return relay.settle(pending, after: reason) }
-                pending.refuse(write.expiryProblem(at: replica.time))
+    @inline(__always) private func respond(to write: MessageWrite, _ stored: StoredWrite) {
+        guard let firstStamp = stored.firstStamp else {
+            return replay(write.reply, ids: stored.ids, copies: stored.copies, to: write.exchange)
+        }
+        write.respond(stored: stored.ids, firstStamp: firstStamp, .synced(copies: stored.copies))
+    }
+
+    /// Stores messages, or settles the request if this node does not accept them.
+    ///
+    /// - Parameter onRefusal: sees each refusal, and may return a problem to respond with instead.
+    func store(
+        _ payloads: [[UInt8]],
+        key: IdempotencyKey?,
+        isRepetition: Bool = false,
+        copies: Int,
+        for pending: PendingRequest,
+        then next: @escaping @Sendable (StoredWrite) -> Void,
+        onRefusal: @escaping @Sendable (NotAccepted) -> Problem? = { _ in nil }
+    ) {
+        admit(bytes: payloads.reduce(0) { $0 + $1.count }, of: pending) { [self] admission in
+            replica.propose(payloads, key: key, isRepetition: isRepetition, copies: copies, hold: pending.hold) {
+                [relay] outcome in
+                admission?.correct(to: 0)
+                switch StoredWrite.result(of: outcome) {
+                case .success(let stored): next(stored)
+                case .failure(let reason):
+                    guard let problem = onRefusal(reason) else { return relay.settle(pending, after: reason) }
+                    pending.refuse(problem)
+                }
             }
         }
     }
@@ -71,9 +96,12 @@ final class ReplicaLog: MessageLog {
         return { prepared ?? body.jsonRequest(replacing: request, limit: limit) }
     }
 
+    /// Whether messages of this size must wait for the window for proposals.
+    func needsWindow(bytes: Int) -> Bool { bytes > MemoryBudget.exemptBytesMax && replica.status.role == .leader }
+
     /// Waits until large messages fit into the primary's window for proposals.
     func admit(bytes: Int, of pending: PendingRequest, then next: @escaping @Sendable (MemoryReservation?) -> Void) {
-        guard bytes > MemoryBudget.exemptBytesMax, replica.status.role == .leader else { return next(nil) }
+        guard needsWindow(bytes: bytes) else { return next(nil) }
         if let admission = proposalWindow.reserve(bytes, for: .requests) { return next(admission) }
         proposalWindow.reserve(bytes, for: .requests, within: (pending.answerBy - .now) / 2) { admission in
             guard let admission else { return pending.refuse(Problem(NotAccepted.overloaded)) }
@@ -121,5 +149,21 @@ final class ReplicaLog: MessageLog {
             )
         }
         return max(asked ?? 1, least)
+    }
+}
+
+/// The messages of a successful write.
+struct StoredWrite {
+    var ids: ClosedRange<UInt64>
+    /// Nil if an earlier write with the same key stored the messages.
+    var firstStamp: HybridTimestamp?
+    var copies: Int
+
+    @inline(__always) static func result(of outcome: WriteOutcome) -> Result<StoredWrite, NotAccepted> {
+        switch outcome {
+        case .committed(let ids, let stamp, let copies): .success(Self(ids: ids, firstStamp: stamp, copies: copies))
+        case .repeated(let ids, let copies): .success(Self(ids: ids, copies: copies))
+        case .notAccepted(let reason): .failure(reason)
+        }
     }
 }

@@ -84,15 +84,12 @@ extension ClientHandler {
         )
         let reply = SendResponse(body: body, preference: Preferences(request.header(.prefer)).return, reservation: nil)
         try begin(call, isRepeatable: key != nil) { [self] step in
-            step.admit(bytes: body.payloadBytes) { [self] admission in
-                step.acknowledge(change, key: key, next: next) { [self] step, result, copies in
-                    admission?.correct(to: 0)
-                    switch result {
-                    case .sent(let ids, let stamps):
-                        step.respond { reply.response(ids: ids, .synced(copies: copies)) { stamps[$0] } }
-                    case .repeated(let ids): log.replay(reply, ids: ids, copies: copies, to: step.pending.exchange)
-                    default: preconditionFailure("an ack with messages is new or repeated")
-                    }
+            step.acknowledge(change, key: key, next: next) { [self] step, result, copies in
+                switch result {
+                case .sent(let ids, let stamps):
+                    step.respond { reply.response(ids: ids, .synced(copies: copies)) { stamps[$0] } }
+                case .repeated(let ids): log.replay(reply, ids: ids, copies: copies, to: step.pending.exchange)
+                default: preconditionFailure("an ack with messages is new or repeated")
                 }
             }
         }

@@ -94,14 +94,8 @@ extension ConsumerAttempt {
             return schedule(drafts, key: key) { _, scheduled, _, _ in try next(scheduled.map(\.number)) }
         }
         let payloads = Command.unstampedPayloads(of: drafts, key: key)
-        admit(bytes: drafts.reduce(0) { $0 + $1.contentBytes }) { admission in
-            replica.propose(payloads, key: key, isRepetition: false, copies: copies, hold: pending.hold) { outcome in
-                admission?.correct(to: 0)
-                switch outcome {
-                case .committed(let ids, _, _), .repeated(let ids, _): run { try next(Array(ids)) }
-                case .notAccepted(let reason): handler.relay.settle(pending, after: reason)
-                }
-            }
+        handler.log.store(payloads, key: key, copies: copies, for: pending) { stored in
+            run { try next(Array(stored.ids)) }
         }
     }
 
@@ -120,13 +114,10 @@ extension ConsumerAttempt {
                 try caller.requireShareOfSentKeys(in: snapshot, meter: handler.sentKeyMeter)
             }
         }
-        admit(bytes: drafts.reduce(0) { $0 + $1.draft.contentBytes }) { admission in
-            let payloads = drafts.map { (key: $0.key, payload: Command.unstampedPayload(of: $0.draft)) }
-            perform(.consumer(name, .sendOnce(payloads))) { result, _ in
-                admission?.correct(to: 0)
-                guard case .stored(let ids) = result else { preconditionFailure("a send returns ids") }
-                try next(ids)
-            }
+        let payloads = drafts.map { (key: $0.key, payload: Command.unstampedPayload(of: $0.draft)) }
+        perform(.consumer(name, .sendOnce(payloads))) { result, _ in
+            guard case .stored(let ids) = result else { preconditionFailure("a send returns ids") }
+            try next(ids)
         }
     }
 
@@ -142,16 +133,11 @@ extension ConsumerAttempt {
         reply: @escaping @Sendable (ConsumerAttempt, [ScheduledDraft], _ copies: Int, _ isReplay: Bool) throws -> Void
     ) {
         let submit: @Sendable () -> Void = {
-            admit(bytes: drafts.reduce(0) { $0 + $1.contentBytes }) { admission in
-                let change: ConsumerRequest = request(drafts.map { ($0, $0.deliver ?? .after(.zero)) })
-                acknowledge(change, key: key, next: lease) { step, result, copies in
-                    admission?.correct(to: 0)
-                    if case .scheduled(let scheduled) = result { return try reply(step, scheduled, copies, false) }
-                    guard case .repeated(let numbers) = result else {
-                        preconditionFailure("a schedule is new or repeated")
-                    }
-                    readRepeated(numbers, of: drafts) { try reply(step, $0, copies, true) }
-                }
+            let change = request(drafts.map { ($0, $0.deliver ?? .after(.zero)) })
+            acknowledge(change, key: key, next: lease) { step, result, copies in
+                if case .scheduled(let scheduled) = result { return try reply(step, scheduled, copies, false) }
+                guard case .repeated(let numbers) = result else { preconditionFailure("a schedule is new or repeated") }
+                readRepeated(numbers, of: drafts) { try reply(step, $0, copies, true) }
             }
         }
         charge(caller.isLimited ? daysOfDelay(of: drafts) : 0, of: .schedules) {
@@ -184,11 +170,6 @@ extension ConsumerAttempt {
                 run { try next(stub?.restoring(scheduled, from: drafts) ?? scheduled) }
             }
         }
-    }
-
-    /// Waits until large messages fit into the primary's window for proposals.
-    func admit(bytes: Int, then next: @escaping @Sendable (MemoryReservation?) -> Void) {
-        handler.log.admit(bytes: bytes, of: pending, then: next)
     }
 
     func reserve(

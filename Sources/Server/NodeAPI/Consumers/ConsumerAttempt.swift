@@ -175,20 +175,30 @@ package struct ConsumerAttempt: Sendable {
 
     /// Continuations may run inside a replica turn, so they must not block.
     ///
-    /// - Parameter submitted: gets the identifier with which to cancel a lease request.
+    /// - Parameters:
+    ///   - admission: the share of the window for proposals that large messages have been granted.
+    ///   - submitted: gets the identifier with which to cancel a lease request.
     package func perform(
         _ change: ConsumerRequest,
         key: IdempotencyKey? = nil,
         leasing lease: NextLease? = nil,
+        admission: MemoryReservation? = nil,
         then next: @escaping @Sendable (ConsumerResult, _ copies: Int) throws -> Void,
         otherwise recover: @escaping @Sendable (ConsumerError) throws -> Void = { throw Problem($0) },
         submitted: @escaping @Sendable (UInt64) -> Void = { _ in }
     ) {
+        let bytes = change.messageSizes.reduce(0, +)
+        if admission == nil, handler.log.needsWindow(bytes: bytes) {
+            return handler.log.admit(bytes: bytes, of: pending) {
+                perform(change, key: key, leasing: lease, admission: $0, then: next, otherwise: recover)
+            }
+        }
         authorize(change, alsoLeases: lease != nil) { permitted, mayLease in
             if !mayLease { lease?.completion(.success(.leased([]), copies: 0)) }
             let allowed = mayLease ? lease : nil
             let id = replica.perform(permitted, key: key, copies: copies, hold: pending.hold, next: allowed) {
                 outcome in
+                admission?.correct(to: 0)
                 handler.activity.record(change, outcome, holder: caller.token?.claims.slotHolder, at: now)
                 switch outcome {
                 case .success(let result, let copies): run { try next(result, copies) }

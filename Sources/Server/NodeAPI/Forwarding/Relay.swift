@@ -103,7 +103,7 @@ struct Relay: Sendable {
                 if request.waitsForMessages { pending.holdUntil = min(pending.answerBy, .now + hold) }
                 recheck(pending, after: primary)
             case .success(let response) where response.saysRouteIsUnknown:
-                pending.refuse(Problem(.notKnownToAll("This request")))
+                pending.refuse(Problem(requiringUpgrade: "This request"))
             // Report an unknown outcome: this attempt was rejected, but an earlier one may have taken effect.
             case .success(let response) where pending.isInDoubt && response.status.leavesOutcomeUnknown:
                 pending.refuse(.timedOut)

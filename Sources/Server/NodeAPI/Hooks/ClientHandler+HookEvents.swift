@@ -79,37 +79,23 @@ extension ClientHandler {
     }
 
     private func store(_ event: HookEvent, _ step: ConsumerAttempt) {
-        log.admit(bytes: event.payload.count, of: step.pending) { [self] admission in
-            let payloads: [[UInt8]] = Command.adding(event.key, to: [event.payload])
-            replica.propose(payloads, key: event.key, isRepetition: false, copies: step.copies, hold: step.pending.hold)
-            {
-                [self] outcome in
-                admission?.correct(to: 0)
-                finish(outcome, of: event.hook, step)
-            }
-        }
-    }
-
-    private func finish(_ outcome: WriteOutcome, of hook: Hook, _ step: ConsumerAttempt) {
-        func respond(id: UInt64, isDuplicate: Bool, copies: Int) {
-            recordHook(isDuplicate ? .duplicate : .accepted, of: hook)
+        let payloads = Command.adding(event.key, to: [event.payload])
+        log.store(payloads, key: event.key, copies: step.copies, for: step.pending) { [self] stored in
+            let isDuplicate = stored.firstStamp == nil
+            recordHook(isDuplicate ? .duplicate : .accepted, of: event.hook)
             step.respond {
                 let json = [UInt8].object {
-                    $0.add("id", id)
+                    $0.add("id", stored.ids.lowerBound)
                     $0.add("duplicate", isDuplicate)
                 }
-                return Response.json(text: json).stored(copies: copies)
+                return Response.json(text: json).stored(copies: stored.copies)
             }
-        }
-        switch outcome {
-        case .committed(let ids, _, let copies): respond(id: ids.lowerBound, isDuplicate: false, copies: copies)
-        case .repeated(let ids, let copies): respond(id: ids.lowerBound, isDuplicate: true, copies: copies)
-        case .notAccepted(let reason):
+        } onRefusal: { [self] reason in
             switch reason {
-            case .diskFull, .recipientFull: recordHook(.rejected(Problem(reason).detail), of: hook)
+            case .diskFull, .recipientFull: recordHook(.rejected(Problem(reason).detail), of: event.hook)
             default: break
             }
-            relay.settle(step.pending, after: reason)
+            return nil
         }
     }
 

@@ -23,10 +23,13 @@ extension Problem {
         case .forming, .removed, .repairing: if let cause = problems.first { detail = cause.detail }
         case .noPrimary: if let cause = problems.first(where: { $0.name == .noPrimary }) { detail = cause.detail }
         case .notPrimary, .noQuorum, .tooFewCopies, .overloaded, .diskFull, .recipientFull, .expired, .notKnownToAll,
-            .overwritten,
-            .stopping:
+            .overwritten, .stopping:
             break
         }
+    }
+
+    init(requiringUpgrade subject: String) {
+        self.init(.notSupportedYet, "\(subject) requires a newer version on every node. See mixed-versions in /status.")
     }
 
     /// The problem for a request that the cluster did not accept.
@@ -60,11 +63,7 @@ extension Problem {
                     + "less at once, or raise the limit (tandem retention show)."
             )
         case .expired: self = .invalidField("expires", "is in the past")
-        case .notKnownToAll(let feature):
-            self.init(
-                .notSupportedYet,
-                "\(feature) requires a newer version on every node. See mixed-versions in /status."
-            )
+        case .notKnownToAll(let feature): self.init(requiringUpgrade: feature.name)
         case .forming:
             self.init(.forming, "The cluster is waiting for its initial members. See /status.")
         case .removed: self = .removed

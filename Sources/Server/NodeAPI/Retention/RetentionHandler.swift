@@ -106,7 +106,7 @@ struct RetentionHandler: Sendable {
         try clients.begin(call) { step in
             step.onPrimary {
                 let status: ReplicaStatus = replica.status
-                if let format = status.format, format < .fourth { throw Problem(.notKnownToAll("Disk usage")) }
+                if status.format?.allows(.compaction) == false { throw Problem(.notKnownToAll(.compaction)) }
                 guard let usage = RetentionUsage(status, limit: limit) else {
                     throw Problem(.measuring, "The primary is still reading its log. Retry shortly.")
                 }

@@ -1,0 +1,39 @@
+/// Something that older releases can't read. A cluster uses a feature only if its format allows it.
+package enum Feature: Hashable, Sendable {
+    case expiry, idempotencyKeys, retention, idleHeartbeats, binaryAppends
+    case messageFields, revocations, consumers
+    case groups, compaction, retentionRules, retentionOptions, recurringMessages, hooks, deduplication, moveTasks
+    /// The newer consumer settings and records, such as filters by attribute, lanes and packed dead letters.
+    case extendedConsumers
+
+    /// The first format that has the feature, and how an error message names it.
+    @inline(__always) private var row: (format: Format, name: StaticString) {
+        switch self {
+        case .expiry: (.second, "A message that expires")
+        case .idempotencyKeys: (.second, "Idempotency-Key")
+        case .retention: (.second, "Retention")
+        case .idleHeartbeats: (.second, "A longer heartbeat interval")
+        case .binaryAppends: (.second, "Binary replication")
+        case .messageFields: (.third, "A message with JSON content or attributes")
+        case .revocations: (.third, "Revocation")
+        case .consumers: (.third, "A consumer, scheduled message or deletion")
+        case .groups: (.fourth, "A message with a group or a priority")
+        case .compaction: (.fourth, "Disk usage")
+        case .retentionRules: (.fourth, "A retention rule")
+        case .retentionOptions: (.fourth, "eraseWithin, whenFull or keep")
+        case .recurringMessages: (.fourth, "A recurring message")
+        case .hooks: (.fourth, "A hook")
+        case .deduplication: (.fourth, "Deduplication")
+        case .moveTasks: (.fourth, "A move task")
+        case .extendedConsumers: (.fourth, "This consumer setting")
+        }
+    }
+
+    @inline(__always) fileprivate var firstFormat: Format { row.format }
+
+    package var name: String { "\(row.name)" }
+}
+
+extension Format {
+    @inline(__always) package func allows(_ feature: Feature) -> Bool { self >= feature.firstFormat }
+}

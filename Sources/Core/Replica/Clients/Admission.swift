@@ -1,0 +1,86 @@
+import Messaging
+import Raft
+import Storage
+
+/// A client's request that adds entries to the log: a `ClientWrite` or a `ConsumerCall`.
+protocol AdmittedWrite {
+    /// Until when the request may wait for disk space.
+    var holdUntil: Instant { get }
+    /// The approximate size of the request's messages in the log.
+    var messageBytes: Int { get }
+    /// The messages that a recipient's quota may refuse.
+    var payloadsUnderQuota: [[UInt8]] { get }
+    func firstFeature(missingFrom format: Format) -> Feature?
+}
+
+/// The checks that every client's write passes on the primary before it is proposed.
+struct Admission {
+    enum Verdict {
+        case admit
+        /// The write must be held and checked again, because retention is freeing disk space.
+        case awaitSpace
+        case refuse(NotAccepted)
+    }
+
+    /// What a write stores, which decides how much of a full disk's reserve it may use. See `DiskSpaceMonitor`.
+    enum Purpose {
+        case messages, followUp, record, release
+    }
+
+    let requests: RequestCoordinator
+
+    /// - Parameter pendingBytes: the size of what is decided, but not yet in the log.
+    @inline(__always)
+    func check(_ write: some AdmittedWrite, as purpose: Purpose, pendingBytes: Int = 0, mayWait: Bool) -> Verdict {
+        guard requests.claim == nil else { return .refuse(.removed) }
+        let format = requests.node.membership.format
+        if format < .latest, let feature = write.firstFeature(missingFrom: format) {
+            return .refuse(.notKnownToAll(feature))
+        }
+        if let full = requests.retention.cleaner.fullRecipient(of: write.payloadsUnderQuota, requests.applier) {
+            return .refuse(.recipientFull(full.text))
+        }
+        let bytes = write.messageBytes
+        if hasSpace(for: purpose, bytes: pendingBytes + bytes) { return .admit }
+        if mayWait, isFreeingSpace, requests.now < write.holdUntil { return .awaitSpace }
+        return .refuse(recordLackOfSpace(bytes: bytes))
+    }
+
+    @inline(__always) func hasSpace(for purpose: Purpose, bytes: Int = 0) -> Bool {
+        let disk = requests.disk
+        switch purpose {
+        case .messages: return disk.hasSpace(forMessages: bytes)
+        case .followUp: return disk.hasSpace(forFollowUps: bytes)
+        case .record:
+            return disk.hasCarryReserve || (requests.retention.cleaner.lendsReserve && disk.hasSpace(forRecords: 0))
+        // A release may use all remaining space, which the proposal itself checks.
+        case .release: return true
+        }
+    }
+
+    private var isFreeingSpace: Bool {
+        guard requests.disk.diskSpace.lacking == nil else { return false }
+        let retention = requests.retention
+        let limitsBytes = requests.applier.broker.retention?.maxBytes != nil
+        return retention.cleaner.isFreeingSpace || (limitsBytes && retention.schedule.isRemoving(now: requests.now))
+    }
+
+    /// Handles a full disk: transfers leadership if another voter has space, and returns the error for the client.
+    func recordLackOfSpace(bytes: Int) -> NotAccepted {
+        if let successor = requests.disk.recordRefusal(bytes: bytes) { requests.transfer(to: successor) { _ in } }
+        return requests.disk.diskSpace.lacking == nil ? .diskFull : .overloaded
+    }
+}
+
+extension Format {
+    /// The first feature of these messages that this format lacks.
+    func firstMissingFeature(in payloads: [[UInt8]]) -> Feature? {
+        let tests: [(feature: Feature, isUsed: ([UInt8]) throws -> Bool)] = [
+            (.expiry, Command.expires), (.messageFields, Command.hasJSONOrAttributes),
+            (.groups, Command.hasGroupOrPriority),
+        ]
+        return tests.first { test in
+            !allows(test.feature) && payloads.contains { (try? test.isUsed($0)) == true }
+        }?.feature
+    }
+}
