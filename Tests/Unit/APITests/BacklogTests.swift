@@ -111,7 +111,7 @@ final class BacklogTests: APITestCase {
         _ = try await scrape()
         try await assertSamples(["backlog_messages 307", "backlog_consumers 303"])
         let series = try await scrape().filter { $0.hasPrefix("tandem_consumer_backlog_messages{") }
-        XCTAssertEqual(series.count, BacklogMetrics.rankedMax + 3)
+        XCTAssertEqual(series.count, BacklogSeries.rankedMax + 3)
         for name in ["x-large", "x-kept", "x-worked", "z-oldest"] {
             XCTAssertTrue(series.contains { $0.contains("\"\(name)\"") }, name)
         }

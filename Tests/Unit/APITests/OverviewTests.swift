@@ -197,8 +197,31 @@ final class OverviewTests: APITestCase {
         XCTAssertEqual(oldest, ["3 ", "1 "])
     }
 
+    func testOperationsAreCountedAlsoAfterTheirConsumerIsRemoved() async throws {
+        create("jobs", jobs: 2)
+        try await lease(1)
+        try await post("ack", #"{"leases":["1-1","2-1"]}"#)
+        try await post("nack", #"{"leases":["3-1","4-1","5-1"]}"#)
+        replica.update { $0.consumers.outcomes = [.success(.done, copies: 2)] }
+        _ = try await ask(.delete, "/consumers/jobs")
+        let metrics = try await ask(.get, "/metrics").text
+        for (operation, count) in [("lease", 1), ("ack", 2), ("nack", 3)] {
+            XCTAssertTrue(metrics.contains("tandem_consumer_operations_total{operation=\"\(operation)\"} \(count)\n"))
+        }
+    }
+
+    func testWorkerOfAnEmptyQueueEvictsNoHistory() {
+        var histories = ConsumerHistories()
+        for number in 0...500 {
+            histories.record(.lease(max: 1), .leased([]), of: ExactText("\(number)"), holder: nil, at: time(0))
+        }
+        XCTAssertEqual(histories.workQueues, Set((0..<500).map { ExactText("\($0)") }))
+        histories.record(.ack([Lease(id: 1, stamp: .zero)]), .done, of: "busy", holder: nil, at: time(0))
+        XCTAssertNotNil(histories["busy"])
+    }
+
     func testOnlyIdleConsumersLoseTheirHistoryToNewOnes() {
-        let histories = ConsumerHistories()
+        var histories = ConsumerHistories()
         func work(_ name: String, at seconds: UInt64) {
             let ack = ConsumerOperation.ack([Lease(id: 1, stamp: .zero)])
             histories.record(ack, .done, of: ExactText(name), holder: nil, at: time(seconds))

@@ -4,7 +4,6 @@ import Messaging
 import Node
 import Raft
 import Replica
-import Synchronization
 import TandemAPI
 
 /// The consumers in `/status`.
@@ -90,15 +89,8 @@ struct ConsumerReport: Sendable {
             "Unhandled messages of consumers with keep that a size limit has removed.",
             Double(replica.status.metrics.unhandledRemovals.total)
         )
-        let counts = activity.counts.withLock { $0 }
-        metrics.begin("consumer_operations_total", .counter, "Messages leased, acked and nacked by this node.")
-        for (operation, count) in [("lease", counts.leased), ("ack", counts.acknowledged), ("nack", counts.rejected)] {
-            metrics.add("consumer_operations_total", ["operation": operation], Double(count))
-        }
         activity.histories.add(to: &metrics, in: replica.recentConsumers)
-        metrics.begin("push_attempts_total", .counter, "Webhook requests made by this node.")
-        metrics.add("push_attempts_total", ["result": "success"], Double(counts.pushesSucceeded))
-        metrics.add("push_attempts_total", ["result": "failure"], Double(counts.pushesFailed))
+        activity.pushes.add(to: &metrics)
         activity.hooks.add(to: &metrics, of: replica.recentConsumers.state.hooks)
     }
 }

@@ -6,7 +6,7 @@ import Messaging
 import Synchronization
 import Threads
 
-/// Measures the consumers' backlogs for `/metrics` and `/backlogs`, at a cost that does not grow with their number.
+/// Keeps the `BacklogTable` current, at a cost that does not grow with the number of consumers.
 ///
 /// A request starts a round in the background. A round measures the consumers that have their own time series, and then
 /// continues a pass over all consumers, which computes the totals and updates that selection.
@@ -17,11 +17,7 @@ final class BacklogSurvey: Sendable {
         /// long.
         var credit = BacklogSurvey.creditMax
         var creditedAt = MonotonicInstant.now
-        /// The last consumer that the current pass has visited, and the totals up to there.
-        var cursor: ExactText?
-        var partialTotals = BacklogMetrics.Totals()
-        var metrics = BacklogMetrics()
-        /// `metrics` as text, so that an HTTP thread only copies it.
+        /// The table's metrics as text, so that an HTTP thread only copies it.
         var rendered = MetricsText()
     }
 
@@ -58,15 +54,12 @@ final class BacklogSurvey: Sendable {
         guard let deadline = beginRound() else { return completion() }
         replica.consumerSnapshot { [self] snapshot in
             let snapshot = snapshot ?? ConsumerSnapshot()
-            let workQueues = activity.workQueues(in: snapshot)
-            let names = workQueues.union(state.withLock { $0.metrics.backlogs.keys })
-            let consumers = snapshot.monitored + names.compactMap { snapshot[$0] }.filter { !$0.isMonitored }
-            BacklogReader(replica: replica, snapshot: snapshot).backlogs(of: consumers[...]) { [self] result in
-                // If reads fail, reuse the last backlogs. A consumer's other metrics need no read, so they stay
-                // current.
-                let backlogs = value(of: result) ?? state.withLock { $0.metrics.lastKnown(of: consumers) }
-                state.withLock { $0.metrics.replace(with: backlogs, workQueues: workQueues) }
-                measurements.withLock { $0.record(backlogs, at: replica.time, ignoringLimit: true) }
+            let permanent = activity.histories.workQueues.union(snapshot.monitored.map(\.name))
+            measurements.withLock { $0.series.setPermanent(permanent) }
+            let names = measurements.withLock { $0.series.names }
+            measure(names.compactMap { snapshot[$0] }, in: snapshot) { [self] backlogs in
+                // If a read fails, the series keep their last measurement.
+                record(backlogs ?? [])
                 continuePass(in: snapshot, until: deadline, afterPage: completion)
             }
         }
@@ -90,46 +83,30 @@ final class BacklogSurvey: Sendable {
         until deadline: MonotonicInstant,
         afterPage: (@Sendable () -> Void)? = nil
     ) {
-        let (cursor, known) = state.withLock { ($0.cursor, $0.metrics.backlogs) }
+        let (cursor, series) = measurements.withLock { ($0.cursor, $0.series) }
         let page = snapshot.consumers(after: cursor, limit: Self.pageSize)
-        let unknown = page.filter { known[$0.name] == nil }
-        BacklogReader(replica: replica, snapshot: snapshot).backlogs(of: unknown[...]) { [self] result in
-            let measured = value(of: result)
-            let isLastPage = page.count < Self.pageSize
-            if let measured {
-                add(measured + page.compactMap { known[$0.name] }, nextAfter: isLastPage ? nil : page.last?.name)
+        let isLastPage = page.count < Self.pageSize
+        // The round has already measured the consumers with series.
+        let known = page.map(\.name).filter(series.contains)
+        measure(page.filter { !series.contains($0.name) }, in: snapshot) { [self] measured in
+            let now = replica.time
+            measurements.withLock { table in
+                table.rank(measured ?? [], in: snapshot)
+                guard let measured else { return }
+                let backlogs = measured + table.backlogs(of: known, in: snapshot)
+                table.addToPass(backlogs, nextAfter: isLastPage ? nil : page.last?.name, at: now)
             }
             let endsRound = measured == nil || isLastPage || deadline <= .now
-            if endsRound || afterPage != nil { render() }
+            if endsRound || afterPage != nil {
+                let text = MetricsText(table, in: snapshot)
+                state.withLock { $0.rendered = text }
+            }
             if endsRound { endRound(deadline: deadline) }
             afterPage?()
             guard !endsRound else { return }
             // Taking a new snapshot also moves the work off the index reader's thread.
             replica.consumerSnapshot { [self] in continuePass(in: $0 ?? ConsumerSnapshot(), until: deadline) }
         }
-    }
-
-    /// - Parameter cursor: nil if the pass is complete.
-    private func add(_ page: [Backlog], nextAfter cursor: ExactText?) {
-        record(page)
-        if cursor == nil { measurements.withLock { $0.endPass() } }
-        // Rank without holding the lock, which is safe because only the running round changes the metrics.
-        var metrics = state.withLock { $0.metrics }
-        metrics.consider(page)
-        state.withLock { state in
-            for backlog in page { state.partialTotals.add(backlog) }
-            state.metrics = metrics
-            state.cursor = cursor
-            guard cursor == nil else { return }
-            state.metrics.totals = state.partialTotals
-            state.partialTotals = BacklogMetrics.Totals()
-        }
-    }
-
-    private func render() {
-        var text = MetricsText()
-        state.withLock { $0.metrics }.write(to: &text)
-        state.withLock { $0.rendered = text }
     }
 
     private func endRound(deadline: MonotonicInstant) {
@@ -140,12 +117,17 @@ final class BacklogSurvey: Sendable {
         }
     }
 
-    private func value(of result: Result<[Backlog], ReadFailure>) -> [Backlog]? {
-        switch result {
-        case .success(let backlogs): return backlogs
-        case .failure(let failure):
-            logger.info("failed to measure backlogs; the next scrape retries", metadata: ["reason": "\(failure)"])
-            return nil
+    /// - Parameter completion: gets nil if a read fails.
+    private func measure(
+        _ consumers: [Consumer],
+        in snapshot: ConsumerSnapshot,
+        completion: @escaping @Sendable ([Backlog]?) -> Void
+    ) {
+        BacklogReader(replica: replica, snapshot: snapshot).backlogs(of: consumers[...]) { [logger] result in
+            if case .failure(let failure) = result {
+                logger.info("failed to measure backlogs; the next scrape retries", metadata: ["reason": "\(failure)"])
+            }
+            completion(try? result.get())
         }
     }
 }

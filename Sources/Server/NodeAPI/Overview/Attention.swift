@@ -61,7 +61,7 @@ struct AttentionCheck {
 
     private func isFailing(_ consumer: Consumer) -> Bool {
         guard consumer.counts.waiting > 0 else { return false }
-        let recent = histories[consumer.name]?.rates.total(ofLast: 60, at: now) ?? Rates.Counts()
+        let recent = histories[consumer.name]?.rates.sum(ofLast: 60, at: now) ?? Rates.Counts()
         guard recent.failed >= recent.acknowledged else { return false }
         // Messages also wait after a release or a redrive, which are not failures.
         let waiting = snapshot.open(consumer.name, state: .waiting, limit: Self.sampleSize)

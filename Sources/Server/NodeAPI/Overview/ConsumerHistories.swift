@@ -1,68 +1,64 @@
 import Consumers
 import HTTPAPI
 import Messaging
-import Synchronization
 
-/// The histories of the active consumers, and the rates of all consumers together. They exist only in memory.
-final class ConsumerHistories: Sendable {
-    private struct State {
-        var slots = MonitoringSlots<ConsumerHistory>()
-        var rates = Rates()
-        var lastEviction: UInt64 = 0
+/// The histories of the consumers that workers have called, and the rates of all consumers together.
+struct ConsumerHistories: Sendable {
+    private var slots = MonitoringSlots<ConsumerHistory>()
+    /// Includes the consumers that have no history.
+    private(set) var rates = Rates()
+    private var lastEviction: UInt64 = 0
 
-        /// Makes room by removing idle consumers, but looks for them at most once in each step.
-        mutating func evictIdle(at now: Timestamp) {
-            let step = Rates.step(at: now)
-            guard slots.isFull, lastEviction != step else { return }
-            lastEviction = step
-            slots.removeAll { $1.lastStep + Rates.stepsMax < step }
-        }
-    }
+    /// The consumers that have a history. The replicated state does not distinguish them from mailboxes.
+    var workQueues: Set<ExactText> { Set(slots.values.keys) }
 
-    /// A replica turn takes this lock, so readers only copy values while they hold it.
-    private let state = Mutex(State())
-
-    var rates: Rates { state.withLock { $0.rates } }
+    subscript(name: ExactText) -> ConsumerHistory? { slots.values[name] }
 
     /// The sum of the rates of some consumers. It lacks those that have no history.
     func rates(of isIncluded: (ExactText) -> Bool) -> Rates {
-        let histories: [ExactText: ConsumerHistory] = state.withLock { $0.slots.values }
-        return Rates(sumOf: histories.filter { isIncluded($0.key) }.map(\.value.rates))
+        Rates(sumOf: slots.values.filter { isIncluded($0.key) }.map(\.value.rates))
     }
 
-    subscript(name: ExactText) -> ConsumerHistory? { state.withLock { $0.slots.values[name] } }
-
-    func record(
+    mutating func record(
         _ operation: ConsumerOperation,
         _ result: ConsumerResult,
         of name: ExactText,
         holder: String?,
         at now: Timestamp
     ) {
-        let isWork: Bool
-        switch (operation, result) {
-        case (.remove, _): return state.withLock { $0.slots.remove(name) }
-        case (.lease, .leased(let deliveries)): isWork = !deliveries.isEmpty
-        case (.ack, _), (.nack, _), (.release, _): isWork = true
-        default: isWork = false
+        if case .remove = operation { return slots.remove(name) }
+        if let counts = slots.update(name, { $0.record(operation, result, at: now) }) {
+            return rates.add(counts, at: now)
         }
-        state.withLock { state in
-            if let counts = state.slots.update(name, { $0.record(operation, result, at: now) }) {
-                state.rates.add(counts, at: now)
-            } else if isWork {
-                var history = ConsumerHistory()
-                state.rates.add(history.record(operation, result, at: now), at: now)
-                state.evictIdle(at: now)
-                state.slots.insert(history, for: name, holder: holder)
-            }
+        switch operation {
+        case .lease, .ack, .nack, .release: break
+        default: return
         }
+        var history = ConsumerHistory()
+        rates.add(history.record(operation, result, at: now), at: now)
+        // Otherwise the workers of empty queues would keep evicting each other.
+        if !history.rates.isIdle(at: now) { evictIdle(at: now) }
+        slots.insert(history, for: name, holder: holder)
+    }
+
+    /// Frees the slots of idle consumers if none is left, but looks for them at most once in each step.
+    private mutating func evictIdle(at now: Timestamp) {
+        let step = Rates.step(at: now)
+        guard slots.isFull, lastEviction != step else { return }
+        lastEviction = step
+        slots.removeAll { $1.rates.isIdle(at: now) }
     }
 
     func add(to metrics: inout MetricsText, in snapshot: ConsumerSnapshot) {
-        let totals: [ExactText: Rates.Counts] = state.withLock { $0.slots.values.mapValues(\.totals) }
+        let all = rates.total
+        metrics.begin("consumer_operations_total", .counter, "Messages leased, acked and nacked by this node.")
+        for (operation, count) in [("lease", all.leased), ("ack", all.acknowledged), ("nack", all.rejected)] {
+            metrics.add("consumer_operations_total", ["operation": operation], Double(count))
+        }
         let metric = "consumer_attempts_total"
+        let totals = slots.values.mapValues(\.rates.total).filter { !$1.isEmpty && snapshot[$0] != nil }
         metrics.begin(metric, .counter, "The consumer's attempts that ended while this node was the primary.")
-        for (name, counts) in totals.sorted(by: { $0.key < $1.key }) where snapshot[name] != nil {
+        for (name, counts) in totals.sorted(by: { $0.key < $1.key }) {
             metrics.add(metric, ["consumer": name.text, "result": "success"], Double(counts.acknowledged))
             metrics.add(metric, ["consumer": name.text, "result": "failure"], Double(counts.failed))
         }

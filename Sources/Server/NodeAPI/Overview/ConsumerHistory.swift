@@ -27,8 +27,6 @@ struct ConsumerHistory: Sendable {
     private static let runningMax = 1000
 
     private(set) var rates = Rates()
-    private(set) var totals = Rates.Counts()
-    private(set) var lastStep: UInt64 = 0
     /// The leases without a result, by message id. No request reports that a lease has expired.
     private var running: [UInt64: RunningAttempt] = [:]
     private var failures: [Failure] = []
@@ -42,6 +40,7 @@ struct ConsumerHistory: Sendable {
             for lease in leases where running[lease.id].map({ $0.number > 1 }) == true { overcome(lease.id) }
             end(leases)
         case .nack(let leases, _, let reason, _):
+            counts.rejected = leases.count
             counts.failed = fail(leases, reason: reason, at: now)
         // A webhook that holds its consumer releases its message with a reason.
         case .release(let leases, _, .some(let reason)):
@@ -58,8 +57,6 @@ struct ConsumerHistory: Sendable {
             counts.failed += begin(deliveries, at: now)
         }
         rates.add(counts, at: now)
-        totals.add(counts)
-        lastStep = Rates.step(at: now)
         return counts
     }
 
@@ -89,7 +86,7 @@ struct ConsumerHistory: Sendable {
             running[id] = RunningAttempt(number: delivery.attempt, until: delivery.until)
         }
         // The leases of deleted and dead messages never get a result. Look for them at most once in each step.
-        if running.count == Self.runningMax, lastStep != Rates.step(at: now) {
+        if running.count == Self.runningMax, rates.lastStep != Rates.step(at: now) {
             running = running.filter { $0.value.until > now }
         }
         return timeouts

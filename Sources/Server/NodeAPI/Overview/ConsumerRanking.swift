@@ -34,23 +34,15 @@ struct ConsumerRanking {
         fileprivate let score: Int
     }
 
-    /// The sums of all selected consumers, including those on other pages.
-    struct Totals {
-        var consumers = 0
-        var attention = 0
-        var backlog = 0
-        var leased = 0
-        var waiting = 0
-        var dead = 0
-    }
-
     private static let scanStep = 1000
 
     private let selection: Selection
     private var best: [Row] = []
     /// The score that a row must exceed. The scan is in name order, so a later row loses a tie.
     private var threshold = Int.min
-    private(set) var totals = Totals()
+    /// The sums of all selected consumers, including those on other pages.
+    private(set) var totals = BacklogTotals()
+    private(set) var needingAttention = 0
     /// False if the scan ran out of time.
     private(set) var hasSeenAll = false
 
@@ -84,7 +76,7 @@ struct ConsumerRanking {
     }
 
     private mutating func add(_ backlog: Backlog, attention: [Attention]) {
-        let (settings, counts) = (backlog.consumer.settings, backlog.consumer.counts)
+        let settings = backlog.consumer.settings
         let isSelected: Bool =
             switch selection.subset {
             case .attention?: !attention.isEmpty
@@ -93,12 +85,8 @@ struct ConsumerRanking {
             case nil: true
             }
         guard isSelected else { return }
-        totals.consumers += 1
-        totals.attention += attention.isEmpty ? 0 : 1
-        totals.backlog += backlog.count
-        totals.leased += counts.leased
-        totals.waiting += counts.waiting
-        totals.dead += counts.dead
+        totals.add(backlog)
+        needingAttention += attention.isEmpty ? 0 : 1
 
         let score = score(of: backlog, urgency: attention.first?.urgency ?? 0)
         guard score > threshold else { return }

@@ -79,7 +79,7 @@ extension [UInt8] {
         append(jsonKey: "totals")
         appendObject { json in
             json.add("consumers", totals.consumers)
-            json.add("attention", totals.attention)
+            json.add("attention", ranking.needingAttention)
             json.add("backlog", totals.backlog)
             json.add("leased", totals.leased)
             json.add("waiting", totals.waiting)

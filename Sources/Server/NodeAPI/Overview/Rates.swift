@@ -2,23 +2,29 @@ import Coding
 import HTTPAPI
 import Messaging
 
-/// How many messages were leased, were acknowledged and failed, in each step of the last minutes.
+/// How many messages were leased, were acknowledged and failed: in total, and in each step of the last minutes.
 struct Rates: Sendable {
     struct Counts: Sendable {
         var leased = 0
         var acknowledged = 0
         var failed = 0
+        /// The messages in nacks.
+        var rejected = 0
+
+        var isEmpty: Bool { leased + acknowledged + failed + rejected == 0 }
 
         mutating func add(_ other: Counts) {
             leased += other.leased
             acknowledged += other.acknowledged
             failed += other.failed
+            rejected += other.rejected
         }
     }
 
-    static let stepSeconds: UInt64 = 5
-    static let stepsMax: UInt64 = 60
+    private static let stepSeconds: UInt64 = 5
+    private static let stepsMax: UInt64 = 60
 
+    private(set) var total = Counts()
     /// The steps that had any activity, in ascending order.
     private var steps: [(number: UInt64, counts: Counts)]
 
@@ -30,7 +36,13 @@ struct Rates: Sendable {
 
     static func step(at time: Timestamp) -> UInt64 { time.millisecondsSinceEpoch / (1000 * stepSeconds) }
 
+    var lastStep: UInt64 { steps.last?.number ?? 0 }
+
+    func isIdle(at now: Timestamp) -> Bool { lastStep + Self.stepsMax < Self.step(at: now) }
+
     mutating func add(_ counts: Counts, at now: Timestamp) {
+        guard !counts.isEmpty else { return }
+        total.add(counts)
         let number = Self.step(at: now)
         guard steps.last?.number != number else { return steps[steps.count - 1].counts.add(counts) }
         // Later steps exist only if the clock was set back.
@@ -39,7 +51,7 @@ struct Rates: Sendable {
     }
 
     /// The sum of the current step and those of the given time before it.
-    func total(ofLast seconds: UInt64, at now: Timestamp) -> Counts {
+    func sum(ofLast seconds: UInt64, at now: Timestamp) -> Counts {
         let current = Self.step(at: now)
         let recent = steps.filter { $0.number + seconds / Self.stepSeconds >= current }
         return recent.reduce(into: Counts()) { $0.add($1.counts) }

@@ -6,7 +6,7 @@ import HTTPTypes
 import Messaging
 import Synchronization
 
-/// The last success and the last failure of each push consumer, while this node is the primary.
+/// Counts webhook requests, and keeps each push consumer's last success and failure while this node is the primary.
 final class PushHistory: Sendable {
     struct Latest: Sendable {
         /// Distinguishes the consumer from a removed one of the same name.
@@ -16,6 +16,7 @@ final class PushHistory: Sendable {
     }
 
     private let latest: Mutex<[ExactText: Latest]> = Mutex([:])
+    private let totals = Mutex((succeeded: 0, failed: 0))
 
     subscript(consumer: Consumer) -> Latest? {
         latest.withLock { $0[consumer.name] }.flatMap { $0.created == consumer.created ? $0 : nil }
@@ -23,11 +24,24 @@ final class PushHistory: Sendable {
 
     func record(_ attempt: PushAttempt, of consumer: Consumer) {
         var entry: Latest = self[consumer] ?? Latest(created: consumer.created)
-        if attempt.result.kind == .accepted { entry.success = attempt } else { entry.failure = attempt }
+        if attempt.result.kind == .accepted {
+            entry.success = attempt
+            totals.withLock { $0.succeeded += 1 }
+        } else {
+            entry.failure = attempt
+            totals.withLock { $0.failed += 1 }
+        }
         latest.withLock { $0[consumer.name] = entry }
     }
 
     func forget(allExcept isKept: (ExactText) -> Bool) { latest.withLock { $0 = $0.filter { isKept($0.key) } } }
+
+    func add(to metrics: inout MetricsText) {
+        let (succeeded, failed) = totals.withLock { $0 }
+        metrics.begin("push_attempts_total", .counter, "Webhook requests made by this node.")
+        metrics.add("push_attempts_total", ["result": "success"], Double(succeeded))
+        metrics.add("push_attempts_total", ["result": "failure"], Double(failed))
+    }
 }
 
 /// A finished webhook request.

@@ -7,7 +7,6 @@ import Logging
 import Messaging
 import Node
 import Replica
-import Synchronization
 
 // Posts leased messages, and stores the results.
 extension Pusher {
@@ -89,13 +88,6 @@ extension Pusher {
         let result: PushResult = attempt.result
         let name = consumer.name
         budget.finish(for: name, size: size)
-        activity.counts.withLock { counts in
-            if result.kind == .accepted {
-                counts.pushesSucceeded += 1
-            } else {
-                counts.pushesFailed += 1
-            }
-        }
         // A result from a former URL must not put the current URL on hold.
         let url = consumer.settings.push?.url ?? ""
         let isSubscribed = subscriptions[name]?.url == url

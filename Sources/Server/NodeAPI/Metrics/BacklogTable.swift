@@ -1,7 +1,9 @@
 import Consumers
 import Messaging
 
-/// The last measured backlogs, so that a request can rank all consumers without counting any messages.
+/// The last measured backlogs. `/metrics` and `/backlogs` read them here, so that neither counts any messages.
+///
+/// It stores only what takes a read of the index. Settings and open messages come from the reader's snapshot.
 struct BacklogTable: Sendable {
     private struct Sample {
         let count: Int
@@ -19,18 +21,26 @@ struct BacklogTable: Sendable {
         var nextBaseline: Sample
     }
 
-    static let entriesMax = 50_000
+    private static let entriesMax = 50_000
     private static let baselineSeconds: UInt64 = 30
 
     /// Only consumers that had a backlog.
     private var entries: [ExactText: Entry] = [:]
+    var series = BacklogSeries()
+
+    // The current pass over all consumers.
     private var pass = 0
+    /// The last consumer that the pass has visited.
+    private(set) var cursor: ExactText?
+    private var partialTotals = BacklogTotals()
     private var hasOverflowed = false
-    /// Whether the last pass has ended with an entry for every backlog.
+
+    // The last complete pass.
+    private(set) var totals: BacklogTotals?
+    /// Whether it has left an entry for every backlog.
     private(set) var isComplete = false
 
-    /// - Parameter ignoringLimit: for the few consumers that have their own metrics, which include the worst backlogs.
-    mutating func record(_ backlogs: [Backlog], at now: Timestamp, ignoringLimit: Bool = false) {
+    mutating func record(_ backlogs: [Backlog], at now: Timestamp) {
         for backlog in backlogs {
             let consumer = backlog.consumer
             guard !backlog.isEmpty else {
@@ -38,7 +48,8 @@ struct BacklogTable: Sendable {
                 continue
             }
             let known = self[consumer]
-            guard known != nil || ignoringLimit || entries.count < Self.entriesMax else {
+            // The limit does not apply to the few consumers with series, because they include the worst backlogs.
+            guard known != nil || entries.count < Self.entriesMax || series.contains(consumer.name) else {
                 hasOverflowed = true
                 continue
             }
@@ -52,12 +63,29 @@ struct BacklogTable: Sendable {
         }
     }
 
-    /// Forgets the consumers that the pass has not visited, because they were removed.
-    mutating func endPass() {
+    /// Gives series to those of the measured consumers that rank higher than the ones that have them.
+    mutating func rank(_ measured: [Backlog], in snapshot: ConsumerSnapshot) {
+        series.rank(backlogs(of: series.ranked, in: snapshot) + measured)
+    }
+
+    /// - Parameter cursor: nil if this page completes the pass.
+    mutating func addToPass(_ page: [Backlog], nextAfter cursor: ExactText?, at now: Timestamp) {
+        record(page, at: now)
+        for backlog in page { partialTotals.add(backlog) }
+        self.cursor = cursor
+        guard cursor == nil else { return }
+        // The consumers that the pass has not visited were removed.
         entries = entries.filter { $0.value.pass == pass }
+        totals = partialTotals
         isComplete = !hasOverflowed
+        partialTotals = BacklogTotals()
         hasOverflowed = false
         pass += 1
+    }
+
+    /// Skips the consumers that were removed.
+    func backlogs(of names: some Sequence<ExactText>, in snapshot: ConsumerSnapshot) -> [Backlog] {
+        names.compactMap { snapshot[$0] }.map { backlog(of: $0, in: snapshot) }
     }
 
     /// The consumer's current open messages, with its last measured unread ones.
@@ -80,5 +108,23 @@ struct BacklogTable: Sendable {
 
     private subscript(consumer: Consumer) -> Entry? {
         entries[consumer.name].flatMap { $0.created == consumer.created ? $0 : nil }
+    }
+}
+
+struct BacklogTotals: Sendable {
+    var consumers = 0
+    var consumersWithBacklog = 0
+    var backlog = 0
+    var leased = 0
+    var waiting = 0
+    var dead = 0
+
+    mutating func add(_ measured: Backlog) {
+        consumers += 1
+        consumersWithBacklog += measured.isEmpty ? 0 : 1
+        backlog += measured.count
+        leased += measured.consumer.counts.leased
+        waiting += measured.consumer.counts.waiting
+        dead += measured.consumer.counts.dead
     }
 }
