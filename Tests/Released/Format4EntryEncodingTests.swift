@@ -28,7 +28,7 @@ final class Format4EntryEncodingTests: EncodingTestCase {
         carry.items = [Carry.Item(id: 2, payload: message)]
         carry.stubs = [KeyStub(StoredKey(key: key, count: 2), at: 3, payloads: write)]
         carry.residue = 4
-        carry.forgotten = 1
+        carry.prefixGap = 1
         carry.gaps = ["inboxes": 3, "": 4]
         carry.losses = ["jobs": 2]
         return carry

@@ -50,15 +50,17 @@ package struct Broker: Hashable, Sendable {
     package var firstID: UInt64? { directory.firstMessage ?? kept.first }
     /// Retention has deleted all messages up to this id.
     package var forgottenThrough: UInt64 {
-        compaction.lastCarry == nil && awaitedCarry == nil ? kept.lastForgotten : LogContents(self).forgottenThrough()
+        compaction.lastCarry == nil && awaitedCarry == nil ? kept.lastAtFloor : LogContents(self).forgottenThrough
     }
-    /// Every message up to this index has been removed or copied into a carry.
-    package var keptAfter: UInt64 { kept.after }
+    /// Every message up to this index has been removed or copied into a carry. See `LogContents` for all positions.
+    package var floor: UInt64 { kept.floor }
     /// Nil if no retention policy was ever set.
     package var retention: RetentionPolicy? { retentions.last?.policy }
+    /// Whether the policy limits the age, number or size of messages.
+    package var hasPolicyLimits: Bool { retention?.isUnlimited == false }
 
     /// Whether a `keep` consumer suspends the policy for all messages after its first unhandled one.
-    package var keepHoldsLog: Bool { retention?.isUnlimited == false && compaction.options.keepsPerMessage != true }
+    package var keepHoldsLog: Bool { hasPolicyLimits && compaction.options.keepsPerMessage != true }
 
     /// The id of the first message after `index`, not counting carried messages.
     package func nextID(after index: UInt64) -> UInt64? { kept.first(after: index) }
@@ -162,7 +164,7 @@ package struct Broker: Hashable, Sendable {
     ) -> Broker {
         precondition(index <= appliedIndex, "entry \(index) was not applied; the last was \(appliedIndex)")
         var earlier = Broker(
-            kept: RetainedMessages(after: index, lastForgotten: lastID ?? 0),
+            kept: RetainedMessages(floor: index, lastAtFloor: lastID ?? 0),
             lastID: lastID,
             stamp: stamp,
             retentions: retentions.last { $0.since <= index }.map { [$0] } ?? [],

@@ -107,7 +107,7 @@ extension Broker {
         }
         guard reader.isAtEnd else { throw ByteCodingError("the state has trailing bytes") }
         self.init(
-            kept: RetainedMessages(after: applied, lastForgotten: last),
+            kept: RetainedMessages(floor: applied, lastAtFloor: last),
             lastID: last == 0 ? nil : last,
             stamp: HybridTimestamp(rawValue: stamp),
             retentions: retentions,
@@ -121,7 +121,7 @@ extension Broker {
 /// The checkpoint encoding: the state machine of a node whose log still has the applied entries. Never sent to peers.
 ///
 /// ```
-/// version 2 (1 byte) │ applied index (8) │ nothing up to this entry is kept (8) │ last message up to there (8)
+/// version 2 (1 byte) │ applied index (8) │ floor (8) │ last message at or before the floor (8)
 ///                    │ last message id, 0 for none (8) │ latest clock reading (8)
 ///                    │ non-message entries: count (4), each (8)
 ///                    │ retention policies: count (4), each: since (8), then the fields of snapshot section 1
@@ -141,10 +141,10 @@ extension Broker {
     package func checkpoint(consumers: [UInt8]?) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.append(littleEndian: Self.checkpointVersion, bytes: 1)
-        for number in [appliedIndex, kept.after, kept.lastForgotten, lastID ?? 0, latestStamp.rawValue] {
+        for number in [appliedIndex, kept.floor, kept.lastAtFloor, lastID ?? 0, latestStamp.rawValue] {
             bytes.append(littleEndian: number, bytes: 8)
         }
-        let isListed = kept.end - kept.after - kept.count <= Self.listedMax
+        let isListed = kept.end - kept.floor - kept.count <= Self.listedMax
         let listed = isListed ? kept.others.flatMap(\.indexes) : []
         bytes.append(littleEndian: UInt64(listed.count), bytes: 4)
         for other in listed { bytes.append(littleEndian: other, bytes: 8) }
@@ -174,8 +174,8 @@ extension Broker {
             throw ByteCodingError("the checkpoint has version \(version), not \(Self.checkpointVersion)")
         }
         let applied = try reader.number(bytes: 8)
-        let after = try reader.number(bytes: 8)
-        let lastForgotten = try reader.number(bytes: 8)
+        let floor = try reader.number(bytes: 8)
+        let lastAtFloor = try reader.number(bytes: 8)
         let last = try reader.number(bytes: 8)
         let stamp = try reader.number(bytes: 8)
         var others: [RetainedMessages.Block] = []
@@ -198,7 +198,7 @@ extension Broker {
             }
             return true
         }
-        guard let kept = RetainedMessages(after: after, lastForgotten: lastForgotten, end: applied, others: others)
+        guard let kept = RetainedMessages(floor: floor, lastAtFloor: lastAtFloor, end: applied, others: others)
         else {
             throw ByteCodingError("the checkpoint is corrupt")
         }

@@ -14,10 +14,10 @@ struct RetainedMessages: Hashable, Sendable {
         func prefix(through index: UInt64) -> Block { Block(start: start, bits: bits & ~(~1 << (index - start))) }
     }
 
-    /// Retention has deleted the entries up to this one.
-    private(set) var after: UInt64
-    /// The id of the last deleted message; 0 if there is none.
-    private(set) var lastForgotten: UInt64
+    /// Only the messages after this entry are counted. See `LogContents`.
+    private(set) var floor: UInt64
+    /// The id of the last message at or before `floor`; 0 if there is none.
+    private(set) var lastAtFloor: UInt64
     /// The last entry.
     private(set) var end: UInt64
     private(set) var others: [Block] = []
@@ -25,20 +25,20 @@ struct RetainedMessages: Hashable, Sendable {
     /// The id of the first message; nil if there is none.
     private(set) var first: UInt64?
 
-    init(after: UInt64 = 0, lastForgotten: UInt64 = 0) {
-        self.after = after
-        self.lastForgotten = lastForgotten
-        end = after
+    init(floor: UInt64 = 0, lastAtFloor: UInt64 = 0) {
+        self.floor = floor
+        self.lastAtFloor = lastAtFloor
+        end = floor
     }
 
-    /// Returns nil if the blocks do not fit between `after` and `end`.
-    init?(after: UInt64, lastForgotten: UInt64, end: UInt64, others: [Block]) {
+    /// Returns nil if the blocks do not fit between `floor` and `end`.
+    init?(floor: UInt64, lastAtFloor: UInt64, end: UInt64, others: [Block]) {
         let otherCount = others.reduce(0) { $0 + $1.count }
-        guard after <= end, end <= Int64.max, otherCount <= end - after else { return nil }
-        self.init(after: after, lastForgotten: lastForgotten)
+        guard floor <= end, end <= Int64.max, otherCount <= end - floor else { return nil }
+        self.init(floor: floor, lastAtFloor: lastAtFloor)
         self.end = end
         self.others = others
-        count = end - after - otherCount
+        count = end - floor - otherCount
         first = message(skipping: 0)
     }
 
@@ -51,37 +51,37 @@ struct RetainedMessages: Hashable, Sendable {
 
     /// - Parameter index: at most `end`.
     mutating func forget(through index: UInt64) {
-        guard index > after else { return }
+        guard index > floor else { return }
         let gone = count(through: index)
-        if gone > 0, let last = message(skipping: gone - 1) { lastForgotten = last }
+        if gone > 0, let last = message(skipping: gone - 1) { lastAtFloor = last }
         first = message(skipping: gone)
         others.removeFirst(others.prefix { $0.start <= index && $0.prefix(through: index) == $0 }.count)
         if let block = others.first, block.start <= index { others[0].bits ^= block.prefix(through: index).bits }
         count -= gone
-        after = index
+        floor = index
     }
 
     /// The last entry that must be deleted so that at most `limit` messages remain.
     func excess(over limit: UInt64) -> UInt64 {
-        guard count > limit else { return after }
+        guard count > limit else { return floor }
         return message(skipping: count - limit).map { $0 - 1 } ?? end
     }
 
-    func first(after index: UInt64) -> UInt64? { index <= after ? first : message(skipping: count(through: index)) }
+    func first(after index: UInt64) -> UInt64? { index <= floor ? first : message(skipping: count(through: index)) }
 
     func last(through index: UInt64) -> UInt64? {
-        let count: UInt64 = index > after ? count(through: index) : 0
+        let count: UInt64 = index > floor ? count(through: index) : 0
         return count > 0 ? message(skipping: count - 1) : nil
     }
 
     private func count(through index: UInt64) -> UInt64 {
-        others.prefix { $0.start <= index }.reduce(index - after) { $0 - $1.prefix(through: index).count }
+        others.prefix { $0.start <= index }.reduce(index - floor) { $0 - $1.prefix(through: index).count }
     }
 
     /// The id of the message that follows the first `skipped` ones.
     private func message(skipping skipped: UInt64) -> UInt64? {
         guard skipped < count else { return nil }
-        var id = after + 1 + skipped
+        var id = floor + 1 + skipped
         for block in others {
             guard block.start <= id else { break }
             if id + block.count > block.start + 63 {

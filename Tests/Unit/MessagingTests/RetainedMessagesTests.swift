@@ -9,7 +9,7 @@ final class RetainedMessagesTests: XCTestCase {
         var after: UInt64 = 0
 
         var kept: [UInt64] { entries.filter { $0.isMessage && $0.index > after }.map(\.index) }
-        var lastForgotten: UInt64 { entries.last { $0.isMessage && $0.index <= after }?.index ?? 0 }
+        var lastAtFloor: UInt64 { entries.last { $0.isMessage && $0.index <= after }?.index ?? 0 }
     }
 
     func testRetainedMessagesMatchAReferenceModel() {
@@ -33,7 +33,7 @@ final class RetainedMessagesTests: XCTestCase {
                 }
                 XCTAssertEqual(kept.count, UInt64(model.kept.count), "seed \(seed)")
                 XCTAssertEqual(kept.first, model.kept.first, "seed \(seed)")
-                XCTAssertEqual(kept.lastForgotten, model.lastForgotten, "seed \(seed)")
+                XCTAssertEqual(kept.lastAtFloor, model.lastAtFloor, "seed \(seed)")
                 let index = draw(kept.end + 1)
                 XCTAssertEqual(kept.first(after: index), model.kept.first { $0 > index }, "seed \(seed)")
                 let limit = draw(12) + 1

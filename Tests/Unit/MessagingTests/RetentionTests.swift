@@ -35,7 +35,7 @@ final class RetentionTests: XCTestCase {
         broker.apply(.forget(through: 2), at: 8)
         XCTAssertEqual(broker.firstID, 4, "nothing comes back")
         broker.apply(.forget(through: .max), at: 9)
-        XCTAssertEqual([broker.forgottenThrough, broker.messageCount, broker.keptAfter], [6, 0, 8])
+        XCTAssertEqual([broker.forgottenThrough, broker.messageCount, broker.floor], [6, 0, 8])
         XCTAssertNil(broker.firstID)
         broker.recordMessage(at: 10)
         XCTAssertEqual(broker.firstID, 10, "what comes later is kept")

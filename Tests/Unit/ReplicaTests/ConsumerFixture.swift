@@ -32,7 +32,7 @@ final class ConsumerFixture {
 
     func messages(to recipient: String?) throws -> [Message] {
         let broker = replica.core.applier.broker
-        return try (broker.keptAfter + 1..<broker.appliedIndex + 1).compactMap { id in
+        return try (broker.floor + 1..<broker.appliedIndex + 1).compactMap { id in
             let entry = try replica.directory.log.entry(at: LogIndex(id))
             guard entry.kind == .command, case .message(let draft, let hlc) = try Command(payload: entry.payload),
                 draft.recipient == recipient ?? draft.recipient

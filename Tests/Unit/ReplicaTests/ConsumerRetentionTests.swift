@@ -32,7 +32,7 @@ final class ConsumerRetentionTests: XCTestCase {
         let start = queue.replica.core.applier.appliedIndex
         try sendToOthers(queue, seconds: 5)
         XCTAssertLessThanOrEqual(try queue.changes(after: start).count, 5)
-        XCTAssertGreaterThan(queue.replica.core.applier.broker.keptAfter, start)
+        XCTAssertGreaterThan(queue.replica.core.applier.broker.floor, start)
         XCTAssertEqual(queue.consumer?.gap, false)
 
         try queue.settle(after: .seconds(3))
@@ -53,7 +53,7 @@ final class ConsumerRetentionTests: XCTestCase {
         XCTAssertEqual(leases.map(\.id), ids)
         try queue.run(.ack(leases))
         try sendToOthers(queue, seconds: 3)
-        XCTAssertGreaterThan(queue.replica.core.applier.broker.keptAfter, ids[0])
+        XCTAssertGreaterThan(queue.replica.core.applier.broker.floor, ids[0])
     }
 
     func testConsumerThatBecomesIdleWithoutNewMessagesStopsWriting() throws {

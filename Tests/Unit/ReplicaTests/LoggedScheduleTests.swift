@@ -76,7 +76,7 @@ final class LoggedScheduleTests: XCTestCase {
             try queue.settle(after: .seconds(1))
         }
         let numbers = original[0].number...original[1].number
-        XCTAssertGreaterThan(queue.replica.core.applier.broker.keptAfter, numbers.upperBound)
+        XCTAssertGreaterThan(queue.replica.core.applier.broker.floor, numbers.upperBound)
         XCTAssertEqual(try queue.request(request, key: key), .success(.repeated(ids: numbers)))
         try queue.settle(after: .seconds(15))
         XCTAssertEqual(try delivered(queue).last, numbers.upperBound)

@@ -216,7 +216,7 @@ final class ReplicaCoreTests: XCTestCase {
         replica.core.retention.forget(through: 3, replica.core.applier.state)
         replica.turn()
         try replica.writeAll()
-        XCTAssertEqual(replica.core.applier.broker.keptAfter, 3)
+        XCTAssertEqual(replica.core.applier.broker.floor, 3)
     }
 
     func testWriteWaitingForALeaderIsRejectedOnceNoQuorumIsReachable() throws {

@@ -17,7 +17,7 @@ struct ErasureWatch {
     mutating func follow(_ contents: LogContents) {
         let latest = contents.compaction.erasureIndex
         isEnabled = contents.compaction.options.eraseWithin != nil
-        let runs = isEnabled && latest > contents.cutThrough + 1
+        let runs = isEnabled && contents.isErasing
         guard latest != index || runs != isRunning else { return }
         // A new dispatcher does not know what has changed before it started.
         changed = index == nil ? nil : IDSet()

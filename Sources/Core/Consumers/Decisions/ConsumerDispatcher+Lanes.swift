@@ -21,7 +21,7 @@ extension ConsumerDispatcher {
     }
 
     /// The consumer has no unread message up to this id.
-    func unreadFloor(of consumer: Consumer) -> UInt64 { max(unreadAfter(consumer), log.keptAfter) }
+    func unreadFloor(of consumer: Consumer) -> UInt64 { max(unreadAfter(consumer), log.emptyThrough) }
 
     /// Removes the first cached messages, if the consumer no longer needs them.
     func refresh(_ lane: Lane, floor: UInt64) {

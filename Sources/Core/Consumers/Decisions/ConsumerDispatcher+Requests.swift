@@ -247,7 +247,7 @@ extension ConsumerDispatcher {
         where isUsable: (OpenMessage) -> Bool = { _ in true }
     ) throws(ConsumerError) -> [OpenMessage] {
         let open = state.open[consumer.name]
-        let removed = max(log.keptAfter, log.contents.lastRemoved(matching: consumer.settings.filter))
+        let removed = max(log.emptyThrough, log.contents.lastRemoved(matching: consumer.settings.filter))
         let closedThrough = closedThrough ?? min(frontier(of: consumer), removed)
         var messages: [OpenMessage] = []
         var lost: [Lease] = []

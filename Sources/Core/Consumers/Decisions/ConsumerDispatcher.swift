@@ -109,7 +109,7 @@ package final class ConsumerDispatcher {
     package var idleTime: Duration? {
         let hasRequests = queues.hasPending || !redrives.isEmpty || !batch.isEmpty
         let hasSweepWork = checksHolds || checksKeys || !hookSweep.revoked.isEmpty
-        let hasMaintenance = indexing != nil || hasSweepWork || forgotten < log.keptAfter
+        let hasMaintenance = indexing != nil || hasSweepWork || forgotten < log.emptyThrough
         guard !hasRequests, !hasMaintenance, packable.isEmpty || !writesFourthFormat else { return .zero }
         let trusted = lesser(index.expiries.timeUntilFirst(from: trustedNow), timeUntilOccurrence)
         let local = lesser(index.deadlines.timeUntilFirst(from: now), delayedGroups.timeUntilFirst(from: now))
@@ -183,7 +183,7 @@ package final class ConsumerDispatcher {
 
     /// Replaces this copy of the state with the equal applied one, to share memory. All batches must be applied.
     package func share(_ applied: ConsumerState) {
-        if batch.isEmpty, forgotten >= log.keptAfter { state = applied }
+        if batch.isEmpty, forgotten >= log.emptyThrough { state = applied }
     }
 
     // MARK: Changes
@@ -239,15 +239,15 @@ package final class ConsumerDispatcher {
 
     /// Closes messages that retention has removed, in case a record that was in flight at the time reopened them.
     private func closeRemoved() {
-        guard forgotten < log.keptAfter else { return }
-        for name in state.consumers(withOpenThrough: log.keptAfter) {
-            while let open = state.open[name], open.firstID ?? .max <= log.keptAfter {
+        guard forgotten < log.emptyThrough else { return }
+        for name in state.consumers(withOpenThrough: log.emptyThrough) {
+            while let open = state.open[name], open.firstID ?? .max <= log.emptyThrough {
                 guard !batch.isFull else { return }
-                write(.close(name, open.ids(limit: Self.stepsPerTurn).filter { $0 <= log.keptAfter }, isAck: false))
+                write(.close(name, open.ids(limit: Self.stepsPerTurn).filter { $0 <= log.emptyThrough }, isAck: false))
             }
             if let consumer = state[name] { write(.advance(name, to: consumer.after, gap: true)) }
         }
-        forgotten = log.keptAfter
+        forgotten = log.emptyThrough
         state.forget(through: forgotten)
     }
 }

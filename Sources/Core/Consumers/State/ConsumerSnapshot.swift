@@ -18,13 +18,12 @@ package struct LogExtent: Hashable, Sendable {
         keepHoldsLog = broker.keepHoldsLog
     }
 
-    /// Retention has removed everything up to here.
-    var keptAfter: UInt64 { contents.emptyThrough }
+    var emptyThrough: UInt64 { contents.emptyThrough }
 
     /// The last message that the consumer may have missed. A carry reports the losses of `keep` consumers by name.
     func lastRemoved(for settings: ConsumerSettings) -> UInt64 {
         guard hasRetentionPolicy else { return 0 }
-        if settings.keep, contents.isCompacted { return contents.compaction.forgotten }
+        if settings.keep, contents.isCompacted { return contents.compaction.prefixGap }
         return contents.lastRemoved(matching: settings.filter)
     }
 }

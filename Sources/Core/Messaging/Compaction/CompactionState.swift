@@ -19,18 +19,21 @@ package struct CompactionState: Hashable, Sendable {
     package private(set) var erasureIndex: UInt64 = 0
     package private(set) var erasureDeadline = Timestamp(millisecondsSinceEpoch: 0)
     /// The last message that the policy removed before the first carry. It may have been for any recipient.
-    package private(set) var forgotten: UInt64 = 0
+    package private(set) var prefixGap: UInt64 = 0
     /// For each rule, the id of the last message removed by its limits. The empty name stands for the cluster's policy.
     private var gaps: [ExactText: UInt64] = [:]
     private var latestGap: UInt64 = 0
 
     package init() {}
 
+    /// The last entry that the latest erasure must delete; 0 if no erasure has begun.
+    package var eraseThrough: UInt64 { max(erasureIndex, 1) - 1 }
+
     /// The id of the last message that a limit may have removed, or 0 if there is none. A nil recipient means any
     /// recipient. Handled, deleted and expired messages don't count, because readers are not meant to receive them.
     func lastRemoved(for recipient: String?) -> UInt64 {
-        guard let recipient, latestGap > 0 else { return max(forgotten, latestGap) }
-        return max(forgotten, gaps[rules.rule(for: recipient)?.name ?? ""] ?? 0)
+        guard let recipient, latestGap > 0 else { return max(prefixGap, latestGap) }
+        return max(prefixGap, gaps[rules.rule(for: recipient)?.name ?? ""] ?? 0)
     }
 
     /// The greatest `lastRemoved` of the filter's recipients.
@@ -40,7 +43,7 @@ package struct CompactionState: Hashable, Sendable {
         }
         // The rules within the prefix apply to some of its recipients, and the rule around it to the others.
         let around: ExactText = rules.rule(withPrefixOf: ArraySlice(prefix.text.utf8))?.name ?? ""
-        var last: UInt64 = max(forgotten, gaps[around] ?? 0)
+        var last: UInt64 = max(prefixGap, gaps[around] ?? 0)
         for (name, id) in gaps where id > last && rules[name]?.recipient.hasPrefix(prefix) == true { last = id }
         return last
     }
@@ -48,7 +51,7 @@ package struct CompactionState: Hashable, Sendable {
     mutating func apply(_ carry: Carry, at position: Position) {
         lastCarry = position
         residue = max(residue, carry.residue)
-        forgotten = max(forgotten, carry.forgotten)
+        prefixGap = max(prefixGap, carry.prefixGap)
         for (rule, id) in carry.gaps { raiseGap(of: rule, to: id) }
     }
 
@@ -85,14 +88,14 @@ package struct CompactionState: Hashable, Sendable {
 }
 
 /// ```
-/// last carry: index (8), term (8); 0 for none │ residue (8) │ erasure: index (8), deadline (8) │ forgotten (8)
+/// last carry: index (8), term (8); 0 for none │ residue (8) │ erasure: index (8), deadline (8) │ prefixGap (8)
 /// options │ gaps, as in a carry │ rules: count (4), each rule
 /// ```
 extension CompactionState {
     var encoded: [UInt8] {
         var bytes: [UInt8] = []
         lastCarry.encode(into: &bytes)
-        for number in [residue, erasureIndex, erasureDeadline.millisecondsSinceEpoch, forgotten] {
+        for number in [residue, erasureIndex, erasureDeadline.millisecondsSinceEpoch, prefixGap] {
             bytes.append(littleEndian: number)
         }
         options.encode(into: &bytes)
@@ -107,7 +110,7 @@ extension CompactionState {
         residue = try reader.index()
         erasureIndex = try reader.index()
         erasureDeadline = min(Timestamp(millisecondsSinceEpoch: try reader.number(bytes: 8)), .latest)
-        forgotten = try reader.index()
+        prefixGap = try reader.index()
         options = try RetentionOptions(from: &reader)
         gaps = try reader.numbers()
         latestGap = gaps.values.max() ?? 0

@@ -1,8 +1,20 @@
-/// Maps ids to the log entries that hold them, at one applied index.
+/// Maps ids to the log entries that hold them, at one applied index. Unlike the broker's state, this value changes only
+/// when retention acts.
 ///
-/// Ids up to `floor` are in blocks or removed; a later id is its own log index. Unlike the broker's state, this value
-/// changes only when retention acts.
+/// A message's id is the index of its original entry, so ids and log indexes share one axis. But a carry copies old ids
+/// into a new entry, so the first id that is still stored and the first entry that is still needed can differ:
+///
+/// ```text
+///                    emptyThrough             cutThrough             floor            appliedIndex
+///                         ▼                       ▼                    ▼                    ▼
+/// ids      │ not stored   │ in a block, or removed                     │ in their own entry │
+/// entries  │ not needed, so a node may trim them  │ may hold a block   │ needed             │
+/// ```
+///
+/// `floor` does not mean that the messages before it are gone. Only `emptyThrough` does. While there is no block, the
+/// three positions are equal. Readers learn of gaps from `lastRemoved`, which ignores handled and expired messages.
 package struct LogContents: Hashable, Sendable {
+    /// Every message up to this id has been removed or copied into a block.
     package let floor: UInt64
     package let directory: BlockDirectory
     package let compaction: CompactionState
@@ -10,14 +22,14 @@ package struct LogContents: Hashable, Sendable {
     /// until it has.
     package let isComplete: Bool
     /// The id of the last message at or before `floor`.
-    private let lastPassed: UInt64
+    private let lastAtFloor: UInt64
 
     package init(_ broker: Broker = Broker()) {
-        floor = broker.keptAfter
+        floor = broker.floor
         directory = broker.directory
         compaction = broker.compaction
         isComplete = broker.awaitedCarry == nil
-        lastPassed = broker.kept.lastForgotten
+        lastAtFloor = broker.kept.lastAtFloor
     }
 
     package var isCompacted: Bool { compaction.lastCarry != nil || !isComplete }
@@ -28,23 +40,31 @@ package struct LogContents: Hashable, Sendable {
     /// The id up to which nothing is stored.
     package var emptyThrough: UInt64 { min(floor, (directory.blocks.first?.ids.lowerBound ?? .max) - 1) }
 
+    /// Whether the latest erasure covers entries that the cleaner has yet to compact.
+    package var isErasing: Bool { cutThrough < compaction.eraseThrough }
+
+    /// Whether the positions have the order of the diagram, and no block or gap lies after the floor.
+    package func isOrdered(appliedIndex: UInt64) -> Bool {
+        let lastCarried = directory.blocks.last?.ids.upperBound ?? 0
+        return emptyThrough <= cutThrough && max(cutThrough, lastCarried, lastRemoved(for: nil)) <= floor
+            && floor <= appliedIndex
+    }
+
     /// Whether the id may be stored. False means that it is certainly not stored.
     package func mayHold(_ id: UInt64) -> Bool { id > floor || directory.block(containing: id) != nil }
 
     /// The id of the last message that a limit may have removed, or 0 if there is none. A nil recipient means any
     /// recipient. Older messages may still be stored.
     package func lastRemoved(for recipient: String?) -> UInt64 {
-        isCompacted ? compaction.lastRemoved(for: recipient) : lastPassed
+        isCompacted ? compaction.lastRemoved(for: recipient) : lastAtFloor
     }
 
     /// The id through which a reader can skip. It is at most `lastRemoved`, and never passes a stored message.
-    package func forgottenThrough(for recipient: String? = nil) -> UInt64 {
-        min(lastRemoved(for: recipient), (directory.firstMessage ?? .max) - 1)
-    }
+    var forgottenThrough: UInt64 { min(lastRemoved(for: nil), (directory.firstMessage ?? .max) - 1) }
 
     /// `lastRemoved` for all recipients of a filter.
     package func lastRemoved(matching filter: MessageFilter) -> UInt64 {
-        isCompacted ? compaction.lastRemoved(matching: filter) : lastPassed
+        isCompacted ? compaction.lastRemoved(matching: filter) : lastAtFloor
     }
 
     /// `forgottenThrough` for all recipients of a filter.

@@ -292,8 +292,7 @@ final class Cleaner: ReplicaComponent {
         let untrimmed: Int = log.bytes(after: 0, through: LogContents(state.broker).cutThrough)
         let isTrimDelayed: Bool = untrimmed > 2 * log.largestSegmentBytes + 4 * state.consumerBytes
         // Don't pause an erasure for a delayed trim: nodes are forced to trim only once the erasure has finished.
-        let isErasing: Bool = state.broker.compaction.erasureIndex > LogContents(state.broker).cutThrough + 1
-        return isTrimDelayed && !isErasing ? .trimDelayed : nil
+        return isTrimDelayed && !LogContents(state.broker).isErasing ? .trimDelayed : nil
     }
 
     /// An erasure rewrites all live data, so the next one waits for a third of `eraseWithin`.
@@ -360,10 +359,9 @@ final class Cleaner: ReplicaComponent {
         work.settledAt = census.dependsOnTime || census.hasRemovedContent || isLimited ? nil : census.through
         guard broker.compaction.options.eraseWithin != nil else { return }
         // The content of removed messages may remain in entries that the last erasure does not cover.
-        let residue: UInt64 = max(broker.compaction.residue, broker.compaction.lastCarry == nil ? broker.keptAfter : 0)
-        let isErasing: Bool = broker.compaction.erasureIndex > LogContents(broker).cutThrough + 1
+        let residue: UInt64 = max(broker.compaction.residue, broker.compaction.lastCarry == nil ? broker.floor : 0)
         let hasResidue: Bool = residue >= max(broker.compaction.erasureIndex, 1)
-        work.isErasureDue = !isErasing && (census.hasRemovedContent || hasResidue)
+        work.isErasureDue = !LogContents(broker).isErasing && (census.hasRemovedContent || hasResidue)
     }
 
     private func propose(_ carry: Carry) -> Bool {

@@ -64,6 +64,9 @@ package struct PayloadReader {
 }
 
 extension SegmentedLog {
+    /// Whether this node has yet to trim entries that the latest erasure covers.
+    func holdsErasedEntries(of broker: Broker) -> Bool { summary.base.index.rawValue < broker.compaction.eraseThrough }
+
     /// The size of the entries after `first`, up to `last`.
     func bytes(after first: UInt64, through last: UInt64) -> Int {
         first < last ? bytes(of: LogIndex(first + 1)...LogIndex(last)) : 0

@@ -247,7 +247,7 @@ struct Sweep {
         var carry: Carry = carry
         if !contents.isCompacted {
             // Without a policy, only expired messages were removed, and those are not reported as a gap.
-            carry.forgotten = judge.state.broker.retention == nil ? 0 : contents.lastRemoved(for: nil)
+            carry.prefixGap = judge.state.broker.retention == nil ? 0 : contents.lastRemoved(for: nil)
             carry.residue = max(carry.residue, contents.floor)
         }
         writeBudget -= Int(carry.summary?.byteCount ?? 0)

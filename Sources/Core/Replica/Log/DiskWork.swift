@@ -111,8 +111,8 @@ extension DiskWork {
         case .clean(let run): return .cleaned(try run.run(in: directory.log))
         case .findExcess(let check): return try check.run()
         case .trim(let index, let cluster, let membership, let state):
-            let isErasing: Bool = state.broker.compaction.erasureIndex > directory.log.summary.base.index.rawValue + 1
-            let stateBytes: Int = isErasing ? 0 : state.consumerBytes
+            let isUrgent = directory.log.holdsErasedEntries(of: state.broker)
+            let stateBytes: Int = isUrgent ? 0 : state.consumerBytes
             guard !directory.shouldDelayTrim(through: index, stateBytes: stateBytes) else { return .trimmed }
             try directory.trim(
                 to: try StoredSnapshot(at: index, in: directory, of: cluster, membership: membership, applied: state)

@@ -147,6 +147,7 @@ package final class LogApplier: ReplicaComponent {
     /// Propagates the state's retention boundary and policy, which a directive or snapshot may have changed.
     private func enforceRetention() {
         let contents = LogContents(broker)
+        assert(contents.isOrdered(appliedIndex: appliedIndex), "the positions in the log are out of order")
         keys.update(contents)
         log.expectToKeep(broker.retention?.maxBytes)
         shell.publish(contents, releasing: LogIndex(contents.cutThrough))

@@ -45,7 +45,7 @@ package struct RetentionCheck: Sendable {
     ///
     /// - Throws: `StorageError` if an entry can't be read.
     package func excess() throws(StorageError) -> UInt64? {
-        var last = broker.keptAfter
+        var last = broker.floor
         if let most = policy.maxMessages { last = max(last, min(heldAfter, broker.excess(over: most))) }
         if let most = policy.maxBytes { last = max(last, excess(overBytes: most)) }
         if let now {
@@ -63,7 +63,7 @@ package struct RetentionCheck: Sendable {
         last = try log.endOfBatch(atOrBefore: LogIndex(last), after: kept.lowerBound).rawValue
         if let first = broker.firstID, last >= first { return last }
         // Delete non-message entries only if that frees a segment, because each deletion itself adds such an entry.
-        return log.possibleBeginning(through: LogIndex(last))?.rawValue ?? 0 > broker.keptAfter ? last : nil
+        return log.possibleBeginning(through: LogIndex(last))?.rawValue ?? 0 > broker.floor ? last : nil
     }
 
     /// One check examines at most this many entries and bytes for expiry, plus the rest of the current batch. The next
@@ -107,7 +107,7 @@ package struct RetentionCheck: Sendable {
     /// The entries to examine. The range starts at the last deleted entry.
     private var kept: ClosedRange<LogIndex> {
         let applied = LogIndex(broker.appliedIndex)
-        return min(max(LogIndex(broker.keptAfter), log.summary.base.index), applied)...applied
+        return min(max(LogIndex(broker.floor), log.summary.base.index), applied)...applied
     }
 
     private func excess(overBytes most: UInt64) -> UInt64 {

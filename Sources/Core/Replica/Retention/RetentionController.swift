@@ -139,7 +139,7 @@ final class RetentionController: ReplicaComponent {
         if policy?.maxBytes != nil {
             check.unhandledScan = UnhandledScan(
                 consumers: state.consumers,
-                after: max(checkedHold, broker.keptAfter, proposed),
+                after: max(checkedHold, broker.floor, proposed),
                 now: Timestamp(millisecondsSinceEpoch: clock.state.milliseconds(at: now, wall: context.wall))
             )
         }
@@ -155,7 +155,7 @@ final class RetentionController: ReplicaComponent {
 
     func forget(through last: UInt64?, _ state: ReplicatedState, losing unhandled: UnhandledMessages = .init()) {
         schedule.isChecking = false
-        guard node.role == .leader, let last, last > max(state.broker.keptAfter, proposed) else { return }
+        guard node.role == .leader, let last, last > max(state.broker.floor, proposed) else { return }
         // Skip the deletion if a consumer was created or rewound during the check. The next check accounts for it.
         guard latestHold(state) >= min(last, checkedHold) else { return }
         // Also skip it if a rule changed during the check, or if another primary may have begun to carry messages.
@@ -243,7 +243,7 @@ final class RetentionController: ReplicaComponent {
         let peers: [RaftStatus.Peer] = node.status.peers.filter { membership[$0.id]?.kind != .witness }
         let backups: [RaftStatus.Peer] = peers.filter { membership[$0.id]?.kind == .voter }
         if isPair, !backups.isEmpty, backups.allSatisfy({ $0.match.rawValue < newestBlock }) { return true }
-        let isErasing: Bool = broker.compaction.erasureIndex > log.summary.base.index.rawValue + 1
-        return !isErasing && disk.diskSpace.hasPlenty && peers.contains { $0.isAvailable && $0.match < index }
+        guard !log.holdsErasedEntries(of: broker) else { return false }
+        return disk.diskSpace.hasPlenty && peers.contains { $0.isAvailable && $0.match < index }
     }
 }

@@ -82,7 +82,7 @@ package final class MessageReader: Sendable {
             broker.forgottenThrough > expired.load(ordering: .relaxed),
             // Require a deletion after the snapshot. The policy that caused the snapshot's deletions may appear only
             // later in the log.
-            broker.keptAfter > log.summary.base.index.rawValue
+            broker.floor > log.summary.base.index.rawValue
         else { return }
         expired.store(broker.forgottenThrough, ordering: .releasing)
     }

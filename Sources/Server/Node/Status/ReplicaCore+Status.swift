@@ -66,7 +66,7 @@ extension ReplicaCore {
         published.firstID = broker.firstID
         published.lastID = broker.lastID
         published.forgottenThrough = broker.forgottenThrough
-        published.compactedThrough = broker.compaction.lastCarry == nil ? 0 : broker.keptAfter
+        published.compactedThrough = broker.compaction.lastCarry == nil ? 0 : broker.floor
         // Update the policy and the rules here, because a linearizable read does not publish the full status.
         published.compaction = broker.compaction
         published.retention = broker.retention ?? RetentionPolicy()

@@ -82,7 +82,7 @@ extension SimulatedReplica {
     private func completeRead(_ call: ClientCall) {
         guard LogContents(broker).isComplete else { return answer(call, .notAccepted(primary: nil)) }
         let through = broker.appliedIndex
-        let base = max(directory.log.summary.base.index.rawValue, broker.keptAfter)
+        let base = max(directory.log.summary.base.index.rawValue, broker.floor)
         let after = max(max(through, Self.pageEntries) - Self.pageEntries, min(base, through))
         do {
             try oracle.checkContents(of: self)

@@ -16,7 +16,7 @@ extension Oracle {
             ids = carry.ids
             survivors = Set(carry.items.map(\.id))
         } else if entry.kind == .directive, case .forget(let last)? = try? Directive(payload: entry.payload) {
-            ids = min(state.broker.keptAfter + 1, last)...last
+            ids = min(state.broker.floor + 1, last)...last
         } else {
             return
         }
@@ -56,7 +56,7 @@ extension Oracle {
     func checkTrim(of state: ReplicatedState, by replica: SimulatedReplica) {
         let membership: Membership = replica.node.membership
         guard replica.node.role == .leader, membership.members.contains(where: { $0.kind == .witness }),
-            committed.memberships.last?.index.rawValue ?? 0 < state.broker.keptAfter,
+            committed.memberships.last?.index.rawValue ?? 0 < state.broker.floor,
             let newest = state.broker.directory.blocks.map(\.index).max()
         else { return }
         for backup in membership.voters.filter({ $0.kind == .voter }).compactMap(number) {
