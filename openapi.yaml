@@ -3932,7 +3932,7 @@ components:
         failed:
           type: array
           items: { type: integer, minimum: 0 }
-          description: Nacks, failed pushes, and expired leases. An expired lease counts when its message is leased again.
+          description: Nacks, failed pushes, and expired leases. An expired lease counts at the time when it ended.
     Activity:
       type: object
       required: [consumer, attention, failures, rates]

@@ -94,6 +94,7 @@ package final class ReplicaCore: ReplicaComponent {
             replications: peers.replicationTimes,
             appliedKeys: keys.writes.appliedCount,
             copiedBytes: consumers.copiedBytes,
+            leaseTimeouts: consumers.timeouts,
             heldRequests: requests.waiting.heldCount,
             pendingWrites: requests.waiting.submittedCount,
             unhandledRemovals: retention.unhandledRemovals

@@ -14,6 +14,7 @@ package struct ReplicaMetrics: Hashable, Sendable {
     package var appliedKeys = 0
     /// On a primary, the dead letters that it has copied.
     package var copiedBytes = CopiedBytes()
+    package var leaseTimeouts = LeaseTimeouts()
     /// The number of requests that wait for a primary, and of submitted requests that wait for a result.
     package var heldRequests = 0
     package var pendingWrites = 0

@@ -40,7 +40,7 @@ package final class NodeServer: Sendable {
         )
         let peers = PeerHandler(replica: service, limit: configuration.peerTimeout)
         let watch = HTTPServerReference()
-        let activity = ConsumerActivity()
+        let activity = ConsumerActivity(replica: service)
         pusher =
             configuration.pushOrigins.isEmpty
             ? nil : Pusher(configuration, replica: service, activity: activity, lifecycle: lifecycle, logger: logger)
@@ -105,10 +105,11 @@ package final class NodeServer: Sendable {
         lifecycle: Lifecycle,
         adapter: (any ConsumerAdapter)? = nil,
         watch: HTTPServerReference = HTTPServerReference(),
-        activity: ConsumerActivity = ConsumerActivity(),
+        activity: ConsumerActivity? = nil,
         pusher: Pusher? = nil,
         logger: Logger
     ) -> Router {
+        let activity = activity ?? ConsumerActivity(replica: replica)
         let relay = Relay(configuration, replica: replica, sender: sender, waitingSender: waitingSender)
         let origins = OriginPolicy(allowed: configuration.corsOrigins) { MemberOrigins(replica.status).contains($0) }
         let scarcity = Scarcity(replica: replica)

@@ -1,11 +1,12 @@
 import APITestSupport
-import Consumers
 import HTTPServer
 import HTTPTypes
 import Messaging
+import Node
 import Replica
 import XCTest
 
+@testable import Consumers
 @testable import HTTPAPI
 @testable import NodeAPI
 
@@ -55,6 +56,14 @@ final class OverviewTests: APITestCase {
             message: Message(id: id, sender: "alice", recipient: "jobs", content: "job", hlc: stamp)
         )
         try await post("lease", "{}", result: .leased([delivery]))
+    }
+
+    /// Makes the replica report that a lease has expired. The lease's stamp is its attempt.
+    private func expire(_ id: UInt64, attempt: Int, at seconds: UInt64) {
+        let stamp = HybridTimestamp(rawValue: UInt64(attempt))
+        let end = time(seconds)
+        let message = OpenMessage(id: id, state: .leased, attempt: attempt, stamp: stamp, since: end, until: end)
+        replica.update { $0.status.metrics.leaseTimeouts.add(message, of: "jobs") }
     }
 
     private func post(_ action: String, _ body: String, result: ConsumerResult = .done) async throws {
@@ -137,16 +146,36 @@ final class OverviewTests: APITestCase {
         try await lease(2, until: 20)
         try await post("release", #"{"leases":["2-1"]}"#)
         setClock(30)
+        expire(1, attempt: 2, at: 20)
         try await lease(2)
         try await lease(1, attempt: 3, until: 35)
         try await post("extend", #"{"leases":["1-1"]}"#, result: .extended(until: time(40)))
         setClock(50)
+        expire(1, attempt: 3, at: 40)
         replica.update { $0.consumers.addDeadLetter(1, to: "jobs") }
         let found = try await failures()
         XCTAssertEqual(
             found,
             ["1 3 \(time(40)) lease expired", "1 2 \(time(20)) lease expired", "1 1 \(time(10)) no disk"]
         )
+    }
+
+    func testTimeoutCountsOnceAndInTheStepInWhichItsLeaseEnded() async throws {
+        create("jobs", jobs: 2)
+        try await lease(1, until: 20)
+        try await lease(2, until: 20)
+        setClock(25)
+        for id: UInt64 in [1, 2] { expire(id, attempt: 1, at: 20) }
+        try await post("nack", #"{"leases":["1-1"]}"#)
+        _ = try await failures()
+        try await post("nack", #"{"leases":["2-1"]}"#)
+        setClock(30)
+        for target in ["/backlogs", "/consumers/jobs/activity"] {
+            let rates = try await ask(.get, target).object()["rates"] as? Object
+            XCTAssertEqual((rates?["failed"] as? [Int])?.suffix(3), [0, 1, 1])
+        }
+        let found = try await failures()
+        XCTAssertEqual(found, ["1 1 \(time(25)) -", "2 1 \(time(20)) lease expired"])
     }
 
     func testRatesCountCompleteStepsOfTheLastFiveMinutes() async throws {

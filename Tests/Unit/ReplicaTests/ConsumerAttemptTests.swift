@@ -43,9 +43,12 @@ final class ConsumerAttemptTests: XCTestCase {
     }
 
     func testLeaseTimeoutCountsAsAnAttemptIfTheClusterWasAvailable() throws {
-        let (queue, _) = try leasedJob()
+        let (queue, leases) = try leasedJob()
         try queue.settle(after: .seconds(31))
         XCTAssertEqual(open(queue).map(\.state), [.dead])
+        let timeouts = queue.replica.core.metrics.leaseTimeouts
+        XCTAssertEqual(timeouts.after(nil).map(\.lease), leases)
+        XCTAssertEqual(timeouts.after(timeouts.after(nil).last), [])
     }
 
     func testRetriesThatTakeSeveralReadsAreLeasedTogether() throws {

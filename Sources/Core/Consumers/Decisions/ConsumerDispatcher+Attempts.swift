@@ -20,6 +20,7 @@ extension ConsumerDispatcher {
         guard !hasExpired(message.expires) else { return nil }
         // Don't count the attempt: the lease's response may have been lost in the outage, so that no handler ran.
         guard timeLost == nil else { return uncounted(message, reason: Self.interruptedReason, delay: .zero) }
+        timeouts.add(message, of: consumer.name)
         return failed(message, of: consumer, reason: Self.timeoutReason)
     }
 

@@ -86,6 +86,7 @@ package final class ConsumerDispatcher {
     var reads: Deque<CandidateRead> = []
     var redrives: Deque<Redrive> = []
     package internal(set) var copiedBytes = CopiedBytes()
+    package internal(set) var timeouts = LeaseTimeouts()
     /// The consumers that may have dead letters to pack.
     var packable = SortedMap<ExactText, Void>()
     var emptyLeases: [UInt64] = []

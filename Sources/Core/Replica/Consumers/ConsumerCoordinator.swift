@@ -33,6 +33,7 @@ package final class ConsumerCoordinator: ReplicaComponent {
     package var proposedCallCount: Int { session?.proposedCallCount ?? 0 }
 
     var copiedBytes: CopiedBytes { session?.copiedBytes ?? CopiedBytes() }
+    var timeouts: LeaseTimeouts { session?.timeouts ?? LeaseTimeouts() }
 
     private var isUnused: Bool { held.isEmpty && session == nil && published.isEmpty && applier.consumers.isEmpty }
 

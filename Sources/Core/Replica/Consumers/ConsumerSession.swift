@@ -100,6 +100,7 @@ final class ConsumerSession: ReplicaComponent {
     }
 
     var copiedBytes: CopiedBytes { dispatcher.copiedBytes }
+    var timeouts: LeaseTimeouts { dispatcher.timeouts }
 
     var proposedCallCount: Int { proposed.reduce(0) { $0 + $1.calls } }
 

@@ -1,5 +1,6 @@
 import Consumers
 import Messaging
+import Node
 import Replica
 import Synchronization
 
@@ -7,11 +8,17 @@ import Synchronization
 final class ConsumerActivity: Sendable {
     let hooks = HookActivity()
     let pushes = PushHistory()
+    private let replica: any ReplicaService
     /// A replica turn takes this lock, so readers work on a copy.
     private let recorded = Mutex(ConsumerHistories())
     private let changedAt = Mutex(ContinuousClock.now)
 
-    var histories: ConsumerHistories { recorded.withLock { $0 } }
+    init(replica: any ReplicaService) { self.replica = replica }
+
+    var histories: ConsumerHistories {
+        collectTimeouts()
+        return recorded.withLock { $0 }
+    }
 
     /// Whether `recentConsumers` may still have outdated settings.
     var hasRecentChange: Bool { changedAt.withLock { .now < $0 + .seconds(1) } }
@@ -21,6 +28,8 @@ final class ConsumerActivity: Sendable {
         guard case .consumer(let name, let operation, _) = request, case .success(let result, _) = outcome else {
             return
         }
+        // A retry may follow a timeout, which the history must know before the retry's ack.
+        if case .leased(let deliveries) = result, deliveries.contains(where: { $0.attempt > 1 }) { collectTimeouts() }
         // An ack that schedules messages counts like any other.
         let counted: ConsumerOperation = if case .scheduling(_, with: let ack) = operation { ack } else { operation }
         recorded.withLock { $0.record(counted, result, of: name, holder: holder, at: now) }
@@ -28,5 +37,10 @@ final class ConsumerActivity: Sendable {
         case (.set, .consumer(_, isNew: false)), (.remove, _): changedAt.withLock { $0 = .now }
         default: break
         }
+    }
+
+    private func collectTimeouts() {
+        // Read them under the lock, because an older list would lack the last recorded timeout, and be counted again.
+        recorded.withLock { $0.record(replica.status.metrics.leaseTimeouts) }
     }
 }

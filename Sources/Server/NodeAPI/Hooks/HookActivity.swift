@@ -74,12 +74,9 @@ final class HookActivity: Sendable {
         let (names, others) = state.withLock { ($0.monitored.values.keys, $0.unmonitored) }
         let series: [(String, Counts)] = names.filter { hooks[$0] != nil }.sorted().map { ($0.text, self[$0]) }
         for (name, counts) in [("", others)] + series {
-            let results = [
-                ("accepted", counts.accepted), ("duplicate", counts.duplicates), ("rejected", counts.rejected),
-            ]
-            for (result, count) in results {
-                metrics.add("hook_requests_total", ["hook": name, "result": result], Double(count))
-            }
+            metrics.add("hook_requests_total", ["hook": name, "result": "accepted"], Double(counts.accepted))
+            metrics.add("hook_requests_total", ["hook": name, "result": "duplicate"], Double(counts.duplicates))
+            metrics.add("hook_requests_total", ["hook": name, "result": "rejected"], Double(counts.rejected))
         }
     }
 }

@@ -91,7 +91,8 @@ final class BacklogSurvey: Sendable {
         measure(page.filter { !series.contains($0.name) }, in: snapshot) { [self] measured in
             let now = replica.time
             measurements.withLock { table in
-                table.rank(measured ?? [], in: snapshot)
+                let ranked = table.backlogs(of: series.ranked, in: snapshot)
+                table.series.rank(ranked + (measured ?? []))
                 guard let measured else { return }
                 let backlogs = measured + table.backlogs(of: known, in: snapshot)
                 table.addToPass(backlogs, nextAfter: isLastPage ? nil : page.last?.name, at: now)

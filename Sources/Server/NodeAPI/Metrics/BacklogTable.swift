@@ -63,11 +63,6 @@ struct BacklogTable: Sendable {
         }
     }
 
-    /// Gives series to those of the measured consumers that rank higher than the ones that have them.
-    mutating func rank(_ measured: [Backlog], in snapshot: ConsumerSnapshot) {
-        series.rank(backlogs(of: series.ranked, in: snapshot) + measured)
-    }
-
     /// - Parameter cursor: nil if this page completes the pass.
     mutating func addToPass(_ page: [Backlog], nextAfter cursor: ExactText?, at now: Timestamp) {
         record(page, at: now)

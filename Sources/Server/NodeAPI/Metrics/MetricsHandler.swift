@@ -43,11 +43,7 @@ struct MetricsHandler: Sendable {
 
     private func addNode(_ status: ReplicaStatus, to metrics: inout MetricsText) {
         metrics.begin("node_info", .gauge, "Node metadata as labels; always 1.")
-        metrics.add(
-            "node_info",
-            ["node": status.nodeID.rawValue, "kind": status.kind.name, "version": version],
-            1
-        )
+        metrics.add("node_info", ["node": status.nodeID.rawValue, "kind": status.kind.name, "version": version], 1)
         let uptime = lifecycle.uptime / .seconds(1)
         metrics.add("uptime_seconds", .gauge, "Time since the process started.", uptime)
         metrics.add("ready", .gauge, "Whether the node is ready to serve requests.", status.isReady ? 1 : 0)
@@ -83,15 +79,11 @@ struct MetricsHandler: Sendable {
 
     private func addCompaction(_ status: ReplicaStatus, to metrics: inout MetricsText) {
         metrics.add("log_oldest_index", .gauge, "The first entry in this node's log.", Double(status.oldestIndex))
-        let counters: [(name: String, help: String, value: Int)] = [
-            (
-                "compaction_carried_bytes_total", "Bytes that compaction appended to the log.",
-                status.cleaning.carriedBytes
-            ),
-            ("compaction_removed_messages_total", "Messages that compaction removed.", status.cleaning.removedMessages),
-            ("quota_refusals_total", "Writes refused because a recipient was full.", status.cleaning.refusedWrites),
-        ]
-        for (name, help, value) in counters { metrics.add(name, .counter, help, Double(value)) }
+        func add(_ name: String, _ help: String, _ count: Int) { metrics.add(name, .counter, help, Double(count)) }
+        let cleaned = status.cleaning
+        add("compaction_carried_bytes_total", "Bytes that compaction appended to the log.", cleaned.carriedBytes)
+        add("compaction_removed_messages_total", "Messages that compaction removed.", cleaned.removedMessages)
+        add("quota_refusals_total", "Writes refused because a recipient was full.", cleaned.refusedWrites)
 
         guard let cleaning = status.cleaningAsPrimary else { return }
         if let bytes = cleaning.liveBytes {
@@ -122,25 +114,19 @@ struct MetricsHandler: Sendable {
 
     private func addTimes(_ status: ReplicaStatus, to metrics: inout MetricsText) {
         let replicaMetrics = status.metrics
-        let histograms: [(String, String, LatencyHistogram)] = [
-            (
-                "commit_duration_seconds", "Write latency on the primary, from proposal to response.",
-                replicaMetrics.commits
-            ),
-            (
-                "replication_duration_seconds",
-                "Replication latency, from sending entries until a member has persisted them.",
-                replicaMetrics.replications
-            ), ("sync_duration_seconds", "Log fsync latency.", status.syncs),
-            (
-                "turn_duration_seconds", "Duration of one replica event loop iteration.",
-                status.turns
-            ),
-        ]
-        for (name, help, times) in histograms {
+        func add(_ name: String, _ help: String, _ times: LatencyHistogram) {
             metrics.begin(name, .histogram, help)
             metrics.add(name, [], times)
         }
+        let commits = replicaMetrics.commits
+        add("commit_duration_seconds", "Write latency on the primary, from proposal to response.", commits)
+        add(
+            "replication_duration_seconds",
+            "Replication latency, from sending entries until a member has persisted them.",
+            replicaMetrics.replications
+        )
+        add("sync_duration_seconds", "Log fsync latency.", status.syncs)
+        add("turn_duration_seconds", "Duration of one replica event loop iteration.", status.turns)
         metrics.add(
             "longest_turn_seconds",
             .gauge,

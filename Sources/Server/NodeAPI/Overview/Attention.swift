@@ -56,7 +56,7 @@ struct AttentionCheck {
         let state: OpenMessage.State = attention.contains(.failing) ? .waiting : .dead
         let open: [OpenMessage] = snapshot.open(consumer.name, state: state, limit: Self.sampleSize)
         return open.compactMap(\.visibleReason).last
-            ?? histories[consumer.name]?.failures(of: consumer, in: snapshot, at: now).first?.reason
+            ?? histories[consumer.name]?.failures(of: consumer).first?.reason
     }
 
     private func isFailing(_ consumer: Consumer) -> Bool {

@@ -6,17 +6,20 @@ import Messaging
 struct ConsumerHistories: Sendable {
     private var slots = MonitoringSlots<ConsumerHistory>()
     /// Includes the consumers that have no history.
-    private(set) var rates = Rates()
+    private var rates = Rates()
     private var lastEviction: UInt64 = 0
+    private var lastTimeout: LeaseTimeouts.Timeout?
 
     /// The consumers that have a history. The replicated state does not distinguish them from mailboxes.
     var workQueues: Set<ExactText> { Set(slots.values.keys) }
 
     subscript(name: ExactText) -> ConsumerHistory? { slots.values[name] }
 
-    /// The sum of the rates of some consumers. It lacks those that have no history.
-    func rates(of isIncluded: (ExactText) -> Bool) -> Rates {
-        Rates(sumOf: slots.values.filter { isIncluded($0.key) }.map(\.value.rates))
+    /// The rates of the consumers that the caller can see. For a confined caller, they lack those without a history.
+    func rates(for caller: Caller, in snapshot: ConsumerSnapshot) -> Rates {
+        guard caller.prefix != nil else { return rates }
+        let visible = slots.values.filter { (try? caller.consumer($0.key, in: snapshot)) != nil }
+        return Rates(sumOf: visible.map(\.value.rates))
     }
 
     mutating func record(
@@ -26,19 +29,28 @@ struct ConsumerHistories: Sendable {
         holder: String?,
         at now: Timestamp
     ) {
-        if case .remove = operation { return slots.remove(name) }
-        if let counts = slots.update(name, { $0.record(operation, result, at: now) }) {
-            return rates.add(counts, at: now)
-        }
         switch operation {
         case .lease, .ack, .nack, .release: break
+        case .remove: return slots.remove(name)
         default: return
+        }
+        if let counts = slots.update(name, { $0.record(operation, result, at: now) }) {
+            return rates.add(counts, at: now)
         }
         var history = ConsumerHistory()
         rates.add(history.record(operation, result, at: now), at: now)
         // Otherwise the workers of empty queues would keep evicting each other.
         if !history.rates.isIdle(at: now) { evictIdle(at: now) }
         slots.insert(history, for: name, holder: holder)
+    }
+
+    /// Records those of the replica's timeouts that are new.
+    mutating func record(_ timeouts: LeaseTimeouts) {
+        for timeout in timeouts.after(lastTimeout) {
+            let counts = slots.update(timeout.consumer) { $0.record(timeout) }
+            rates.add(counts ?? Rates.Counts(failed: 1), at: timeout.time)
+            lastTimeout = timeout
+        }
     }
 
     /// Frees the slots of idle consumers if none is left, but looks for them at most once in each step.

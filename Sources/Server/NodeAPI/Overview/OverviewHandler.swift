@@ -66,13 +66,6 @@ struct OverviewHandler: Sendable {
     }
 }
 
-extension AttentionCheck {
-    fileprivate func rates(for caller: Caller) -> Rates {
-        guard caller.prefix != nil else { return histories.rates }
-        return histories.rates { (try? caller.consumer($0, in: snapshot)) != nil }
-    }
-}
-
 extension [UInt8] {
     fileprivate mutating func add(_ ranking: ConsumerRanking, check: AttentionCheck, for caller: Caller) {
         let totals = ranking.totals
@@ -91,15 +84,15 @@ extension [UInt8] {
         add("backlogs", objects: ranking.page) { json, row in
             json.add(row.backlog, attention: row.attention, check: check, for: caller)
         }
-        check.rates(for: caller).write(to: &self, at: check.now)
+        check.histories.rates(for: caller, in: check.snapshot).write(to: &self, at: check.now)
     }
 
     fileprivate mutating func add(activityOf backlog: Backlog, check: AttentionCheck, for caller: Caller) {
         let consumer = backlog.consumer
         let history = check.histories[consumer.name] ?? ConsumerHistory()
         add(backlog, attention: check.reasons(for: backlog), check: check, for: caller)
-        add("failures", objects: history.failures(of: consumer, in: check.snapshot, at: check.now)) { json, failure in
-            json.add("id", failure.id)
+        add("failures", objects: history.failures(of: consumer)) { json, failure in
+            json.add("id", failure.lease.id)
             if let attempt = failure.attempt { json.add("attempt", attempt) }
             json.add("time", failure.time.description)
             json.add("reason", failure.reason)

@@ -25,35 +25,33 @@ struct Rates: Sendable {
     private static let stepsMax: UInt64 = 60
 
     private(set) var total = Counts()
-    /// The steps that had any activity, in ascending order.
+    /// The steps that had any activity. They are not in order, because timeouts are recorded late.
     private var steps: [(number: UInt64, counts: Counts)]
 
     init(sumOf parts: [Rates] = []) {
         var sums: [UInt64: Counts] = [:]
         for step in parts.flatMap(\.steps) { sums[step.number, default: Counts()].add(step.counts) }
-        steps = sums.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+        steps = sums.map { ($0.key, $0.value) }
     }
 
     static func step(at time: Timestamp) -> UInt64 { time.millisecondsSinceEpoch / (1000 * stepSeconds) }
 
-    var lastStep: UInt64 { steps.last?.number ?? 0 }
+    func isIdle(at now: Timestamp) -> Bool { steps.allSatisfy { $0.number + Self.stepsMax < Self.step(at: now) } }
 
-    func isIdle(at now: Timestamp) -> Bool { lastStep + Self.stepsMax < Self.step(at: now) }
-
-    mutating func add(_ counts: Counts, at now: Timestamp) {
+    mutating func add(_ counts: Counts, at time: Timestamp) {
         guard !counts.isEmpty else { return }
         total.add(counts)
-        let number = Self.step(at: now)
-        guard steps.last?.number != number else { return steps[steps.count - 1].counts.add(counts) }
-        // Later steps exist only if the clock was set back.
-        steps.removeAll { $0.number + Self.stepsMax < number || $0.number >= number }
+        let number = Self.step(at: time)
+        if let index = steps.lastIndex(where: { $0.number == number }) { return steps[index].counts.add(counts) }
+        steps.removeAll { $0.number + Self.stepsMax < number }
         steps.append((number, counts))
     }
 
     /// The sum of the current step and those of the given time before it.
     func sum(ofLast seconds: UInt64, at now: Timestamp) -> Counts {
         let current = Self.step(at: now)
-        let recent = steps.filter { $0.number + seconds / Self.stepSeconds >= current }
+        // Later steps exist only if the clock was set back.
+        let recent = steps.filter { $0.number <= current && $0.number + seconds / Self.stepSeconds >= current }
         return recent.reduce(into: Counts()) { $0.add($1.counts) }
     }
 

@@ -45,6 +45,17 @@ final class ConsumerOperatorTests: AcceptanceTestCase {
         }
     }
 
+    func testLastAttemptThatTimesOutIsCountedAndListed() async throws {
+        _ = try await send("job")
+        try await node.expect(200, "POST \(path)/lease", #"{"for":"1s"}"#)
+        let sample = #"tandem_consumer_attempts_total{consumer="\#(party)",result="failure"} 1"#
+        for primary in try await nodes(withRoles: ["primary"]) {
+            try await waitForSample(on: primary) { $0 == sample }
+        }
+        let failure = try await node.expect(200, "GET \(path)/activity").failures[0]
+        XCTAssertEqual("\(failure.attempt) \(failure.reason)", "1 lease expired")
+    }
+
     func testEditedGetResponseIsAcceptedByPut() async throws {
         let changed = try await node.get(path).text.replacing(#""attempts":1"#, with: #""attempts":7"#)
         let stored = try await node.expect(200, "PUT \(path)", changed)
