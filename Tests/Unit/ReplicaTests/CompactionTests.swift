@@ -41,6 +41,7 @@ final class CompactionTests: XCTestCase {
             }
             guard !replica.shell.work.isEmpty else { continue }
             replica.turn(.diskWork(replica.shell.work.removeFirst().run(in: replica.directory) {}))
+            XCTAssertNil(replica.core.brokenRetentionInvariant)
             reportSpace()
         }
     }
@@ -359,6 +360,18 @@ final class CompactionTests: XCTestCase {
         XCTAssertEqual(try stored().prefix(2), jobs.prefix(2))
         XCTAssertTrue(replica.core.applier.consumers.deleted.contains(jobs[0].id))
         XCTAssertEqual(try lease(30, from: "jobs").map(\.id), [jobs[1].id, jobs[29].id])
+    }
+
+    func testInvariantsDetectADirectiveThatBypassesTheRemovalFence() throws {
+        let directive = Directive.retain(RetentionPolicy(maxMessages: 5))
+        replica.core.retention.propose(directive, for: ReplicaContext.ownTicket)
+        XCTAssertNil(replica.core.brokenRetentionInvariant)
+        let proposal = Proposal(ticket: ReplicaContext.ownTicket, payloads: [directive.payload], kind: .directive)
+        replica.core.context.step(.propose(proposal))
+        XCTAssertEqual(
+            replica.core.brokenRetentionInvariant,
+            "entry \(replica.core.node.lastIndex) has bypassed the removal fence"
+        )
     }
 
     /// `retain` is how version 0.2.0 has stored the policy.

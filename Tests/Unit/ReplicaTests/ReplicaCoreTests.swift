@@ -210,9 +210,9 @@ final class ReplicaCoreTests: XCTestCase {
             try replica.writeAll()
         }
         replica.core.retention.forget(through: 3, replica.core.applier.state)
-        XCTAssertEqual(replica.core.retention.proposed, 3)
+        XCTAssertEqual(replica.core.retention.prefix.proposed, 3)
         replica.core.requests.settle(.rejected(ReplicaContext.ownTicket, .transferring))
-        XCTAssertEqual(replica.core.retention.proposed, 0)
+        XCTAssertEqual(replica.core.retention.prefix.proposed, 0)
         replica.core.retention.forget(through: 3, replica.core.applier.state)
         replica.turn()
         try replica.writeAll()

@@ -1,9 +1,10 @@
 import Messaging
 import Raft
-import Replica
 import SimulatedDisk
 import Storage
 import XCTest
+
+@testable import Replica
 
 /// Which messages retention deletes, and the snapshot that a trimmed log starts from.
 final class RetentionCheckTests: XCTestCase {

@@ -37,7 +37,7 @@ struct Admission {
         if format < .latest, let feature = write.firstFeature(missingFrom: format) {
             return .refuse(.notKnownToAll(feature))
         }
-        if let full = requests.retention.cleaner.fullRecipient(of: write.payloadsUnderQuota, requests.applier) {
+        if let full = requests.retention.quotas.fullRecipient(of: write.payloadsUnderQuota, requests.applier) {
             return .refuse(.recipientFull(full.text))
         }
         let bytes = write.messageBytes

@@ -71,7 +71,7 @@ package final class RequestCoordinator: ReplicaComponent {
         let ticket = register(.write(write, firstStamp: firstStamp, proposedAt: now))
         let previous: LogIndex = node.lastIndex
         context.step(.propose(Proposal(ticket: ticket, payloads: stamped, copies: write.copies)))
-        if node.lastIndex > previous { retention.cleaner.recordProposed(stamped, applier) }
+        if node.lastIndex > previous { retention.recordProposed(stamped, changesProtection: false, applier) }
     }
 
     /// Whether to propose the write. If not, this method has already queued or completed it.
@@ -148,7 +148,7 @@ package final class RequestCoordinator: ReplicaComponent {
     }
 
     func settle(_ requestResult: RequestResult) {
-        retention.proposalSettled(requestResult)
+        retention.prefix.proposalSettled(requestResult)
         switch requestResult {
         case .committed(let ticket, let indexes, let copies):
             switch waiting.take(ticket) {

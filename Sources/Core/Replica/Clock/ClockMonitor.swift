@@ -70,6 +70,12 @@ package final class ClockMonitor: ReplicaComponent {
     /// The time for decisions that are safe to get wrong, such as the end of a lease.
     package var time: Timestamp { Timestamp(millisecondsSinceEpoch: state.milliseconds(at: now, wall: context.wall)) }
 
+    /// The time by which retention judges age and expiry; nil if the clock may be wrong.
+    var retentionTime: Timestamp? {
+        guard state.wallClock.isAgreed, state.isConfirmed else { return nil }
+        return state.age.map { Timestamp(millisecondsSinceEpoch: $0) }
+    }
+
     /// The later time if two clocks disagree; otherwise `time`.
     var latestTime: Timestamp {
         guard case .disputed(let difference) = state.wallClock.status, difference > 0 else { return time }

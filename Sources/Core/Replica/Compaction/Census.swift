@@ -48,23 +48,6 @@ package struct StorageUsage: Hashable, Sendable {
 /// A census outlasts changes of the rules. It then counts only the messages whose rule is the same as when it began,
 /// which can only lower a cutoff.
 struct Census: Sendable {
-    struct Result: Sendable {
-        var usage: StorageUsage
-        /// The last entry that was counted.
-        var through: UInt64
-        var cutoffs = Cutoffs()
-        /// The messages of the recipients with a quota.
-        var quotas: [ExactText: MessageRuns] = [:]
-        /// The recipients whose unhandled messages exceed their share of the policy's `maxBytes`.
-        var fullRecipients: Set<ExactText> = []
-        /// Whether a stored entry has content or a name that should be erased.
-        var hasRemovedContent: Bool
-        /// Whether the result can change as time passes, even without a new entry.
-        var dependsOnTime: Bool
-        /// The first message that the policy may now remove, after skipping it earlier because it was unhandled.
-        var firstOverdue: UInt64?
-    }
-
     private struct Tally {
         var total = StorageUsage.Amount()
         var amounts: [ExactText: StorageUsage.Amount] = [:]
@@ -100,7 +83,7 @@ struct Census: Sendable {
     /// The last id that the current scan has read.
     private var cursor: UInt64 = 0
     /// The result of the first scan. Further scans make its cutoffs exact, if an erasure depends on them.
-    private var counted: Result?
+    private var counted: MeasuredUsage?
     /// The runs to count again for each recipient. The key nil stands for all recipients without a rule.
     private var boundaries: [ExactText?: MessageRuns.Boundary] = [:]
 
@@ -108,7 +91,7 @@ struct Census: Sendable {
 
     /// Counts the next slice. Returns the result once the census is complete.
     mutating func advance(in log: SegmentedLog, judge: RetentionJudge, bytesMax: Int, at time: Timestamp) throws
-        -> Result?
+        -> MeasuredUsage?
     {
         let broker = judge.state.broker
         let hasSameRules = broker.compaction.rules == terms.rules
@@ -141,7 +124,7 @@ struct Census: Sendable {
         visit: (inout Census, _ id: UInt64, _ payload: [UInt8]) throws -> Void
     ) throws -> Bool {
         let contents = LogContents(broker)
-        for block in contents.directory.blocks[contents.directory.position(reaching: cursor + 1)...] {
+        for block in contents.directory.blocks(reaching: cursor + 1) {
             guard cursor < last else { return true }
             guard budget > 0 else { return false }
             budget -= Int(block.summary.byteCount)
@@ -251,8 +234,8 @@ struct Census: Sendable {
         return sorted.prefix(count).map { StorageUsage.Recipient(name: $0.key, amount: $0.value) }
     }
 
-    private func result(_ broker: Broker, at time: Timestamp) -> Result {
-        var result = Result(
+    private func result(_ broker: Broker, at time: Timestamp) -> MeasuredUsage {
+        var result = MeasuredUsage(
             usage: StorageUsage(measuredAt: time),
             through: cursor,
             cutoffs: Cutoffs(terms: terms),

@@ -24,7 +24,7 @@ package struct CleaningTuning: Sendable {
     package init() {}
 }
 
-/// One bounded step of the primary's cleaner. It only reads, and returns the carries to propose.
+/// One bounded step of the `Cleaner`, on the disk thread. It only reads, and returns the carries to propose.
 package struct CleaningRun: Sendable {
     package struct Result: Sendable {
         /// The applied index of the state that the run used.
@@ -38,9 +38,9 @@ package struct CleaningRun: Sendable {
         /// Whether the survivors of the oldest segment don't fit on the disk.
         var lacksSpace: Bool = false
         var estimate: GarbageEstimate?
-        /// The progress of the census after this run. `censusResult` is set if this run completed it.
+        /// The progress of the census after this run. `measured` is set if this run completed it.
         var census: Census?
-        var censusResult: Census.Result?
+        var measured: MeasuredUsage?
     }
 
     let state: ReplicatedState
@@ -59,10 +59,12 @@ package struct CleaningRun: Sendable {
     let census: Census?
     let enforcesPolicy: Bool
     let takesSample: Bool
+    /// Whether fewer than two segments are free for messages.
     let isShortOfSpace: Bool
     let isDiskFull: Bool
     /// How much the log can still grow; nil unless the reserve of a full disk is low.
     let spareBytes: Int?
+    /// False if `Cleaner` has an obstacle to copying survivors.
     let mayCarry: Bool
     let writeBudget: Int
 
@@ -75,47 +77,60 @@ package struct CleaningRun: Sendable {
     private static let lastShare: Double = 1.0 / 64
 
     private var broker: Broker { state.broker }
+    private var contents: LogContents { LogContents(broker) }
 
     func run(in log: SegmentedLog) throws -> Result {
-        let contents = LogContents(broker)
-        var result = Result(basis: broker.appliedIndex, policyCursor: policyCursor, target: target)
-        let cutoffs = self.cutoffs.valid(under: RetentionTerms(broker))
+        var result = Result(basis: broker.appliedIndex, policyCursor: policyCursor, target: target, census: census)
+        let cutoffs = cutoffs.valid(under: RetentionTerms(broker))
         var judge = RetentionJudge(state, now: trustedNow, cutoffs: cutoffs, tuning: tuning)
         judge.keysEvictedThrough = keysEvictedThrough
         // A consumer that retains the whole log may have rewound to before the policy's cursor.
         judge.policyThrough = min(policyCursor, heldAfter)
-        result.census = census
-        result.censusResult = try result.census?.advance(
+
+        // 1. Measure, and choose a target if there is enough garbage.
+        result.measured = try result.census?.advance(
             in: log,
             judge: judge,
             bytesMax: tuning.cleaning.readBytes,
             at: now
         )
-
-        let stored: Int = log.bytes(after: contents.cutThrough, through: broker.appliedIndex)
-        judge.isOverBudget = stored > broker.retention?.maxBytes ?? .max
+        judge.isOverBudget = log.uncutBytes(of: broker) > (broker.retention?.maxBytes ?? .max)
         if takesSample || (enforcesPolicy && judge.isOverBudget) {
             let estimate = try GarbageEstimate(log, judge: judge, sampleCount: tuning.cleaning.sampleCount)
             result.estimate = estimate
             result.target = max(target, passTarget(estimate, slack: log.largestSegmentBytes) ?? 0)
         }
-        var last = max(result.target, recoveryTarget)
+
+        // 2. Remove the oldest messages if they fall outside the policy's limits.
+        var last = recoveryTarget
         if enforcesPolicy {
-            var policyJudge: RetentionJudge = judge
-            policyJudge.policyThrough = try policyLimit(contents, log, cutoffs, &result)
-            last = max(last, result.target)
-            if policyJudge.policyThrough > policyCursor {
-                var sweep = Sweep(log, judge: policyJudge, tuning: tuning.cleaning, writeBudget: writeBudget)
-                sweep.mayCarry = mayCarry && spareBytes == nil
-                result.policyCursor = max(policyCursor, try sweep.enforcePolicy(after: policyCursor))
-                result.isPolicyUnfinished = result.policyCursor < policyJudge.policyThrough
-                result.take(sweep)
-                // Copies in id order free no segment, so on a full disk a pass in log order enforces the policy.
-                if sweep.isBlocked, mayCarry { (judge, last) = (policyJudge, broker.appliedIndex) }
-            }
+            var policyJudge = judge
+            policyJudge.policyThrough = try policyLimit(in: log, cutoffs, &result)
+            if policyJudge.policyThrough > policyCursor { try enforcePolicy(with: policyJudge, in: log, &result) }
+            // Only the full disk has blocked that sweep, so let a sweep in log order enforce the policy instead.
+            if result.isBlocked, mayCarry { (judge, last) = (policyJudge, broker.appliedIndex) }
         }
-        if let id = result.censusResult?.firstOverdue { result.policyCursor = min(result.policyCursor, id - 1) }
-        guard result.carries.isEmpty, last > contents.cutThrough else { return result }
+        if let id = result.measured?.firstOverdue { result.policyCursor = min(result.policyCursor, id - 1) }
+
+        // 3. Continue the pass. A sweep does not see the carries of another, so only one of them may produce any.
+        last = max(last, result.target)
+        if result.carries.isEmpty, last > contents.cutThrough { try compact(through: last, judge, in: log, &result) }
+        return result
+    }
+
+    private func enforcePolicy(with judge: RetentionJudge, in log: SegmentedLog, _ result: inout Result) throws {
+        var sweep = Sweep(log, judge: judge, tuning: tuning.cleaning, writeBudget: writeBudget)
+        // Copies in id order free no segment, so a full disk can't afford them.
+        sweep.mayCarry = mayCarry && spareBytes == nil
+        result.policyCursor = max(policyCursor, try sweep.enforcePolicy(after: policyCursor))
+        result.isPolicyUnfinished = result.policyCursor < judge.policyThrough
+        result.take(sweep)
+    }
+
+    private func compact(through target: UInt64, _ judge: RetentionJudge, in log: SegmentedLog, _ result: inout Result)
+        throws
+    {
+        var last = target
         var sweep = Sweep(log, judge: judge, tuning: tuning.cleaning, writeBudget: writeBudget)
         sweep.mayCarry = mayCarry
         if let spareBytes {
@@ -127,15 +142,14 @@ package struct CleaningRun: Sendable {
             sweep.mayCarry = mayCarry && fits
             result.lacksSpace = !fits && !awaitsTrim
         }
-        try sweep.free(through: last)
+        try sweep.compact(through: last)
         result.take(sweep)
-        return result
     }
 
     private func survivors(through end: UInt64, in log: SegmentedLog, _ judge: RetentionJudge, fitIn bytes: Int) throws
         -> Bool
     {
-        guard log.bytes(after: LogContents(broker).cutThrough, through: end) > bytes else { return true }
+        guard log.bytes(after: contents.cutThrough, through: end) > bytes else { return true }
         let estimate = try GarbageEstimate(log, judge: judge, sampleCount: tuning.cleaning.sampleCount, through: end)
         return estimate.liveBytes <= bytes
     }
@@ -167,29 +181,30 @@ package struct CleaningRun: Sendable {
 
     private var heldAfter: UInt64 { broker.keepHoldsLog ? state.consumers.retentionHold?.after ?? .max : .max }
 
-    /// The last id that falls outside the policy's limits.
-    private func policyLimit(_ contents: LogContents, _ log: SegmentedLog, _ cutoffs: Cutoffs, _ result: inout Result)
-        throws -> UInt64
-    {
+    /// Returns the last id that falls outside the policy's limits. Raises the target if `maxBytes` needs a pass.
+    private func policyLimit(in log: SegmentedLog, _ cutoffs: Cutoffs, _ result: inout Result) throws -> UInt64 {
         guard let policy = broker.retention else { return 0 }
         var last: UInt64 = 0
         if let most = policy.maxMessages {
-            last = broker.compaction.rules.isEmpty ? try cutoff(keeping: most, contents, log) : cutoffs.unruled
+            last = broker.compaction.rules.isEmpty ? try cutoff(keeping: most, in: log) : cutoffs.unruled
         }
         if let age = policy.maxAge, let now = trustedNow?.millisecondsSinceEpoch, age < now {
             let oldest = Timestamp(millisecondsSinceEpoch: now - age)
             last = max(last, try contents.place(before: oldest, through: broker.appliedIndex, in: log))
         }
+        // A consumer that holds the log suspends the limits above, but not `maxBytes`.
         last = min(last, heldAfter)
         if let most = policy.maxBytes, let estimate = result.estimate {
-            last = max(last, limit(forBytes: Int(clamping: most), estimate, contents, log, &result.target))
+            let plan = plan(toFit: sizeBudget(maxBytes: Int(clamping: most), estimate), estimate, in: log)
+            last = max(last, plan.removeThrough)
+            result.target = max(result.target, plan.compactThrough)
         }
         guard last > contents.floor else { return last }
         return try log.endOfBatch(atOrBefore: LogIndex(last), after: LogIndex(contents.floor)).rawValue
     }
 
     /// The last id to remove so that only `most` messages remain.
-    private func cutoff(keeping most: UInt64, _ contents: LogContents, _ log: SegmentedLog) throws -> UInt64 {
+    private func cutoff(keeping most: UInt64, in log: SegmentedLog) throws -> UInt64 {
         var newer: UInt64 = broker.messageCount - contents.directory.messageCount
         guard newer < most else { return broker.excess(over: most) }
         guard broker.messageCount > most else { return 0 }
@@ -201,40 +216,39 @@ package struct CleaningRun: Sendable {
         return 0
     }
 
-    /// Brings the log back to `maxBytes`: by compaction if there is enough garbage, and otherwise by removing the
-    /// oldest messages. Returns the last id to remove, and raises the target of the pass.
-    private func limit(
-        forBytes most: Int,
-        _ estimate: GarbageEstimate,
-        _ contents: LogContents,
-        _ log: SegmentedLog,
-        _ target: inout UInt64
-    ) -> UInt64 {
-        let refuses: Bool = broker.compaction.options.refusesWhenFull == true
-        let exempt: Int = estimate.exemptBytes + min(estimate.protectedBytes, refuses ? .max : most / 2)
-        // Data that the policy can't remove may exceed `maxBytes` by itself. Raise the budget in that case, to avoid
-        // rewriting the log endlessly or evicting all other messages.
-        let budget: Int = max(most, exempt * 3 / 2 + most / 4)
-        let excess: Int = estimate.storedBytes - budget
-        guard excess > 0 else { return 0 }
-        let unchecked: ArraySlice<Block> =
-            contents.directory.blocks[contents.directory.position(reaching: policyCursor + 1)...]
+    /// The size that the log may have. It exceeds `maxBytes` if data that the policy can't remove nearly fills that,
+    /// because the cleaner would otherwise rewrite the log endlessly or evict all other messages.
+    private func sizeBudget(maxBytes: Int, _ estimate: GarbageEstimate) -> Int {
+        // Unhandled messages may fill half of `maxBytes`, or any amount if a full recipient refuses its senders.
+        let protectedMax = broker.compaction.options.refusesWhenFull == true ? Int.max : maxBytes / 2
+        let unremovable = estimate.exemptBytes + min(estimate.protectedBytes, protectedMax)
+        return max(maxBytes, unremovable * 3 / 2 + maxBytes / 4)
+    }
 
-        if unchecked.isEmpty, estimate.garbageBytes * 3 < estimate.storedBytes {
-            let last: UInt64 = log.index(beyond: excess - 1, after: contents.cutThrough, through: broker.appliedIndex)
-            let makesProgress: Bool = (estimate.exemptBytes + estimate.protectedBytes) * 8 <= estimate.storedBytes * 7
-            if makesProgress { target = max(target, last) }
-            return makesProgress ? last : 0
+    /// How to shrink the log to a budget: the last id that the policy removes, and the target of a pass. 0 means none.
+    private func plan(toFit budget: Int, _ estimate: GarbageEstimate, in log: SegmentedLog)
+        -> (removeThrough: UInt64, compactThrough: UInt64)
+    {
+        let excess = estimate.storedBytes - budget
+        guard excess > 0 else { return (0, 0) }
+        let blocksAfterCursor = contents.directory.blocks(reaching: policyCursor + 1)
+        let hasLittleGarbage = estimate.garbageBytes * 3 < estimate.storedBytes
+
+        // The oldest messages are still in their own entries, so removing and compacting one prefix frees the excess.
+        if blocksAfterCursor.isEmpty, hasLittleGarbage {
+            let wouldCopyNearlyAll = (estimate.exemptBytes + estimate.protectedBytes) * 8 > estimate.storedBytes * 7
+            let last = log.index(beyond: excess - 1, after: contents.cutThrough, through: broker.appliedIndex)
+            return wouldCopyNearlyAll ? (0, 0) : (last, last)
         }
-        target = max(target, estimate.shortestPrefix(withGarbageShare: Self.urgentShare, freeing: excess) ?? 0)
-        // The oldest messages are in blocks. Removing them frees space only once a later pass rewrites those blocks.
-        var remaining: Int = estimate.liveBytes - budget / 8 * 7
+        // Otherwise compact the garbage, and remove the oldest blocks until the live data is 7/8 of the budget. Their
+        // space becomes garbage for a later pass.
+        var liveExcess = estimate.liveBytes - budget / 8 * 7
         var last: UInt64 = 0
-        for block in unchecked where remaining > 0 {
-            remaining -= Int(block.summary.byteCount)
+        for block in blocksAfterCursor where liveExcess > 0 {
+            liveExcess -= Int(block.summary.byteCount)
             last = block.ids.upperBound
         }
-        return last
+        return (last, estimate.shortestPrefix(withGarbageShare: Self.urgentShare, freeing: excess) ?? 0)
     }
 }
 

@@ -37,6 +37,11 @@ extension LogContents {
     }
 }
 
+extension BlockDirectory {
+    /// The blocks that end at or after this id.
+    func blocks(reaching id: UInt64) -> ArraySlice<Block> { blocks[position(reaching: id)...] }
+}
+
 /// Reads payloads by id. Consecutive ids in the same block need only one read.
 package struct PayloadReader {
     private let contents: LogContents
@@ -66,6 +71,11 @@ package struct PayloadReader {
 extension SegmentedLog {
     /// Whether this node has yet to trim entries that the latest erasure covers.
     func holdsErasedEntries(of broker: Broker) -> Bool { summary.base.index.rawValue < broker.compaction.eraseThrough }
+
+    /// The size of the applied entries after `cutThrough`.
+    func uncutBytes(of broker: Broker) -> Int {
+        bytes(after: LogContents(broker).cutThrough, through: broker.appliedIndex)
+    }
 
     /// The size of the entries after `first`, up to `last`.
     func bytes(after first: UInt64, through last: UInt64) -> Int {

@@ -1,7 +1,10 @@
 import Consumers
 import Messaging
 
-/// Decides whether a stored message is still needed. This is the only place with these rules.
+/// Decides whether a carry must keep a stored item. Every sweep, sample and census asks this type.
+///
+/// Two others apply a part of these rules without reading each message: `RetentionCheck` finds a prefix that the policy
+/// or expiry removes, and `Quotas` estimates how many messages a rule still keeps.
 struct RetentionJudge {
     enum Fate: Equatable {
         case kept
@@ -9,6 +12,8 @@ struct RetentionJudge {
         case finished
         /// The message exceeds a limit of this rule. The empty name stands for the policy.
         case beyondLimit(rule: ExactText)
+
+        static let beyondPolicy = Fate.beyondLimit(rule: "")
     }
 
     struct Verdict {
@@ -88,9 +93,9 @@ struct RetentionJudge {
         // If consumers retain the whole log, unhandled messages get no further protection here: only `maxBytes` can
         // move `policyThrough` past them.
         let isProtected: Bool = !message.awaiting.isEmpty && !state.broker.keepHoldsLog
-        guard isProtected else { return id <= policyThrough ? .beyondLimit(rule: "") : .kept }
+        guard isProtected else { return id <= policyThrough ? .beyondPolicy : .kept }
         let isBeyondShare: Bool = isOverBudget && id <= cutoffs.unprotected[message.recipient] ?? 0
-        return isBeyondShare ? .beyondLimit(rule: "") : .kept
+        return isBeyondShare ? .beyondPolicy : .kept
     }
 
     /// Whether a write's key must be remembered. Without the key, a slow retry would run a handled job again.

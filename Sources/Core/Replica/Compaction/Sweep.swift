@@ -6,6 +6,12 @@ import Storage
 
 /// Compacts a bounded part of the log into carries. Each carry depends only on earlier ones, so any prefix of them can
 /// be applied.
+///
+/// An item is in one of two places. Up to the floor it is in a *block* of an earlier carry, and a new carry for the
+/// same ids replaces that block. After the floor it is in its *original* entry, and a new carry advances the floor.
+///
+/// Old ids can be in new entries, so there are two orders. `compact(through:)` frees the oldest entries, and
+/// `enforcePolicy(after:)` removes the oldest ids. A sweep serves one call of one of them.
 struct Sweep {
     private let log: SegmentedLog
     private let contents: LogContents
@@ -20,14 +26,15 @@ struct Sweep {
     private(set) var removedMessages: Int = 0
     /// Whether the sweep ended because it was not allowed to carry.
     private(set) var isBlocked: Bool = false
-    /// The index of the last original entry that the sweep has processed. `open` is the unfinished carry for the latest
-    /// entries.
+    /// The floor that the log will have once these carries are applied.
     private var floor: UInt64
-    private var open: OpenBlock
+    /// The unfinished carry for the latest originals, and the size of its survivors. `closeBlock` sets its last id.
+    private var open: Carry
+    private var openBytes = 0
     /// The log indexes of the blocks that these carries replace.
     private var replaced: Set<UInt64> = []
 
-    /// A run stops in the middle of a step, and the next one reads the rest again.
+    /// The most bytes that one read takes. It is small, because the next run reads again what this one leaves unused.
     private static let readStep: Int = 128 << 10
 
     init(_ log: SegmentedLog, judge: RetentionJudge, tuning: CleaningTuning, writeBudget: Int) {
@@ -36,7 +43,7 @@ struct Sweep {
         self.writeBudget = writeBudget
         contents = LogContents(judge.state.broker)
         floor = contents.floor
-        open = OpenBlock(after: floor)
+        open = Carry(ids: floor + 1...floor + 1)
         blockBytes = tuning.blockBytes
         readBudget = tuning.readBytes
     }
@@ -47,22 +54,22 @@ struct Sweep {
     // MARK: In log order
 
     /// Carries the live items out of the entries up to `target`, oldest entry first.
-    mutating func free(through target: UInt64) throws {
+    mutating func compact(through target: UInt64) throws {
         let blocks: [Block] = contents.directory.blocks.filter { $0.index <= target }.sorted { $0.index < $1.index }
         defer { closeBlock(at: floor) }
         for block in blocks where !replaced.contains(block.index) {
-            guard try passOriginals(through: block.index - 1), mayContinue else { return }
+            // `cutThrough` can pass a block's entry only once the floor has passed all entries before it.
+            guard try compactOriginals(through: block.index - 1), mayContinue else { return }
             try rewrite(from: block)
         }
-        _ = try passOriginals(through: target)
+        _ = try compactOriginals(through: target)
     }
 
     /// Rewrites a block, together with the small ones that follow it in id order.
     private mutating func rewrite(from block: Block) throws {
-        let all: [Block] = contents.directory.blocks
         var group: [Block] = [block]
         var bytes = Int(block.summary.byteCount)
-        for next in all[contents.directory.position(reaching: block.ids.upperBound + 1)...] {
+        for next in contents.directory.blocks(reaching: block.ids.upperBound + 1) {
             bytes += Int(next.summary.byteCount)
             let isSmall: Bool = next.summary.byteCount < blockBytes / 2
             guard mayCarry, isSmall, bytes <= blockBytes, !replaced.contains(next.index) else { break }
@@ -74,12 +81,8 @@ struct Sweep {
             readBudget -= Int(member.summary.byteCount)
             removed += try filter(contents.read(member, in: log), at: member.index, into: &carry)
         }
-        dropUnneededStubs(&carry)
-        isBlocked = !mayCarry && !carry.isEmpty
-        guard !isBlocked else { return }
         replaced.formUnion(group.map(\.index))
-        removedMessages += removed
-        add(carry)
+        addReplacement(carry, removing: removed)
     }
 
     // MARK: In id order
@@ -88,7 +91,7 @@ struct Sweep {
     mutating func enforcePolicy(after cursor: UInt64) throws -> UInt64 {
         let limit: UInt64 = judge.policyThrough
         var cursor: UInt64 = cursor
-        for block in contents.directory.blocks[contents.directory.position(reaching: cursor + 1)...] {
+        for block in contents.directory.blocks(reaching: cursor + 1) {
             guard block.ids.lowerBound <= limit else { return limit }
             guard mayContinue else { return cursor }
             let last = min(limit, block.ids.upperBound)
@@ -96,16 +99,20 @@ struct Sweep {
             guard !isBlocked else { return cursor }
             cursor = last
         }
+
+        // The remaining ids are in their original entries.
         let broker: Broker = judge.state.broker
-        let hasMessages: Bool = broker.nextID(after: floor) ?? .max <= limit
+        let hasMessages = (broker.nextID(after: floor) ?? .max) <= limit
         // Compact entries without messages only if that frees a segment. Otherwise each carry would itself need
         // compacting, without end.
-        let freesSegment: Bool = log.possibleBeginning(through: LogIndex(limit))?.rawValue ?? 0 > floor
+        let freesSegment = (log.possibleBeginning(through: LogIndex(limit))?.rawValue ?? 0) > floor
         guard hasMessages || freesSegment else { return limit }
         let consumers: ConsumerState = judge.state.consumers
-        guard broker.compaction.rules.isEmpty, !consumers.hasKeepingConsumer, !consumers.needsRecords else {
+        let mayHaveSurvivors =
+            !broker.compaction.rules.isEmpty || consumers.hasKeepingConsumer || consumers.needsRecords
+        if mayHaveSurvivors {
             defer { closeBlock(at: floor) }
-            return try passOriginals(through: limit) ? limit : max(cursor, floor)
+            return try compactOriginals(through: limit) ? limit : max(cursor, floor)
         }
         // No message in the range can be retained, so the entries need not be read.
         var carry = Carry(ids: floor + 1...limit)
@@ -124,12 +131,7 @@ struct Sweep {
         start.items.removeAll { $0.id > last }
         start.stubs.removeAll { $0.ids.lowerBound > last }
         let removed: Int = try filter(start, at: block.index, into: &carry)
-        guard removed > 0 else { return }
-        dropUnneededStubs(&carry)
-        isBlocked = !mayCarry && !carry.isEmpty
-        guard !isBlocked else { return }
-        removedMessages += removed
-        add(carry)
+        if removed > 0 { addReplacement(carry, removing: removed) }
     }
 
     // MARK: Blocks
@@ -142,21 +144,32 @@ struct Sweep {
             let verdict: RetentionJudge.Verdict = try judge.verdict(on: item.id, item.payload)
             carry.take(item, verdict, storedAt: index)
             if verdict.fate != .kept, item.isMessage { removed += 1 }
-            if verdict.fate == .beyondLimit(rule: "") { removedByPolicy.insert(item.id) }
+            if verdict.fate == .beyondPolicy { removedByPolicy.insert(item.id) }
         }
         // Drop a key's stub if the policy has removed all of its messages.
         carry.stubs += block.stubs.filter { !$0.ids.allSatisfy(removedByPolicy.contains) }
         return removed
     }
 
+    /// Adds a carry that replaces blocks, unless it has survivors and the sweep may not copy them.
+    private mutating func addReplacement(_ carry: Carry, removing messages: Int) {
+        var carry = carry
+        dropUnneededStubs(&carry)
+        isBlocked = !mayCarry && !carry.isEmpty
+        guard !isBlocked else { return }
+        removedMessages += messages
+        writeBudget -= Int(carry.summary?.byteCount ?? 0)
+        add(carry)
+    }
+
+    /// A stub's messages can continue after this carry. Any later item may be one of them, so it counts as a survivor.
     private func dropUnneededStubs(_ carry: inout Carry) {
         let items: [Carry.Item] = carry.items
-        let directory: BlockDirectory = contents.directory
-        let nextBlock: Block? = directory.blocks[directory.position(reaching: carry.ids.upperBound + 1)...].first
+        let nextBlock = contents.directory.blocks(reaching: carry.ids.upperBound + 1).first
         let nextStored: UInt64 = nextBlock?.ids.lowerBound ?? contents.floor + 1
         carry.stubs.removeAll { stub in
             let position: Int = partitionPoint(items.count) { items[$0].id >= stub.ids.lowerBound }
-            let hasSurvivor: Bool = items[position...].first?.id ?? nextStored <= stub.ids.upperBound
+            let hasSurvivor: Bool = (items[position...].first?.id ?? nextStored) <= stub.ids.upperBound
             return !judge.keepsKey(at: stub.ids.lowerBound, stamp: stub.stamp, hasSurvivor: hasSurvivor)
         }
     }
@@ -164,7 +177,7 @@ struct Sweep {
     // MARK: Original entries
 
     /// Compacts the batches that start at or before `last` and advances `floor`. Returns whether it finished them all.
-    private mutating func passOriginals(through last: UInt64) throws -> Bool {
+    private mutating func compactOriginals(through last: UInt64) throws -> Bool {
         while floor < last, mayContinue {
             let step: Int = min(Self.readStep, readBudget, log.bytes(after: floor, through: last))
             let entries: [Entry] = try log.entries(
@@ -174,7 +187,7 @@ struct Sweep {
             )
             var start: Int = 0
             for end in entries.indices where !entries[end].continues {
-                guard floor < last, mayContinue, try pass(entries[start...end]) else { break }
+                guard floor < last, mayContinue, try compact(batch: entries[start...end]) else { break }
                 start = end + 1
                 floor = entries[end].index.rawValue
             }
@@ -184,29 +197,17 @@ struct Sweep {
         return floor >= last
     }
 
-    /// An unfinished carry, whose last id is not known yet.
-    private struct OpenBlock {
-        let after: UInt64
-        var carry: Carry
-        var byteCount: Int = 0
-
-        init(after: UInt64) {
-            self.after = after
-            carry = Carry(ids: after + 1...after + 1)
-        }
-    }
-
+    /// Finishes the open carry at this id, unless it covers no id yet.
     private mutating func closeBlock(at last: UInt64) {
-        guard last > open.after else { return }
-        open.carry.ids = open.after + 1...last
-        // Refund these bytes, because `add` deducts them from the budget again.
-        writeBudget += open.byteCount
-        add(open.carry)
-        open = OpenBlock(after: last)
+        guard last >= open.ids.lowerBound else { return }
+        open.ids = open.ids.lowerBound...last
+        add(open)
+        open = Carry(ids: last + 1...last + 1)
+        openBytes = 0
     }
 
     /// Compacts one batch as a unit, because the stub of an idempotency key is computed from all of its messages.
-    private mutating func pass(_ batch: ArraySlice<Entry>) throws -> Bool {
+    private mutating func compact(batch: ArraySlice<Entry>) throws -> Bool {
         readBudget -= batch.reduce(0) { $0 + $1.payload.count + Entry.overhead }
         let entries: [Entry] = batch.filter { $0.kind.holdsClientData && !Carry.isCarry($0.payload) }
         let verdicts: [RetentionJudge.Verdict] = try entries.map {
@@ -219,10 +220,10 @@ struct Sweep {
             let item = Carry.Item(id: entries[position].index.rawValue, payload: entries[position].payload)
             let isKept: Bool = verdicts[position].fate == .kept
             let bytes: Int = (isKept ? item.byteCount : 0) + (stubs[position] == nil ? 0 : KeyStub.byteCount)
-            if bytes > 0, open.byteCount > 0, open.byteCount + bytes > blockBytes { closeBlock(at: item.id - 1) }
-            open.carry.take(item, verdicts[position], storedAt: item.id)
-            if let stub = stubs[position] { open.carry.stubs.append(stub) }
-            open.byteCount += bytes
+            if bytes > 0, openBytes > 0, openBytes + bytes > blockBytes { closeBlock(at: item.id - 1) }
+            open.take(item, verdicts[position], storedAt: item.id)
+            if let stub = stubs[position] { open.stubs.append(stub) }
+            openBytes += bytes
             writeBudget -= bytes
             if !isKept, item.isMessage { removedMessages += 1 }
         }
@@ -237,7 +238,7 @@ struct Sweep {
         let fates: [RetentionJudge.Fate] = verdicts.prefix(Int(key.count)).map(\.fate)
         let id: UInt64 = first.index.rawValue
         let stamp: HybridTimestamp = Command.stamp(of: first.payload) ?? .zero
-        guard !fates.allSatisfy({ $0 == .beyondLimit(rule: "") }),
+        guard !fates.allSatisfy({ $0 == .beyondPolicy }),
             judge.keepsKey(at: id, stamp: stamp, hasSurvivor: fates.contains(.kept))
         else { return nil }
         return KeyStub(key, at: id, payloads: entries.lazy.map(\.payload))
@@ -245,12 +246,12 @@ struct Sweep {
 
     private mutating func add(_ carry: Carry) {
         var carry: Carry = carry
+        // The cluster's first carries inherit the gap and the residue that `PrefixRetention` has left.
         if !contents.isCompacted {
             // Without a policy, only expired messages were removed, and those are not reported as a gap.
             carry.prefixGap = judge.state.broker.retention == nil ? 0 : contents.lastRemoved(for: nil)
             carry.residue = max(carry.residue, contents.floor)
         }
-        writeBudget -= Int(carry.summary?.byteCount ?? 0)
         carries.append(carry)
     }
 }

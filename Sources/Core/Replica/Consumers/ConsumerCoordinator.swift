@@ -95,7 +95,7 @@ package final class ConsumerCoordinator: ReplicaComponent {
     private func startSession() {
         guard let since = node.leadingSince, node.membership.format.allows(.consumers) else { return }
         let earlier = previous?.leadership.since == since ? previous : nil
-        guard seen >= max(earlier?.lastProposed ?? since.rawValue, requests.retention.cleaner.lastRemoval) else {
+        guard seen >= max(earlier?.lastProposed ?? since.rawValue, requests.retention.fence.lastRemoval) else {
             return
         }
         session = ConsumerSession(

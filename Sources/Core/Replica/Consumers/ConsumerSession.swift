@@ -79,8 +79,8 @@ final class ConsumerSession: ReplicaComponent {
         )
         environment.recurring.zone = requests.context.settings.timeZone
         environment.recurring.isRevoked = { $0.isRevoked(by: applier.broker.revocations) }
-        environment.exceedsQuota = { [cleaner = requests.retention.cleaner] in
-            cleaner.fullRecipient(of: $0, applier) != nil
+        environment.exceedsQuota = { [quotas = requests.retention.quotas] in
+            quotas.fullRecipient(of: $0, applier) != nil
         }
         dispatcher = ConsumerDispatcher(applier.consumers, environment: environment)
     }
@@ -248,8 +248,7 @@ final class ConsumerSession: ReplicaComponent {
         guard node.lastIndex > previous else { return abandon(decided) }
         lastProposed = node.lastIndex.rawValue
         proposed.append((lastProposed, callCount))
-        requests.retention.cleaner.recordProposed(batch.payloads, applier)
-        if batch.changesProtection { requests.retention.cleaner.recordProtectionChange() }
+        requests.retention.recordProposed(batch.payloads, changesProtection: batch.changesProtection, applier)
     }
 
     /// Tells the dispatcher about a carry that was just appended to the log.

@@ -3,35 +3,20 @@ package import Messaging
 package import Raft
 package import Storage
 
-/// Finds the messages that exceed the retention policy. Runs on the primary.
+/// Finds the prefix of the log that `PrefixRetention` may remove. Runs on the primary's disk thread.
 package struct RetentionCheck: Sendable {
-    private let log: SegmentedLog
-    private let broker: Broker
-    private let policy: RetentionPolicy
-    private let now: Timestamp?
-    private let expiredGracePeriod: Duration
+    let log: SegmentedLog
+    /// The state after the applied entries; all of them are in the log.
+    let broker: Broker
+    let policy: RetentionPolicy
+    /// The current time; nil if the clock may be wrong, which disables time-based deletion.
+    let now: Timestamp?
+    /// How long expired messages stay in the log.
+    var expiredGracePeriod = Duration.zero
     /// Consumers with `keep` need the messages after this entry. Only `maxBytes` and expiry may delete those.
-    package var heldAfter = UInt64.max
+    var heldAfter = UInt64.max
     /// Set if `maxBytes` may delete messages that a `keep` consumer still needs.
     var unhandledScan: UnhandledScan?
-
-    /// - Parameters:
-    ///   - broker: the state after the applied entries; all of them are in the log.
-    ///   - now: the current time; nil if the clock may be wrong, which disables time-based deletion.
-    ///   - expiredGracePeriod: how long expired messages stay in the log.
-    package init(
-        log: SegmentedLog,
-        broker: Broker,
-        policy: RetentionPolicy,
-        now: Timestamp?,
-        expiredGracePeriod: Duration = .zero
-    ) {
-        self.log = log
-        self.broker = broker
-        self.policy = policy
-        self.now = now
-        self.expiredGracePeriod = expiredGracePeriod
-    }
 
     /// Finds the messages to delete, and counts those that a `keep` consumer has not handled.
     func run() throws(StorageError) -> DiskWork.Outcome {
@@ -44,7 +29,7 @@ package struct RetentionCheck: Sendable {
     /// The last entry to delete; nil if there is none. Reads a few entries of the log.
     ///
     /// - Throws: `StorageError` if an entry can't be read.
-    package func excess() throws(StorageError) -> UInt64? {
+    func excess() throws(StorageError) -> UInt64? {
         var last = broker.floor
         if let most = policy.maxMessages { last = max(last, min(heldAfter, broker.excess(over: most))) }
         if let most = policy.maxBytes { last = max(last, excess(overBytes: most)) }
@@ -63,7 +48,7 @@ package struct RetentionCheck: Sendable {
         last = try log.endOfBatch(atOrBefore: LogIndex(last), after: kept.lowerBound).rawValue
         if let first = broker.firstID, last >= first { return last }
         // Delete non-message entries only if that frees a segment, because each deletion itself adds such an entry.
-        return log.possibleBeginning(through: LogIndex(last))?.rawValue ?? 0 > broker.floor ? last : nil
+        return (log.possibleBeginning(through: LogIndex(last))?.rawValue ?? 0) > broker.floor ? last : nil
     }
 
     /// One check examines at most this many entries and bytes for expiry, plus the rest of the current batch. The next

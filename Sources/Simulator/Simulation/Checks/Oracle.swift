@@ -154,6 +154,9 @@ final class Oracle {
         recordCommit(by: replica)
         judgePair(of: replica)
         checkMembership(of: replica)
+        if let broken = replica.core.brokenRetentionInvariant {
+            violation(.retentionInconsistent, "\(replica.machine.id): \(broken)")
+        }
         defer { records[number].role = role }
         guard role == .leader, records[number].role != .leader else { return }
         replica.world.statistics.elections += 1

@@ -1,0 +1,73 @@
+import Messaging
+import Raft
+
+/// Tells whether a decision to remove messages is still safe.
+///
+/// The primary decides on the disk thread, from the state at one applied index: the decision's *basis*. An entry after
+/// the basis can outdate the decision. Every directive and carry is proposed through this type, which therefore sees
+/// those entries without the help of its callers.
+final class RemovalFence: ReplicaComponent {
+    /// The indexes of this node's latest proposals of each kind in one term. A later leader may overwrite them.
+    private struct Marks {
+        var term: Term
+        var removal: UInt64 = 0
+        var ruleChange: UInt64 = 0
+        var protectionChange: UInt64 = 0
+    }
+
+    let context: ReplicaContext
+    private var latest: Marks
+
+    init(_ context: ReplicaContext) {
+        self.context = context
+        latest = Marks(term: context.node.term)
+    }
+
+    private var marks: Marks {
+        get { latest.term == node.term ? latest : Marks(term: node.term) }
+        set { latest = newValue }
+    }
+
+    /// The last carry, `forget` or `beginErasure`.
+    var lastRemoval: UInt64 { marks.removal }
+    /// The last change of a rule or the policy.
+    var lastRuleChange: UInt64 { marks.ruleChange }
+
+    /// Whether this node has been the leader since this index, so that it has proposed every later entry itself.
+    func leads(since index: UInt64) -> Bool { node.leadingSince.map { $0.rawValue <= index } ?? false }
+
+    /// Whether no entry after the basis outdates a decision.
+    func isCurrent(_ basis: UInt64) -> Bool {
+        leads(since: basis) && basis >= max(marks.removal, marks.ruleChange, marks.protectionChange)
+    }
+
+    /// Returns whether the directive was appended to the log.
+    func propose(_ directive: Directive, for ticket: Ticket = ReplicaContext.ownTicket) -> Bool {
+        guard let index = append(Proposal(ticket: ticket, payloads: [directive.payload], kind: .directive)) else {
+            return false
+        }
+        switch directive {
+        case .retain, .configure, .setRule, .removeRule: marks.ruleChange = index
+        case .forget, .beginErasure: marks.removal = index
+        case .revoke, .cut: break
+        }
+        return true
+    }
+
+    /// Returns whether the carry was appended to the log.
+    func propose(carry payload: [UInt8]) -> Bool {
+        let proposal = Proposal(ticket: ReplicaContext.ownTicket, payloads: [payload], trailingRecords: 1)
+        guard let index = append(proposal) else { return false }
+        marks.removal = index
+        return true
+    }
+
+    /// Records that the last entry creates, rewinds or removes a `keep` consumer.
+    func recordProtectionChange() { marks.protectionChange = node.lastIndex.rawValue }
+
+    private func append(_ proposal: Proposal) -> UInt64? {
+        let previous = node.lastIndex
+        context.step(.propose(proposal))
+        return node.lastIndex > previous ? node.lastIndex.rawValue : nil
+    }
+}

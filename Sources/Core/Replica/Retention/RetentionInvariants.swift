@@ -1,0 +1,30 @@
+import Messaging
+import Raft
+
+extension ReplicaCore {
+    /// Describes a broken invariant of retention; nil if all hold. Only the simulator and tests evaluate this.
+    package var brokenRetentionInvariant: String? {
+        let broker = applier.broker
+        guard LogContents(broker).isOrdered(appliedIndex: broker.appliedIndex) else {
+            return "the positions in the log are out of order"
+        }
+        if retention.cleaner.isRunning, retention.schedule.isChecking { return "both engines are running" }
+        if let entry = lastUnappliedRetentionEntry, retention.fence.isCurrent(entry.index.previous.rawValue) {
+            return "entry \(entry.index) has bypassed the removal fence"
+        }
+        return retention.cleaner.brokenInvariant(in: broker)
+    }
+
+    /// The leader's last unapplied entry that removes messages or changes the rules, according to the log itself.
+    private var lastUnappliedRetentionEntry: Entry? {
+        let first = LogIndex(applier.appliedIndex + 1)
+        guard node.role == .leader, first <= node.lastIndex else { return nil }
+        return node.entries(in: first...node.lastIndex)?.last { entry in
+            guard entry.kind == .directive else { return entry.kind == .record && Carry.isCarry(entry.payload) }
+            switch try? Directive(payload: entry.payload) {
+            case .revoke, .cut: return false
+            default: return true
+            }
+        }
+    }
+}
