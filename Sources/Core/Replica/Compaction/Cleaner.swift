@@ -321,7 +321,9 @@ final class Cleaner: ReplicaComponent {
         let lackOfSpace = result.lacksSpace ? CleaningStatus.Obstacle.diskFull : nil
         term.obstacle = result.isBlocked ? (obstacleToCarrying(state) ?? lackOfSpace) : nil
         let continuesPolicy = result.isPolicyUnfinished && result.carries.isEmpty && !result.isBlocked
-        isDue = term.usage.isMeasuring || term.erasure.isDue || continuesPolicy
+        // An erasure that must wait is left to the periodic check. Runs would otherwise follow each other until then.
+        let beginsErasure = term.erasure.mayBegin(under: state.broker.compaction.options, now: now)
+        isDue = term.usage.isMeasuring || beginsErasure || continuesPolicy
         term.isPolicyDue = term.isPolicyDue || result.isPolicyUnfinished
 
         // The carries stay valid until anything changes which messages are needed.

@@ -4,7 +4,7 @@ import Raft
 /// Decides when the primary begins an erasure: a pass over the whole log, so that no disk holds removed content for
 /// longer than `eraseWithin`. The pass follows from the directive, which sets `CompactionState.eraseThrough`.
 struct ErasureSchedule {
-    private(set) var isDue = false
+    private var isDue = false
     private var lastBegan: Instant?
 
     mutating func update(after usage: MeasuredUsage, _ broker: Broker) {
