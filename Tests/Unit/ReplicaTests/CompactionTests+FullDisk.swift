@@ -135,7 +135,7 @@ extension CompactionTests {
 
     func testScheduledAndDeduplicatedSendsWaitWhileRetentionFreesSpace() throws {
         try createQueue("jobs", keep: false)
-        try change(.policy(RetentionPolicy(maxBytes: 1)))
+        try change(.policy(RetentionPolicy(maxBytes: 1 << 20)))
         let plenty = replica.directory.diskSpace
         var none = plenty
         (none.acceptsProposals, none.proposalBytes) = (false, 0)
