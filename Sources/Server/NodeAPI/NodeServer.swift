@@ -114,14 +114,7 @@ package final class NodeServer: Sendable {
         let origins = OriginPolicy(allowed: configuration.corsOrigins) { MemberOrigins(replica.status).contains($0) }
         let scarcity = Scarcity(replica: replica)
         let authorizer = Authorizer(configuration: configuration, authority: replica) { scarcity.affects($0) }
-        let health = HealthHandler(lifecycle: lifecycle) { replica.status.readinessChecks }
-        let consumers = ConsumerReport(
-            replica: replica,
-            activity: activity,
-            pushOrigins: configuration.pushOrigins,
-            authorizer: authorizer
-        )
-        let clients = ClientHandler(
+        let node = NodeContext(
             relay: relay,
             lifecycle: lifecycle,
             origins: origins,
@@ -129,39 +122,24 @@ package final class NodeServer: Sendable {
             activity: activity,
             logger: logger
         )
-        let routes = Routes.table(
-            clients: clients,
-            administration: AdministrationHandler(relay: relay, lifecycle: lifecycle, origins: origins, pusher: pusher),
-            status: StatusHandler(configuration: configuration, consumers: consumers, lifecycle: lifecycle),
-            health: health,
-            version: configuration.version,
-            home: HomeHandler(
-                replica: replica,
-                health: health,
-                version: configuration.version,
-                isSecured: authorizer != nil
-            ),
-            metrics: MetricsHandler(
-                consumers: consumers,
-                backlogs: BacklogSurvey(replica: replica, activity: activity, logger: logger),
-                pusher: pusher,
-                lifecycle: lifecycle,
-                version: configuration.version,
-                http: HTTPMetrics(server: watch, authorizer: authorizer)
-            ),
-            peers: peers
+        let hookEvents = HookEventHandler(node: node)
+        let metrics = MetricsHandler(
+            node: node,
+            backlogs: BacklogSurvey(replica: replica, activity: activity, logger: logger),
+            pusher: pusher,
+            http: HTTPMetrics(server: watch, authorizer: authorizer)
         )
         var router = Router(
-            routes: routes,
+            routes: Routes.table(node, hookEvents: hookEvents, metrics: metrics, peers: peers, pusher: pusher),
             hosts: HostPolicy(configuration),
             origins: origins,
             authorizer: authorizer,
             logger: logger,
             cluster: { replica.status.clusterID?.description }
         )
-        router.signedRequestRefused = { clients.countRefusedHookEvent(at: $0, $1) }
+        router.signedRequestRefused = { hookEvents.countRefusal(at: $0, $1) }
         if let adapter {
-            router.adapted = (adapter, adapter.route(using: clients), { replica.time })
+            router.adapted = (adapter, adapter.route(using: node), { replica.time })
         }
         return router
     }

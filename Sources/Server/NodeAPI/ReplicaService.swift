@@ -53,6 +53,12 @@ package protocol ReplicaService: MessageSource, ConsumerService, TokenAuthority 
     )
 }
 
+extension ReplicaService {
+    func page(_ query: MessageQuery) async throws -> QueryResult {
+        try await awaiting { page(query, completion: $0) }.get()
+    }
+}
+
 extension NodeRuntime: ReplicaService {
     package var time: Timestamp { reader.now }
 

@@ -1,22 +1,23 @@
 import HTTPAPI
 import HTTPServer
 import HTTPTypes
+import Node
 import Security
 import TandemAPI
 
 // The routes that only a node serves.
 extension Routes {
     static func table(
-        clients: ClientHandler,
-        administration: AdministrationHandler,
-        status: StatusHandler,
-        health: HealthHandler,
-        version: String,
-        home: HomeHandler,
+        _ node: NodeContext,
+        hookEvents: HookEventHandler,
         metrics: MetricsHandler,
-        peers: PeerHandler
+        peers: PeerHandler,
+        pusher: Pusher?
     ) -> [Route] {
-        messages(send: clients.send, receive: clients.receive, receiveOne: clients.messages.receiveOne) + [
+        let administration = AdministrationHandler(node: node, pusher: pusher)
+        let health = HealthHandler(lifecycle: node.lifecycle) { node.replica.status.readinessChecks }
+        let clients = ClientHandler(node: node)
+        return messages(send: clients.send, receive: clients.receive, receiveOne: node.messages.receiveOne) + [
             Route(.get, "/members", needs: .peerOr(.status), administration.listMembers),
             Route(.post, "/members", needs: .peerOr(.admin), administration.setMember),
             Route(.delete, "/members", needs: .peerOr(.admin), administration.removeMember),
@@ -31,12 +32,12 @@ extension Routes {
             Route(.post, "/promote", needs: .scope(.admin), administration.promote),
             Route(.get, "/revocations", needs: .scope(.admin), administration.listRevocations),
             Route(.post, "/revocations", needs: .scope(.revoke), administration.revoke),
-            Route(.get, "/usage", needs: .scope(.admin), query: ["by", "limit"], clients.listUsage),
-            Route(.get, "/backup", needs: .scope(.admin), clients.backup),
+            Route(.get, "/usage", needs: .scope(.admin), query: ["by", "limit"], UsageHandler(node: node).list),
+            Route(.get, "/backup", needs: .scope(.admin), BackupHandler(node: node).backup),
 
-            Route(.get, "/status", needs: .peerOr(.status), status.report),
+            Route(.get, "/status", needs: .peerOr(.status), StatusHandler(node: node).report),
             Route(.get, "/metrics", needs: .scope(.status), metrics.report),
-            Route(.get, "/", needs: .nothing, home.page),
+            Route(.get, "/", needs: .nothing, HomeHandler(node: node, health: health).page),
             Route(.get, "/console/{file}", needs: .nothing, Console.file),
 
             Route(.post, PeerPath.replicate, needs: .peer, peers.handle),
@@ -46,24 +47,19 @@ extension Routes {
             Route(.post, PeerPath.snapshot, needs: .peer, peers.handle),
             Route(.post, PeerPath.repair, needs: .peer, peers.handle),
             Route(.post, PeerPath.form, needs: .peer, peers.handle),
-        ] + common(health: health, version: version) + consumers(clients) + schedules(clients)
-            + overview(OverviewHandler(clients: clients, survey: metrics.backlogs))
-            + retention(RetentionHandler(clients: clients, administration: administration)) + hooks(clients)
+        ] + common(health: health, version: node.configuration.version) + consumers(node) + schedules(node)
+            + overview(OverviewHandler(node: node, survey: metrics.backlogs))
+            + retention(RetentionHandler(node: node, administration: administration))
+            + hooks(HookHandler(node: node), events: hookEvents)
     }
 
-    private static func hooks(_ clients: ClientHandler) -> [Route] {
+    private static func hooks(_ hooks: HookHandler, events: HookEventHandler) -> [Route] {
         [
-            Route(
-                .get,
-                "/hooks",
-                needs: .send,
-                query: ["prefix", "only", "after", "limit"],
-                clients.listHooks
-            ),
-            Route(.post, "/hooks/{name}", needs: .signature, clients.receiveHookEvent),
-            Route(.put, "/hooks/{name}", needs: .send, query: ["copies"], clients.setHook),
-            Route(.get, "/hooks/{name}", needs: .send, clients.showHook),
-            Route(.delete, "/hooks/{name}", needs: .send, query: ["copies"], clients.removeHook),
+            Route(.get, "/hooks", needs: .send, query: ["prefix", "only", "after", "limit"], hooks.list),
+            Route(.post, "/hooks/{name}", needs: .signature, events.receive),
+            Route(.put, "/hooks/{name}", needs: .send, query: ["copies"], hooks.set),
+            Route(.get, "/hooks/{name}", needs: .send, hooks.show),
+            Route(.delete, "/hooks/{name}", needs: .send, query: ["copies"], hooks.remove),
         ]
     }
 
@@ -99,65 +95,61 @@ extension Routes {
         ]
     }
 
-    private static func schedules(_ clients: ClientHandler) -> [Route] {
+    private static func schedules(_ node: NodeContext) -> [Route] {
+        let (schedules, recurring) = (ScheduleHandler(node: node), RecurringHandler(node: node))
         let filter: [String] = ["recipient", "sender", "after"]
         return [
-            Route(.get, "/scheduled", needs: .receive, query: filter + ["limit", "preview"], clients.listScheduled),
-            Route(.delete, "/scheduled", needs: .send, query: filter + ["copies"], clients.cancelMatchingScheduled),
-            Route(.get, "/scheduled/{id}", needs: .receive, clients.showScheduled),
-            Route(.delete, "/scheduled/{id}", needs: .send, query: ["copies"], clients.cancelScheduled),
+            Route(.get, "/scheduled", needs: .receive, query: filter + ["limit", "preview"], schedules.list),
+            Route(.delete, "/scheduled", needs: .send, query: filter + ["copies"], schedules.cancelMatching),
+            Route(.get, "/scheduled/{id}", needs: .receive, schedules.show),
+            Route(.delete, "/scheduled/{id}", needs: .send, query: ["copies"], schedules.cancel),
 
-            Route(
-                .get,
-                "/recurring",
-                needs: .receive,
-                query: ["prefix", "after", "limit", "preview"],
-                clients.listRecurring
-            ),
-            Route(.put, "/recurring/{name}", needs: .send, query: ["copies"], clients.setRecurring),
-            Route(.patch, "/recurring/{name}", needs: .send, query: ["copies"], clients.setRecurring),
-            Route(.get, "/recurring/{name}", needs: .receive, query: ["from"], clients.showRecurring),
-            Route(.delete, "/recurring/{name}", needs: .send, query: ["copies"], clients.removeRecurring),
+            Route(.get, "/recurring", needs: .receive, query: ["prefix", "after", "limit", "preview"], recurring.list),
+            Route(.put, "/recurring/{name}", needs: .send, query: ["copies"], recurring.set),
+            Route(.patch, "/recurring/{name}", needs: .send, query: ["copies"], recurring.set),
+            Route(.get, "/recurring/{name}", needs: .receive, query: ["from"], recurring.show),
+            Route(.delete, "/recurring/{name}", needs: .send, query: ["copies"], recurring.remove),
         ]
     }
 
-    private static func consumers(_ clients: ClientHandler) -> [Route] {
-        [
-            Route(.delete, "/messages/{id}", needs: .send, query: ["copies"], clients.deleteMessage),
+    private static func consumers(_ node: NodeContext) -> [Route] {
+        let (consumers, work) = (ConsumerHandler(node: node), WorkHandler(node: node))
+        return [
+            Route(.delete, "/messages/{id}", needs: .send, query: ["copies"], ClientHandler(node: node).delete),
 
-            Route(.get, "/consumers", needs: .receive, query: ["prefix", "after", "limit"], clients.listConsumers),
-            Route(.put, "/consumers/{name}", needs: .receive, query: ["copies"], clients.setConsumer),
-            Route(.patch, "/consumers/{name}", needs: .receive, query: ["copies"], clients.changeConsumer),
-            Route(.get, "/consumers/{name}", needs: .receive, clients.showConsumer),
-            Route(.delete, "/consumers/{name}", needs: .receive, query: ["copies"], clients.removeConsumer),
+            Route(.get, "/consumers", needs: .receive, query: ["prefix", "after", "limit"], consumers.list),
+            Route(.put, "/consumers/{name}", needs: .receive, query: ["copies"], consumers.set),
+            Route(.patch, "/consumers/{name}", needs: .receive, query: ["copies"], consumers.change),
+            Route(.get, "/consumers/{name}", needs: .receive, consumers.show),
+            Route(.delete, "/consumers/{name}", needs: .receive, query: ["copies"], consumers.remove),
             Route(
                 .get,
                 "/consumers/{name}/open",
                 needs: .receive,
                 query: ["state", "after", "limit", "preview"],
-                clients.listOpen
+                consumers.listOpen
             ),
-            Route(.get, "/consumers/{name}/groups", needs: .receive, query: ["limit"], clients.listGroups),
+            Route(.get, "/consumers/{name}/groups", needs: .receive, query: ["limit"], consumers.listGroups),
             Route(
                 .post,
                 "/consumers/{name}/lease",
                 needs: .receive,
                 query: ["wait", "copies"],
                 mayLast: ["wait"],
-                clients.lease
+                work.lease
             ),
-            Route(.post, "/consumers/{name}/ack", needs: .receive, query: ["copies"], clients.acknowledge),
-            Route(.post, "/consumers/{name}/nack", needs: .receive, query: ["copies"], clients.changeLeases(.nack)),
+            Route(.post, "/consumers/{name}/ack", needs: .receive, query: ["copies"], work.acknowledge),
+            Route(.post, "/consumers/{name}/nack", needs: .receive, query: ["copies"], work.changeLeases(.nack)),
+            Route(.post, "/consumers/{name}/release", needs: .receive, query: ["copies"], work.changeLeases(.release)),
+            Route(.post, "/consumers/{name}/extend", needs: .receive, query: ["copies"], work.changeLeases(.extend)),
+            Route(.post, "/consumers/{name}/seek", needs: .receive, query: ["copies"], work.seek),
             Route(
                 .post,
-                "/consumers/{name}/release",
+                "/consumers/{name}/redrive",
                 needs: .receive,
                 query: ["copies"],
-                clients.changeLeases(.release)
+                RedriveHandler(node: node).redrive
             ),
-            Route(.post, "/consumers/{name}/extend", needs: .receive, query: ["copies"], clients.changeLeases(.extend)),
-            Route(.post, "/consumers/{name}/seek", needs: .receive, query: ["copies"], clients.seek),
-            Route(.post, "/consumers/{name}/redrive", needs: .receive, query: ["copies"], clients.redrive),
         ]
     }
 }

@@ -122,22 +122,29 @@ package final class SQSAdapter: ConsumerAdapter {
         case "DeleteMessageBatch": try sqs.delete(isBatch: true)
         case "ChangeMessageVisibility": try sqs.changeVisibility(isBatch: false)
         case "ChangeMessageVisibilityBatch": try sqs.changeVisibility(isBatch: true)
-        case "CreateQueue": try sqs.createQueue()
-        case "DeleteQueue": try sqs.deleteQueue()
-        case "PurgeQueue": try sqs.purgeQueue()
-        case "GetQueueUrl": try sqs.getQueueURL()
-        case "ListQueues": try sqs.listQueues()
-        case "ListDeadLetterSourceQueues": try sqs.listDeadLetterSources()
-        case "GetQueueAttributes": try sqs.getAttributes()
-        case "SetQueueAttributes": try sqs.setAttributes()
-        case "TagQueue": try sqs.tagQueue()
-        case "UntagQueue": try sqs.untagQueue()
-        case "ListQueueTags": try sqs.listTags()
-        case "StartMessageMoveTask": try sqs.startMoveTask()
-        case "CancelMessageMoveTask": try sqs.cancelMoveTask()
-        case "ListMessageMoveTasks": try sqs.listMoveTasks()
-        case let name where ["AddPermission", "RemovePermission"].contains(name): throw SQSError.unsupported(name)
-        case let name: throw SQSError(.invalidAction, "\(name.excerpt) is not an SQS action.")
+        case let action: call.respondAsync { try await Self.manage(action, sqs) }
+        }
+    }
+
+    /// Performs an action on queues or move tasks.
+    private static func manage(_ action: String, _ sqs: SQSCall) async throws -> Response {
+        switch action {
+        case "CreateQueue": try await sqs.createQueue()
+        case "DeleteQueue": try await sqs.deleteQueue()
+        case "PurgeQueue": try await sqs.purgeQueue()
+        case "GetQueueUrl": try await sqs.getQueueURL()
+        case "ListQueues": try await sqs.listQueues()
+        case "ListDeadLetterSourceQueues": try await sqs.listDeadLetterSources()
+        case "GetQueueAttributes": try await sqs.getAttributes()
+        case "SetQueueAttributes": try await sqs.setAttributes()
+        case "TagQueue": try await sqs.tagQueue()
+        case "UntagQueue": try await sqs.untagQueue()
+        case "ListQueueTags": try await sqs.listTags()
+        case "StartMessageMoveTask": try await sqs.startMoveTask()
+        case "CancelMessageMoveTask": try await sqs.cancelMoveTask()
+        case "ListMessageMoveTasks": try await sqs.listMoveTasks()
+        case "AddPermission", "RemovePermission": throw SQSError.unsupported(action)
+        default: throw SQSError(.invalidAction, "\(action.excerpt) is not an SQS action.")
         }
     }
 

@@ -1,13 +1,14 @@
 import Coding
 import Consumers
 import HTTPAPI
+import HTTPServer
 import Messaging
 import NodeAPI
 import Security
 
 /// The actions on the tasks that redrive a dead-letter queue.
 extension SQSCall {
-    func startMoveTask() throws {
+    func startMoveTask() async throws -> Response {
         let fields = try fields("SourceArn", "DestinationArn", "MaxNumberOfMessagesPerSecond")
         let name: ExactText = try fields.queueName(inARN: "SourceArn")
         let hasDestination: Bool = try fields.string("DestinationArn")?.isEmpty == false
@@ -16,53 +17,45 @@ extension SQSCall {
         // The messages may return to any queue that the caller can use.
         try requireOwnership(of: name)
         if let destination { try call.caller.requireRedirect(to: destination) }
-        call.read { snapshot in
-            let source: Consumer = try consumer(name, in: snapshot)
-            guard snapshot.monitored.contains(where: { $0.settings.deadTo == name }) else {
-                throw SQSError(.invalidParameterValue, "The source must be the dead-letter queue of a RedrivePolicy.")
-            }
-            if let destination {
-                _ = try consumer(destination, in: snapshot)
-                guard destination != name, destination.text.isFIFOName == name.text.isFIFOName else {
-                    throw SQSError(.invalidParameterValue, "The destination must be another queue of the same type.")
-                }
-            }
-            guard snapshot.moveTasks(of: name).first?.status != .running else {
-                throw SQSError(.invalidParameterValue, "SourceArn already has a running task. Wait, or cancel it.")
-            }
-            let start: @Sendable () -> Void = {
-                countMessages(of: source, in: snapshot) { count, _ in
-                    let definition = MoveTask.Definition(destination: destination, rate: rate, expected: count)
-                    call.startMove(definition, of: source, in: snapshot) { result in
-                        respond { $0.add("TaskHandle", result.moveTask.handle(in: name)) }
-                    }
-                }
-            }
-            // The source may have a RedrivePolicy too. The messages that wait for that move still belong to it.
-            guard source.settings.deadTo != nil, source.counts.dead > 0 else { return start() }
-            call.perform(try request(.redrive(ids: nil), on: name)) { _, _ in start() }
+        let snapshot = try await call.snapshot()
+        let source = try consumer(name, in: snapshot)
+        guard snapshot.monitored.contains(where: { $0.settings.deadTo == name }) else {
+            throw SQSError(.invalidParameterValue, "The source must be the dead-letter queue of a RedrivePolicy.")
         }
+        if let destination {
+            _ = try consumer(destination, in: snapshot)
+            guard destination != name, destination.text.isFIFOName == name.text.isFIFOName else {
+                throw SQSError(.invalidParameterValue, "The destination must be another queue of the same type.")
+            }
+        }
+        guard snapshot.moveTasks(of: name).first?.status != .running else {
+            throw SQSError(.invalidParameterValue, "SourceArn already has a running task. Wait, or cancel it.")
+        }
+        // The source may have a RedrivePolicy too. The messages that wait for that move still belong to it.
+        if source.settings.deadTo != nil, source.counts.dead > 0 { try await redriveDeadLetters(of: name) }
+        let count = try await countMessages(of: source, in: snapshot).visible
+        let definition = MoveTask.Definition(destination: destination, rate: rate, expected: count)
+        let task = try await call.startMove(definition, of: source, in: snapshot)
+        return .sqs { $0.add("TaskHandle", task.handle(in: name)) }
     }
 
-    func cancelMoveTask() throws {
+    func cancelMoveTask() async throws -> Response {
         let (source, id) = try fields("TaskHandle").taskHandle()
-        call.perform(try request(.cancelMove(id), on: source)) { result, _ in
-            respond { $0.add("ApproximateNumberOfMessagesMoved", result.moveTask.moved) }
-        } otherwise: { _ in
+        let (task, _) = try await call.commit(request(.cancelMove(id), on: source)) { _ in
             throw SQSError(.resourceNotFoundException, "No task with this handle is running.")
         }
+        return .sqs { $0.add("ApproximateNumberOfMessagesMoved", task.moved) }
     }
 
-    func listMoveTasks() throws {
+    func listMoveTasks() async throws -> Response {
         let fields = try fields("SourceArn", "MaxResults")
         let name: ExactText = try fields.queueName(inARN: "SourceArn")
         let limit: Int = try fields.number("MaxResults", in: 1...ConsumerLimits.rememberedMoveTasks) ?? 1
         try call.caller.require(.receive(name))
-        call.read { snapshot in
-            _ = try consumer(name, in: snapshot)
-            let tasks = Array(snapshot.moveTasks(of: name).prefix(limit))
-            respond { $0.add("Results", objects: tasks) { $1.write(of: name, to: &$0) } }
-        }
+        let snapshot = try await call.snapshot()
+        _ = try consumer(name, in: snapshot)
+        let tasks = Array(snapshot.moveTasks(of: name).prefix(limit))
+        return .sqs { $0.add("Results", objects: tasks) { $1.write(of: name, to: &$0) } }
     }
 
     private func consumer(_ name: ExactText, in snapshot: ConsumerSnapshot) throws(SQSError) -> Consumer {
@@ -87,13 +80,6 @@ extension JSONFields {
             throw SQSError(.invalidParameterValue, "\(field) must look like \(Queue.arnPrefix)QUEUE.")
         }
         return name
-    }
-}
-
-extension ConsumerResult {
-    fileprivate var moveTask: MoveTask {
-        guard case .moveTask(let task) = self else { preconditionFailure("an operation on a move task returns it") }
-        return task
     }
 }
 

@@ -1,13 +1,14 @@
 import Coding
 import Consumers
 import HTTPAPI
+import HTTPServer
 import Messaging
 import NodeAPI
 import Security
 
 /// The actions on queues, their attributes and their tags.
 extension SQSCall {
-    func createQueue() throws {
+    func createQueue() async throws -> Response {
         let fields = try fields("QueueName", "Attributes", "tags")
         let name = ExactText(try fields.required("QueueName"))
         guard name.text.isQueueName else {
@@ -27,12 +28,11 @@ extension SQSCall {
             }
             return queue.settings
         }
-        call.read { snapshot in
-            try validate(attributes, of: name, in: snapshot)
-            _ = try create(snapshot[name]?.settings)
-            guard snapshot[name] == nil else { return respondWithURL(of: name) }
-            call.update(name, start: .latest, create) { _, _ in respondWithURL(of: name) }
-        }
+        let snapshot = try await call.snapshot()
+        try validate(attributes, of: name, in: snapshot)
+        _ = try create(snapshot[name]?.settings)
+        if snapshot[name] == nil { try await call.commit(call.updateRequest(for: name, start: .latest, create)) }
+        return response(withURLOf: name)
     }
 
     /// Creating or deleting a queue, or starting a move task, needs `receive` and a name inside the caller's prefix.
@@ -41,22 +41,26 @@ extension SQSCall {
         guard call.caller.hasWithinPrefix(.receive(nil)) else { throw .scopeMissing(.receive(nil)) }
     }
 
-    func purgeQueue() throws { try purge(fields("QueueUrl").queueName()) { respond() } }
+    func purgeQueue() async throws -> Response {
+        try await purge(fields("QueueUrl").queueName())
+        return .sqs()
+    }
 
     /// Cancels the delayed messages one page at a time. Each step also skips the messages that are already delivered.
-    private func purge(_ name: ExactText, after: UInt64 = 0, then next: @escaping @Sendable () throws -> Void) throws {
+    private func purge(_ name: ExactText) async throws {
         try call.caller.require(.receive(name))
-        call.read { snapshot in
-            _ = try queue(name, snapshot[name]?.settings)
-            let filter = snapshot[name]?.settings.filter
-            call.readSchedules { record in
-                try snapshot.scheduled(matching: filter, after: after, limit: ConsumerLimits.batchMax, record: record)
-            } then: { page in
-                let numbers = page.drafts.filter { mayCancel($0.draft) }.map(\.number)
-                call.perform(try request(.purge(cancelling: numbers), on: name)) { _, _ in
-                    if page.more { try purge(name, after: page.last, then: next) } else { try next() }
-                }
+        var after: UInt64 = 0
+        while true {
+            let snapshot = try await call.snapshot()
+            let filter = try queue(name, snapshot[name]?.settings).settings.filter
+            let (numbers, last, more) = try await call.readSchedules { [after] record in
+                let limit = ConsumerLimits.batchMax
+                let page = try snapshot.scheduled(matching: filter, after: after, limit: limit, record: record)
+                return (page.drafts.filter { mayCancel($0.draft) }.map(\.number), page.last, page.more)
             }
+            try await call.commit(request(.ignoringResult(.purge(cancelling: numbers)), on: name))
+            guard more else { return }
+            after = last
         }
     }
 
@@ -66,41 +70,41 @@ extension SQSCall {
             || call.caller.maySend(from: draft.sender, to: ExactText(draft.recipient))
     }
 
-    func deleteQueue() throws {
+    func deleteQueue() async throws -> Response {
         let name = try fields("QueueUrl").queueName()
         try requireOwnership(of: name)
         // Purge first, or a new queue with this name would get the old one's delayed messages.
-        try purge(name) {
-            call.perform(try request(.remove, on: name)) { _, _ in respond() }
-        }
+        try await purge(name)
+        try await call.commit(request(.ignoringResult(.remove), on: name))
+        return .sqs()
     }
 
-    func getQueueURL() throws {
+    func getQueueURL() async throws -> Response {
         let fields = try fields("QueueName", "QueueOwnerAWSAccountId")
         let name = ExactText(try fields.required("QueueName"))
-        call.read { respondWithURL(of: try queue(name, $0[name]?.settings).name) }
+        return try await response(withURLOf: queue(name, call.snapshot()[name]?.settings).name)
     }
 
-    private func respondWithURL(of name: ExactText) { respond { $0.add("QueueUrl", url(of: name)) } }
+    private func response(withURLOf name: ExactText) -> Response { .sqs { $0.add("QueueUrl", url(of: name)) } }
 
-    func listQueues() throws {
+    func listQueues() async throws -> Response {
         let fields = try fields("QueueNamePrefix", "NextToken", "MaxResults")
         let prefix = try fields.string("QueueNamePrefix") ?? ""
-        try list(fields, as: "QueueUrls") { $0.name.text.hasPrefix(prefix) }
+        return try await list(fields, as: "QueueUrls") { $0.name.text.hasPrefix(prefix) }
     }
 
-    func listDeadLetterSources() throws {
+    func listDeadLetterSources() async throws -> Response {
         let fields = try fields("QueueUrl", "NextToken", "MaxResults")
         let target = try fields.queueName()
-        try list(fields, as: "queueUrls", relatedTo: target) { $0.settings.deadTo == target }
+        return try await list(fields, as: "queueUrls", relatedTo: target) { $0.settings.deadTo == target }
     }
 
     private func list(
         _ fields: JSONFields,
         as member: String,
         relatedTo target: ExactText? = nil,
-        where matches: @escaping @Sendable (Queue) -> Bool
-    ) throws {
+        where matches: (Queue) -> Bool
+    ) async throws -> Response {
         let tokenPrefix: String = "after:"
         let token: String = try fields.string("NextToken") ?? ""
         guard token.isEmpty || token.hasPrefix(tokenPrefix) else {
@@ -108,88 +112,78 @@ extension SQSCall {
         }
         let after = ExactText(String(token.dropFirst(tokenPrefix.count)))
         let limit = try fields.number("MaxResults", in: 1...1000) ?? 1000
-        call.read { snapshot in
-            if let target { _ = try queue(target, snapshot[target]?.settings) }
-            // Every queue has `keep`, so only the monitored consumers need to be checked.
-            let queues = snapshot.monitored.compactMap { visibleQueue($0.name, $0.settings) }
-            let names = queues.filter { $0.name > after && matches($0) }.map(\.name)
-            respond { json in
-                if !names.isEmpty || target != nil { json.add(member, names.prefix(limit).map(url)) }
-                if names.count > limit { json.add("NextToken", tokenPrefix + names[limit - 1].text) }
-            }
+        let snapshot = try await call.snapshot()
+        if let target { _ = try queue(target, snapshot[target]?.settings) }
+        // Every queue has `keep`, so only the monitored consumers need to be checked.
+        let queues = snapshot.monitored.compactMap { visibleQueue($0.name, $0.settings) }
+        let names = queues.filter { $0.name > after && matches($0) }.map(\.name)
+        return .sqs { json in
+            if !names.isEmpty || target != nil { json.add(member, names.prefix(limit).map(url)) }
+            if names.count > limit { json.add("NextToken", tokenPrefix + names[limit - 1].text) }
         }
     }
 
-    func getAttributes() throws {
+    func getAttributes() async throws -> Response {
         let fields = try fields("QueueUrl", "AttributeNames")
         let name = try fields.queueName()
         let wanted = try fields.strings("AttributeNames")
-        let isWanted: @Sendable (String) -> Bool = { wanted.contains($0) || wanted.contains("All") }
-        call.read { snapshot in
-            guard let consumer = snapshot[name] else { throw SQSError.noSuchQueue }
-            let queue: Queue = try queue(name, consumer.settings)
-            var attributes: [String: String] = queue.attributes(created: consumer.created.timestamp)
-            let (visible, delayed) = ("ApproximateNumberOfMessages", "ApproximateNumberOfMessagesDelayed")
-            attributes["ApproximateNumberOfMessagesNotVisible"] = "\(consumer.counts.leased)"
-            let known: [String] = ["All", visible, delayed] + Queue.optionalAttributes + attributes.keys
-            if let unknown = wanted.first(where: { !known.contains($0) }) {
-                throw SQSError(.invalidAttributeName, "The attribute \(unknown.excerpt) is unknown.")
-            }
-            let finish: @Sendable (Int, Int) -> Void = { [attributes] visibleCount, delayedCount in
-                let all = attributes.merging([visible: "\(visibleCount)", delayed: "\(delayedCount)"]) { $1 }
-                respond { $0.add("Attributes", all.filter { isWanted($0.key) }) }
-            }
-            guard isWanted(visible) || isWanted(delayed) else { return finish(0, 0) }
-            countMessages(of: consumer, in: snapshot) { visibleCount, delayedCount in
-                guard isWanted(delayed) else { return finish(visibleCount, 0) }
-                call.readSchedules { record in
-                    try snapshot.scheduledCount(matching: consumer.settings.filter, record: record)
-                } then: { scheduled in
-                    finish(visibleCount, delayedCount + scheduled)
+        func isWanted(_ attribute: String) -> Bool { wanted.contains(attribute) || wanted.contains("All") }
+        let snapshot = try await call.snapshot()
+        guard let consumer = snapshot[name] else { throw SQSError.noSuchQueue }
+        var attributes = try queue(name, consumer.settings).attributes(created: consumer.created.timestamp)
+        let (visible, delayed) = ("ApproximateNumberOfMessages", "ApproximateNumberOfMessagesDelayed")
+        attributes["ApproximateNumberOfMessagesNotVisible"] = "\(consumer.counts.leased)"
+        let known: [String] = ["All", visible, delayed] + Queue.optionalAttributes + attributes.keys
+        if let unknown = wanted.first(where: { !known.contains($0) }) {
+            throw SQSError(.invalidAttributeName, "The attribute \(unknown.excerpt) is unknown.")
+        }
+        if isWanted(visible) || isWanted(delayed) {
+            var counts = try await countMessages(of: consumer, in: snapshot)
+            if isWanted(delayed) {
+                let filter = consumer.settings.filter
+                counts.delayed += try await call.readSchedules {
+                    try snapshot.scheduledCount(matching: filter, record: $0)
                 }
             }
+            attributes[visible] = "\(counts.visible)"
+            attributes[delayed] = "\(counts.delayed)"
         }
+        return .sqs { $0.add("Attributes", attributes.filter { isWanted($0.key) }) }
     }
 
     /// Counts the messages that can be received, and those that wait for the consumer's `delay`.
-    func countMessages(
-        of consumer: Consumer,
-        in snapshot: ConsumerSnapshot,
-        _ next: @escaping @Sendable (_ visible: Int, _ delayed: Int) -> Void
+    func countMessages(of consumer: Consumer, in snapshot: ConsumerSnapshot) async throws -> (
+        visible: Int, delayed: Int
     ) {
         // A dead letter belongs to its queue until the next receive moves it.
-        let received: Int = consumer.counts.waiting + (consumer.settings.deadTo == nil ? 0 : consumer.counts.dead)
-        call.countUnread(of: consumer, in: snapshot) { unread in
-            guard let delay = consumer.settings.delay else { return next(unread + received, 0) }
-            let milliseconds: UInt64 = call.now.millisecondsSinceEpoch - UInt64(delay / .milliseconds(1))
-            call.countMessages(of: consumer, since: Timestamp(millisecondsSinceEpoch: milliseconds), in: snapshot) {
-                let delayed: Int = min($0, unread)
-                next(unread - delayed + received, delayed)
-            }
-        }
+        let received = consumer.counts.waiting + (consumer.settings.deadTo == nil ? 0 : consumer.counts.dead)
+        let (unread, delayed) = try await call.countUnread(of: consumer, in: snapshot)
+        return (unread - delayed + received, delayed)
     }
 
-    func setAttributes() throws {
+    func setAttributes() async throws -> Response {
         let fields = try fields("QueueUrl", "Attributes")
         guard let attributes = try fields.dictionary("Attributes") else { throw SQSError.missing("Attributes") }
         let name = try fields.queueName()
         let now = call.now
-        call.read { snapshot in
-            let new: ConsumerSettings = try validate(attributes, of: name, in: snapshot).settings
-            let old: ConsumerSettings = try queue(name, snapshot[name]?.settings).settings
-            let change: @Sendable (inout Queue) throws -> Void = { queue in
-                try queue.setAttributes(attributes, storing: storesAttributes)
-                queue.markModified(at: now)
-            }
-            let allowsMoreReceives: Bool = new.deadTo == nil || (old.deadTo != nil && new.attempts > old.attempts)
-            guard attributes["RedrivePolicy"] != nil, allowsMoreReceives else { return update(name, change) }
-            // Messages that have used their receives wait as dead letters, and must become visible again. The first
-            // redrive keeps the order of FIFO groups, and the second finds those that have timed out meanwhile.
-            let redrive: ConsumerRequest = try request(.redrive(ids: nil, discard: false), on: name)
-            call.perform(redrive) { _, _ in
-                update(name, change) { call.perform(redrive) { _, _ in respond() } }
-            }
+        let snapshot = try await call.snapshot()
+        let new = try validate(attributes, of: name, in: snapshot).settings
+        let old = try queue(name, snapshot[name]?.settings).settings
+        let allowsMoreReceives = new.deadTo == nil || (old.deadTo != nil && new.attempts > old.attempts)
+        // Messages that have used their receives wait as dead letters, and must become visible again. The first
+        // redrive keeps the order of FIFO groups, and the second finds those that have timed out meanwhile.
+        let needsRedrive = attributes["RedrivePolicy"] != nil && allowsMoreReceives
+        if needsRedrive { try await redriveDeadLetters(of: name) }
+        let response = try await update(name) { queue in
+            try queue.setAttributes(attributes, storing: storesAttributes)
+            queue.markModified(at: now)
         }
+        if needsRedrive { try await redriveDeadLetters(of: name) }
+        return response
+    }
+
+    func redriveDeadLetters(of name: ExactText) async throws {
+        try await call.commit(request(.redrive(ids: nil), on: name))
     }
 
     /// Returns a new queue with these attributes.
@@ -208,42 +202,34 @@ extension SQSCall {
         return queue
     }
 
-    func listTags() throws {
+    func listTags() async throws -> Response {
         let name = try fields("QueueUrl").queueName()
-        call.read { snapshot in
-            let tags = try queue(name, snapshot[name]?.settings).tags
-            respond { $0.add("Tags", tags) }
-        }
+        let tags = try await queue(name, call.snapshot()[name]?.settings).tags
+        return .sqs { $0.add("Tags", tags) }
     }
 
-    func tagQueue() throws {
+    func tagQueue() async throws -> Response {
         let fields = try fields("QueueUrl", "Tags")
         guard let tags = try fields.dictionary("Tags"), !tags.isEmpty else { throw SQSError.missing("Tags") }
-        update(try fields.queueName()) { try $0.setTags(tags) }
+        return try await update(fields.queueName()) { try $0.setTags(tags) }
     }
 
-    func untagQueue() throws {
+    func untagQueue() async throws -> Response {
         let fields = try fields("QueueUrl", "TagKeys")
         let removals = Dictionary(try fields.strings("TagKeys").map { ($0, String?.none) }) { $1 }
         guard !removals.isEmpty else { throw SQSError.missing("TagKeys") }
-        update(try fields.queueName()) { try $0.setTags(removals) }
+        return try await update(fields.queueName()) { try $0.setTags(removals) }
     }
 
-    private func update(_ name: ExactText, _ change: @escaping @Sendable (inout Queue) throws -> Void) {
-        update(name, change) { respond() }
-    }
-
-    private func update(
-        _ name: ExactText,
-        _ change: @escaping @Sendable (inout Queue) throws -> Void,
-        then next: @escaping @Sendable () -> Void
-    ) {
-        call.update(name, start: .latest) { current in
+    private func update(_ name: ExactText, _ change: @escaping @Sendable (inout Queue) throws -> Void) async throws
+        -> Response
+    {
+        let request = call.updateRequest(for: name, start: .latest) { current in
             var queue = try queue(name, current)
             try change(&queue)
             return queue.settings
-        } then: { _, _ in
-            next()
         }
+        try await call.commit(request)
+        return .sqs()
     }
 }

@@ -14,8 +14,6 @@ struct SQSCall: Sendable {
 
     func fields(_ names: String...) throws -> JSONFields { try JSONFields(call.request, names) }
 
-    func respond(_ members: @escaping @Sendable (inout [UInt8]) -> Void = { _ in }) { call.respond { .sqs(members) } }
-
     func url(of name: ExactText) -> String {
         "\(call.request.header(.adapterOrigin) ?? "")/\(Queue.account)/\(name.text)"
     }
@@ -32,7 +30,7 @@ struct SQSCall: Sendable {
     }
 
     /// Builds the request for an operation. The caller needs the scope to receive from the queue.
-    func request(_ operation: ConsumerOperation, on name: ExactText) throws -> ConsumerRequest {
+    func request<Value>(_ operation: TypedOperation<Value>, on name: ExactText) throws -> TypedRequest<Value> {
         try call.caller.require(.receive(name))
         return .consumer(name, operation, visible: { $0.recipient == name })
     }

@@ -39,7 +39,9 @@ final class ConsumerPatchTests: SecuredTestCase {
         case .failure(let error): complete(.failure(error))
         case .success(let settings):
             stored = settings
-            complete(.success(.done, copies: 2))
+            replica.update { $0.consumers.apply(.create("changed", settings)) }
+            let consumer = try XCTUnwrap(replica.recentConsumers["changed"])
+            complete(.success(.consumer(consumer, isNew: false), copies: 2))
         }
         return exchange.outcome
     }
@@ -47,49 +49,49 @@ final class ConsumerPatchTests: SecuredTestCase {
     private func addPush() throws {
         XCTAssertEqual(
             try change(.patch, #"{"push":{"url":"https://hooks.test/a","secrets":["\#(Self.secret)"]}}"#),
-            "204"
+            "200"
         )
     }
 
     func testPatchingThePushURLKeepsItsSecrets() throws {
         try addPush()
         XCTAssertEqual(stored.maxLeased, ConsumerSettings.defaultPushMaxLeased)
-        XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://hooks.test/b"},"maxLeased":3}"#), "204")
+        XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://hooks.test/b"},"maxLeased":3}"#), "200")
         XCTAssertEqual(stored.push?.url, "https://hooks.test/b")
         XCTAssertEqual(stored.push?.secrets, [Self.secret])
         XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://other.test/"}}"#), "invalid-field")
-        XCTAssertEqual(try change(.patch, #"{"maxLeased":null}"#), "204")
+        XCTAssertEqual(try change(.patch, #"{"maxLeased":null}"#), "200")
         XCTAssertEqual(stored.maxLeased, ConsumerSettings.defaultPushMaxLeased)
-        XCTAssertEqual(try change(.patch, #"{"push":null}"#), "204")
+        XCTAssertEqual(try change(.patch, #"{"push":null}"#), "200")
         XCTAssertEqual(stored, ConsumerSettings(recipient: "bob"))
     }
 
     func testPutOfAGetResponseKeepsAllSettingsAndSecrets() throws {
         try addPush()
-        XCTAssertEqual(try change(.patch, #"{"keep":true,"deadTo":"ops","labels":{"a":"b"},"lease":"90s"}"#), "204")
+        XCTAssertEqual(try change(.patch, #"{"keep":true,"deadTo":"ops","labels":{"a":"b"},"lease":"90s"}"#), "200")
         let before = stored
         replica.update { $0.consumers.apply(.create("bob", before)) }
-        XCTAssertEqual(try change(.put, get("/consumers/bob", staff(.admin)).text), "204")
+        XCTAssertEqual(try change(.put, get("/consumers/bob", staff(.admin)).text), "200")
         XCTAssertEqual(stored, before)
     }
 
     func testCredentialsInTheURLBecomeAHeaderThatIsKeptButNeverShown() throws {
         let push =
             #"{"push":{"url":"https://ann:p%40ss@hooks.test/a","headers":{"X-Key":"k3y"},"body":"content","rate":5}}"#
-        XCTAssertEqual(try change(.patch, push), "204")
+        XCTAssertEqual(try change(.patch, push), "200")
         XCTAssertEqual(stored.push?.url, "https://hooks.test/a")
         XCTAssertEqual(stored.push?.headers, ["authorization": "Basic YW5uOnBAc3M=", "x-key": "k3y"])
         let before = stored
         replica.update { $0.consumers.apply(.create("bob", before)) }
         let shown: String = try get("/consumers/bob", staff(.admin)).text
         XCTAssertTrue(shown.contains(#""push":{"url":"https://hooks.test/a","body":"content","rate":5}"#), shown)
-        XCTAssertEqual(try change(.put, shown), "204")
+        XCTAssertEqual(try change(.put, shown), "200")
         XCTAssertEqual(stored, before)
-        XCTAssertEqual(try change(.patch, #"{"push":{"rate":null,"body":null,"headers":{"A":"b"}}}"#), "204")
+        XCTAssertEqual(try change(.patch, #"{"push":{"rate":null,"body":null,"headers":{"A":"b"}}}"#), "200")
         var expected = ConsumerSettings.Push(url: "https://hooks.test/a", secrets: [])
         expected.headers = ["authorization": "Basic YW5uOnBAc3M=", "a": "b"]
         XCTAssertEqual(stored.push, expected)
-        XCTAssertEqual(try change(.patch, #"{"push":{"headers":{"A":"b","Authorization":""}}}"#), "204")
+        XCTAssertEqual(try change(.patch, #"{"push":{"headers":{"A":"b","Authorization":""}}}"#), "200")
         XCTAssertEqual(stored.push?.headers, ["a": "b"])
     }
 
@@ -104,9 +106,9 @@ final class ConsumerPatchTests: SecuredTestCase {
             XCTAssertEqual(try change(.patch, body), "invalid-field", header)
         }
         XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://hooks.test:pw@third.test"}}"#), "invalid-field")
-        XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://a:b@hooks.test","headers":{"A":"b"}}}"#), "204")
+        XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://a:b@hooks.test","headers":{"A":"b"}}}"#), "200")
         XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://other.test"}}"#), "invalid-field")
-        XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://other.test","headers":{"A":"c"}}}"#), "204")
+        XCTAssertEqual(try change(.patch, #"{"push":{"url":"https://other.test","headers":{"A":"c"}}}"#), "200")
         XCTAssertEqual(stored.push?.headers, ["a": "c"])
     }
 
@@ -115,7 +117,7 @@ final class ConsumerPatchTests: SecuredTestCase {
         for body in [#"{"keep":true}"#, #"{"deadTo":"ops"}"#, #"{"push":{"url":"https://hooks.test/"}}"#] {
             XCTAssertEqual(try change(.patch, body, as: user("bob")), "scope-missing", body)
         }
-        XCTAssertEqual(try change(.patch, #"{"attempts":3}"#, as: user("bob")), "204")
+        XCTAssertEqual(try change(.patch, #"{"attempts":3}"#, as: user("bob")), "200")
         try addPush()
         for body in [#"{"paused":true}"#, #"{"push":null}"#] {
             XCTAssertEqual(try change(.patch, body, as: staff(.receive(nil))), "scope-missing", body)

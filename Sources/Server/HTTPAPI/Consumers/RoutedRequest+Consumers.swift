@@ -40,11 +40,10 @@ extension RoutedRequest {
     package func page(after: String, more: Bool, items: (inout [UInt8]) -> Void) -> Response {
         let parameters = exchange.request.query.filter { $0.name != "after" } + [(name: "after", value: after)]
         let query = parameters.map { "\($0.name)=\($0.value.percentEncoded())" }.joined(separator: "&")
-        let json = [UInt8].object { json in
+        return .object { json in
             items(&json)
             json.add("next", "\(exchange.request.encodedPath)?\(query)")
             json.add("more", more)
         }
-        return .json(text: json)
     }
 }

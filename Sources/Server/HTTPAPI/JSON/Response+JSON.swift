@@ -7,6 +7,11 @@ extension Response {
         json(text: JSONText.bytes(of: value), status: status)
     }
 
+    /// A JSON object with the members that the closure writes.
+    package static func object(status: HTTPResponse.Status = .ok, _ members: (inout [UInt8]) -> Void) -> Response {
+        json(text: .object(members), status: status)
+    }
+
     /// A response with text in UTF-8.
     package static func text(
         _ text: String,

@@ -23,17 +23,10 @@ extension Caller {
         return owner
     }
 
-    /// Whether the caller may see and change a stored hook. An administrator may have pointed it outside the prefix.
-    func mayManage(_ hook: Hook) -> Bool { prefix == nil || denial(ofMessagesFrom: hook) == nil }
-
-    private func denial(ofMessagesFrom hook: Hook) -> Problem? {
-        denial(of: Draft(sender: hook.sender.text, recipient: hook.recipient.text, content: ""))
-    }
-
     /// - Parameter snapshot: a recent state. Concurrent requests can exceed the share by their number.
     func requireDefinition(of hook: Hook, in snapshot: ConsumerSnapshot) throws(Problem) {
         guard let prefix else { return }
-        if let denial = denial(ofMessagesFrom: hook) { throw denial }
+        if let denial = denial(of: hook.envelope) { throw denial }
         let hooks: HookTable = snapshot.state.hooks
         guard hooks[hook.name] == nil else { return }
         try requireUnreservedSpace(in: snapshot)
@@ -41,6 +34,18 @@ extension Caller {
         guard count < Self.confinedHooksMax else {
             throw Problem(.stateFull, "An application is limited to \(Self.confinedHooksMax) hooks. Remove one.")
         }
+    }
+}
+
+extension Hook: NamedResource {
+    static let kind = "hook"
+    static let missing = Problem(.noSuchHook, "The hook does not exist. Create it with PUT /hooks/NAME.")
+
+    fileprivate var envelope: Draft { Draft(sender: sender.text, recipient: recipient.text, content: "") }
+
+    /// The name is not enough, because an administrator may have pointed the hook outside the caller's prefix.
+    func isVisible(to caller: Caller) -> Bool {
+        caller.mayUse(name: name) && (caller.prefix == nil || caller.maySend(envelope))
     }
 }
 

@@ -17,29 +17,38 @@ extension Caller {
         return isInsidePrefix || has(.sent(ExactText(draft.sender)))
     }
 
-    func mayChange(_ recurring: Recurring) -> Bool { denial(of: recurring.definition.envelope) == nil }
+    func maySend(_ draft: Draft) -> Bool { denial(of: draft) == nil }
+
+    func mayChange(_ recurring: Recurring) -> Bool { maySend(recurring.definition.envelope) }
 
     func isSubject(of owner: Recurring.Creator?) -> Bool {
         owner != nil && owner?.issuer == creator?.issuer && owner?.subject == creator?.subject
     }
 
-    /// Whether the caller may remove or overwrite it. Any sender can take a name inside a confined application's
-    /// prefix, because the cluster knows no prefixes. The application can take it back, except from the operator.
-    func mayReplace(_ recurring: Recurring) -> Bool {
-        if mayChange(recurring) { return true }
-        let isOfOperator = recurring.definition.creator?.issuer ?? Issuer.builtIn == Issuer.builtIn
-        return prefix != nil && mayUse(name: recurring.name) && hasWithinPrefix(.send(nil)) && !isOfOperator
+    func requireChange(of name: ExactText, from current: Recurring?) throws(Problem) {
+        guard let current, !current.isRemovable(by: self) else { return }
+        throw .scopeMissing(.send(nil), hint: " The name \(name.text) belongs to another sender; choose another name.")
     }
+}
+
+extension Recurring: NamedResource {
+    static let kind = "recurring message"
+    static let missing = Problem(ConsumerError.noSuchRecurring)
+
+    var listedBytes: Int { encodedSize }
 
     /// A `send` scope alone does not reveal what another subject has written.
-    func maySee(_ recurring: Recurring) -> Bool {
-        guard mayUse(name: recurring.name) else { return false }
-        let isOwn = isSubject(of: recurring.definition.creator)
-        return (isOwn && mayChange(recurring)) || mayReadPending(recurring.definition.envelope)
+    func isVisible(to caller: Caller) -> Bool {
+        guard caller.mayUse(name: name) else { return false }
+        let isOwn = caller.isSubject(of: definition.creator)
+        return (isOwn && caller.mayChange(self)) || caller.mayReadPending(definition.envelope)
     }
 
-    func requireChange(of name: ExactText, from current: Recurring?) throws(Problem) {
-        guard let current, !mayReplace(current) else { return }
-        throw .scopeMissing(.send(nil), hint: " The name \(name.text) belongs to another sender; choose another name.")
+    /// Any sender can take a name inside a confined application's prefix, because the cluster knows no prefixes. The
+    /// application can take it back, except from the operator.
+    func isRemovable(by caller: Caller) -> Bool {
+        if caller.mayChange(self) { return true }
+        let isOfOperator = (definition.creator?.issuer ?? Issuer.builtIn) == Issuer.builtIn
+        return caller.prefix != nil && caller.mayUse(name: name) && caller.hasWithinPrefix(.send(nil)) && !isOfOperator
     }
 }

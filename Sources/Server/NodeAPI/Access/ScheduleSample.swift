@@ -50,11 +50,12 @@ extension ConsumerAttempt {
                 + "Cancel some, or wait until they are due."
             throw Problem(.stateFull, detail)
         }
-        if let senders = handler.scheduleSample.current() { return try check(senders) }
-        readSchedules {
-            try snapshot.sampleScheduledSenders(size: ScheduleSample.size, record: $0)
-        } then: { senders in
-            handler.scheduleSample.renew(with: senders)
+        if let senders = node.scheduleSample.current() { return try check(senders) }
+        runAsync {
+            let senders = try await readSchedules {
+                try snapshot.sampleScheduledSenders(size: ScheduleSample.size, record: $0)
+            }
+            node.scheduleSample.renew(with: senders)
             try check(senders)
         }
     }

@@ -16,12 +16,16 @@ extension AdministrationHandler {
     }
 
     func setMember(_ call: RoutedRequest) throws(Problem) {
-        let fields = try fields(of: call, ["id", "kind", "url", "incarnation"], example: #"{"id":"d","kind":"voter"}"#)
+        let fields = try messages.fields(
+            of: call,
+            ["id", "kind", "url", "incarnation"],
+            example: #"{"id":"d","kind":"voter"}"#
+        )
         submit(try MemberUpdate(fields), call) { .init(field: $0) }
     }
 
     func removeMember(_ call: RoutedRequest) throws(Problem) {
-        let fields = try fields(of: call, ["id", "incarnation"], example: #"{"id":"d"}"#)
+        let fields = try messages.fields(of: call, ["id", "incarnation"], example: #"{"id":"d"}"#)
         let id = try MemberUpdate.id(fields)
         let incarnation = try MemberUpdate.incarnation(fields)
         submit(MemberUpdate(id, incarnation, isRemoval: true), call) { .init(field: $0) }
@@ -45,47 +49,30 @@ extension AdministrationHandler {
         _ call: RoutedRequest,
         _ named: @escaping @Sendable (String) -> Problem.Members
     ) {
-        change(call) { pending in relay.onPrimary(pending) { apply(update, for: pending, named) } }
-    }
-
-    private func apply(_ update: MemberUpdate, for pending: PendingRequest, _ named: (String) -> Problem.Members) {
-        let status = replica.status
-        switch update.step(from: status.members.map(\.member), isCommitted: status.areMembersSettled) {
-        case .unsettled: pending.exchange.refuse(Problem(.unsettled))
-        case .rejected(let rejection): pending.exchange.refuse(update.problem(rejection, named))
-        case .done(let member): answer(.ok, member, status, pending)
-        case .change(let change, let member, let isLast):
-            make(change, for: pending) {
-                if !isLast { return answer(.accepted, member, status, pending) }
-                if case .add = change { return answer(.created, member, status, pending) }
-                answer(.ok, member, status, pending)
+        serve(call) { step in
+            try await step.requirePrimary()
+            let status = replica.status
+            func report(_ member: Membership.Member, _ code: HTTPResponse.Status) -> Response {
+                let report = MemberReport(
+                    cluster: status.clusterID?.description,
+                    member: member.report(for: step.request)
+                )
+                return .json(report, status: code)
             }
-        }
-    }
-
-    private func make(
-        _ change: MembershipChange,
-        for pending: PendingRequest,
-        then body: @escaping @Sendable () -> Void
-    ) {
-        replica.changeMembership(change) { outcome in
-            switch outcome {
-            case .changed: body()
-            case .refused(let refusal): pending.exchange.refuse(Problem(refusal))
-            case .notAccepted(let reason): relay.settle(pending, after: reason)
+            switch update.step(from: status.members.map(\.member), isCommitted: status.areMembersSettled) {
+            case .unsettled: return Problem(.unsettled).response(to: step.request)
+            case .rejected(let rejection): return update.problem(rejection, named).response(to: step.request)
+            case .done(let member): return report(member, .ok)
+            case .change(let change, let member, let isLast):
+                let outcome = try await awaiting { replica.changeMembership(change, completion: $0) }
+                switch outcome {
+                case .notAccepted(let reason): throw reason
+                case .refused(let refusal): return Problem(refusal).response(to: step.request)
+                case .changed:
+                    if case .add = change, isLast { return report(member, .created) }
+                    return report(member, isLast ? .ok : .accepted)
+                }
             }
-        }
-    }
-
-    private func answer(
-        _ code: HTTPResponse.Status,
-        _ member: Membership.Member,
-        _ status: ReplicaStatus,
-        _ pending: PendingRequest
-    ) {
-        let report = member.report(for: pending.exchange.request)
-        pending.exchange.respond {
-            .json(MemberReport(cluster: status.clusterID?.description, member: report), status: code)
         }
     }
 }

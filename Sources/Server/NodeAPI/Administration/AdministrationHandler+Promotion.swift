@@ -12,13 +12,13 @@ extension AdministrationHandler {
     func promote(_ call: RoutedRequest) throws(Problem) {
         let exchange = call.exchange
         let request = exchange.request
-        let fields = try fields(of: call, ["epoch", "acceptLoss"], example: #"{"epoch":0}"#)
+        let fields = try messages.fields(of: call, ["epoch", "acceptLoss"], example: #"{"epoch":0}"#)
         guard let epoch = fields["epoch"]?.wholeNumber else {
             throw .invalidField("epoch", "must be the value of cluster.epoch in /status")
         }
         let acceptsLoss = try fields.flag("acceptLoss")
-        guard !lifecycle.isStopping else { return exchange.refuse(Problem(NotAccepted.stopping)) }
-        exchange.park(until: configuration.requestTimeout) { Problem.timedOut.response(to: request) }
+        guard !node.lifecycle.isStopping else { return exchange.refuse(Problem(NotAccepted.stopping)) }
+        messages.park(exchange)
         replica.promote(in: epoch, acceptsLoss: acceptsLoss) { outcome in
             switch outcome {
             case .promoted(let epoch, let mayLackAfter):

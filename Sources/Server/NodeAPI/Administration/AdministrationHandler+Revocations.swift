@@ -16,7 +16,7 @@ extension AdministrationHandler {
 
     func revoke(_ call: RoutedRequest) throws(Problem) {
         let example = #"{"issuer":"shop","subject":"bob"}"#
-        let fields = try fields(of: call, ["issuer", "subject"], example: example)
+        let fields = try messages.fields(of: call, ["issuer", "subject"], example: example)
         let (issuer, subject) = (try fields.requiredString("issuer"), try fields.string("subject"))
         guard Issuer.isValid(issuer) else { throw .invalidField("issuer", Issuer.rule) }
         if let rule = subject.flatMap(Draft.partyViolation) { throw .invalidField("subject", rule) }
@@ -24,9 +24,9 @@ extension AdministrationHandler {
         guard subject != nil || issuer != Issuer.builtIn else {
             throw .invalidField("subject", "is required for the issuer tandem; to revoke all tokens, rotate the secret")
         }
-        change(call) { pending in
-            relay.onPrimary(pending) {
-                propose(Revocation(issuer: issuer, subject: subject, through: replica.time.seconds), for: pending)
+        begin(call) { step in
+            step.onPrimary {
+                propose(Revocation(issuer: issuer, subject: subject, through: replica.time.seconds), for: step.pending)
             }
         }
     }
@@ -38,7 +38,7 @@ extension AdministrationHandler {
             return pending.refuse(.rateLimited(detail, policy: "revocations", limit: limit, retryAfter: 3600))
         }
         replica.revoke(revocation) { outcome in
-            if case .notAccepted(let reason) = outcome { return relay.settle(pending, after: reason) }
+            if case .notAccepted(let reason) = outcome { return node.relay.settle(pending, after: reason) }
             // Delay the response until the next second, so that tokens issued after it are valid.
             let now = replica.time
             let wait = now.seconds > revocation.through ? 0 : 1000 - Int(now.millisecondsSinceEpoch % 1000)

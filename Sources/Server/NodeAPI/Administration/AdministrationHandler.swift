@@ -4,29 +4,22 @@ import Raft
 import Replica
 
 /// Administrative requests: membership, leadership and revocations.
-struct AdministrationHandler: Sendable {
-    let relay: Relay
-    let lifecycle: Lifecycle
-    let origins: OriginPolicy
+struct AdministrationHandler: RouteHandler {
+    let node: NodeContext
     let pusher: Pusher?
 
-    var configuration: APIConfiguration { relay.configuration }
-    var replica: any ReplicaService { relay.replica }
-
-    /// The body of a request that sends and accepts JSON.
-    func fields(of call: RoutedRequest, _ names: [String], example: String) throws(Problem) -> JSONFields {
-        let request = call.exchange.request
-        try origins.requireJSON(request)
-        try MediaType.requireAcceptsJSON(request)
-        return try JSONFields(body: request.body, names: names, example: example)
+    /// Like `NodeContext.begin`, but without `--min-copies`, which must not keep an operator from adding voters.
+    func begin(_ call: RoutedRequest, attempt: @escaping @Sendable (ConsumerAttempt) -> Void) {
+        let pending = PendingRequest(call.exchange, configuration: configuration) {
+            attempt(ConsumerAttempt(node: node, pending: $0, caller: call.caller, copies: 1, wait: .zero))
+        }
+        guard !node.lifecycle.isStopping else { return node.relay.settle(pending, after: .stopping) }
+        messages.park(call.exchange)
+        pending.attempt(pending)
     }
 
-    /// Performs a change on the primary, forwarding it if necessary. Responds with 504 on timeout.
-    func change(_ call: RoutedRequest, attempt: @escaping @Sendable (PendingRequest) -> Void) {
-        let request = call.exchange.request
-        let pending = PendingRequest(call.exchange, configuration: configuration, attempt: attempt)
-        guard !lifecycle.isStopping else { return relay.settle(pending, after: .stopping) }
-        call.exchange.park(until: configuration.requestTimeout) { Problem.timedOut.response(to: request) }
-        pending.attempt(pending)
+    /// Like `begin`, for attempts that are written as `async` code.
+    func serve(_ call: RoutedRequest, attempt: @escaping @Sendable (ConsumerAttempt) async throws -> Response) {
+        begin(call) { step in step.respondAsync { try await attempt(step) } }
     }
 }

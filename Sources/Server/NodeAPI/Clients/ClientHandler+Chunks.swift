@@ -23,7 +23,7 @@ extension ClientHandler {
             heartbeat: form.heartbeat,
             every: MessageHandler.heartbeatInterval
         )
-        replica.awaitPrimary(otherThan: nil, within: configuration.hold) { [self] primary in
+        replica.awaitPrimary(otherThan: nil, within: configuration.hold) { primary in
             guard let primary else { return stream.finish() }
             forwardChunk(of: exchange.request, after: resumed?.description, as: form, from: primary, to: stream)
         }
@@ -39,12 +39,12 @@ extension ClientHandler {
         // Register before sending, because the next chunk may be requested before `send` returns.
         let streamEnd = CancellationToken()
         stream.onEnd { streamEnd.cancel() }
-        let cancel = relay.forwarder.send(request, after: place, isPiece: true, to: primary, within: Self.pieceTimeout)
-        {
-            [self] result, _ in
+        let forwarder = node.relay.forwarder
+        let cancel = forwarder.send(request, after: place, isPiece: true, to: primary, within: Self.pieceTimeout) {
+            (result, _) in
             // This node had no memory for the chunk, so retry after a pause and keep the stream open.
             if case .success(let response) = result, response.headers[.primary] == nil {
-                return DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(1)) { [self] in
+                return DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(1)) {
                     guard stream.write([], holding: nil) else { return }
                     forwardChunk(of: request, after: place, as: form, from: primary, to: stream)
                 }
@@ -61,7 +61,7 @@ extension ClientHandler {
                 stream.write(form.place(id), holding: nil)
             }
             guard stream.write(response.body, holding: response.reservation) else { return }
-            stream.whenDrained { [self] in
+            stream.whenDrained {
                 forwardChunk(of: request, after: next, as: form, from: primary, to: stream)
             }
         }

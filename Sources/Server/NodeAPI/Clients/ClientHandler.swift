@@ -2,56 +2,18 @@ import Consumers
 import HTTPAPI
 import HTTPServer
 import HTTPTypes
-import Logging
 import MessageQueries
 import Messaging
 import Node
 import Raft
+import Security
 
-/// Handles client requests. `MessageHandler` serves messages; this adds what needs a cluster: consumers, schedules,
-/// backups and a witness's streams. It is a class because each request retains it until the response.
-final class ClientHandler: Sendable {
-    let configuration: APIConfiguration
-    let replica: any ReplicaService
-    let relay: Relay
-    let lifecycle: Lifecycle
-    let authorizer: Authorizer?
-    let activity: ConsumerActivity
-    let leaseReturn: LeaseReturn
-    let log: ReplicaLog
-    let messages: MessageHandler
-    let unverifiedRate: UnverifiedRate = UnverifiedRate()
-    let progressMeter: ShareMeter = ShareMeter { $0.progressBytes(inside: $1) }
-    let sentKeyMeter: ShareMeter = ShareMeter { $0.sentKeyBytes(inside: $1) }
-    let copyMeter = CopyMeter()
-    let scheduleSample: ScheduleSample = ScheduleSample()
+/// The routes of messages. `MessageHandler` serves them; this adds what needs a cluster: schedules, deletions, reads
+/// of a consumer and a witness's streams.
+struct ClientHandler: RouteHandler {
+    let node: NodeContext
 
-    init(
-        relay: Relay,
-        lifecycle: Lifecycle,
-        origins: OriginPolicy,
-        authorizer: Authorizer?,
-        activity: ConsumerActivity,
-        logger: Logger
-    ) {
-        configuration = relay.configuration
-        replica = relay.replica
-        self.relay = relay
-        self.lifecycle = lifecycle
-        self.authorizer = authorizer
-        self.activity = activity
-        leaseReturn = LeaseReturn(relay: relay, logger: logger)
-        log = ReplicaLog(relay: relay, lifecycle: lifecycle)
-        messages = MessageHandler(
-            configuration: configuration,
-            log: log,
-            origins: origins,
-            authorizer: authorizer,
-            logger: logger
-        )
-    }
-
-    func send(_ call: RoutedRequest) throws(Problem) { try messages.send(call, scheduler: self) }
+    func send(_ call: RoutedRequest) throws(Problem) { try messages.send(call, scheduler: ScheduleHandler(node: node)) }
 
     func receive(_ call: RoutedRequest) throws(Problem) {
         let request = call.exchange.request
@@ -66,12 +28,24 @@ final class ClientHandler: Sendable {
 
     func serve(_ read: MessageRead) {
         guard let format = read.format, read.exchange.request.isForwarded else { return messages.serve(read) }
-        messages.findStart(of: read, as: format) { [self] in sendChunk(of: read, as: format, from: $0) }
+        messages.findStart(of: read, as: format) { sendChunk(of: read, as: format, from: $0) }
     }
 
-    func requireSameHistory() throws(Problem) { if replica.status.historyDiffers { throw .historyDiffers } }
-
-    func refuse(_ exchange: any Responder, _ failure: ReadFailure) {
-        messages.refuse(exchange, failure, firstID: replica.status.firstID)
+    func delete(_ call: RoutedRequest) throws(Problem) {
+        let id = try call.messageID()
+        let missing = Problem(.noSuchMessage, "Message \(id) does not exist.")
+        try node.serve(call) { step in
+            guard id <= (try await step.snapshot().log.applied) else { throw missing }
+            let result = try await awaiting { replica.message(id: id, completion: $0) }
+            let names: (String, String)? =
+                switch result {
+                case .failure(.expired(let sender, let recipient)): (sender, recipient)
+                default: try result.get().map { ($0.sender, $0.recipient) }
+                }
+            guard let (sender, recipient) = names, call.caller.maySend(from: sender, to: ExactText(recipient))
+            else { throw missing }
+            try await awaiting { done in step.charge(1, of: .deletions) { done(()) } }
+            return .noContent.stored(copies: try await step.commit(.ignoringResult(.deleteMessage(id))).copies)
+        }
     }
 }

@@ -2,7 +2,6 @@ import Consumers
 import HTTPAPI
 import MessageQueries
 import Messaging
-import Synchronization
 import Threads
 
 /// The messages of a consumer that wait for a worker.
@@ -24,27 +23,11 @@ struct Backlog: Sendable {
 }
 
 /// Measures backlogs with the message index, so that the result does not depend on any worker or primary.
-final class BacklogReader: Sendable {
-    typealias Completion<Value> = @Sendable (Result<Value, ReadFailure>) -> Void
-
-    /// Collects backlogs across threads without copying the list at each step.
-    private final class Results: Sendable {
-        private let backlogs = Mutex<[Backlog]>([])
-
-        var all: [Backlog] { backlogs.withLock { $0 } }
-
-        func append(_ more: [Backlog]) { backlogs.withLock { $0 += more } }
-    }
-
+struct BacklogReader: Sendable {
     let replica: any ReplicaService
     let snapshot: ConsumerSnapshot
     /// Until then, a count that stops early is continued. All consumers of a request share this time.
     private let patienceEnd = MonotonicInstant.now + .seconds(1)
-
-    init(replica: any ReplicaService, snapshot: ConsumerSnapshot) {
-        self.replica = replica
-        self.snapshot = snapshot
-    }
 
     /// The maximum number of empty pages to read. A page can be empty if many messages have expired.
     private static let emptyPagesMax = 4
@@ -54,47 +37,24 @@ final class BacklogReader: Sendable {
     /// Measures one consumer at a time, so that clients' reads never queue behind many of them.
     ///
     /// - Parameter deadline: ends the list early, but not before its first consumer.
-    func backlogs(
-        of consumers: ArraySlice<Consumer>,
-        until deadline: MonotonicInstant? = nil,
-        completion: @escaping Completion<[Backlog]>
-    ) {
-        append(consumers, to: Results(), until: deadline, completion: completion)
-    }
-
-    private func append(
-        _ consumers: ArraySlice<Consumer>,
-        to results: Results,
-        until deadline: MonotonicInstant?,
-        completion: @escaping Completion<[Backlog]>
-    ) {
-        var remaining = consumers
-        while true {
-            let upToDate = remaining.prefix { !snapshot.mayHaveUnread($0) }
-            results.append(upToDate.map { aged(Backlog(consumer: $0), oldestUnread: nil) })
-            remaining = remaining.dropFirst(upToDate.count)
-            let isLate = deadline.map { $0 <= .now } == true && !results.all.isEmpty
-            guard let next = remaining.popFirst(), !isLate else { return completion(.success(results.all)) }
-            // Of this loop and the completion, the later one continues. The stack then stays flat if reads end at once.
-            let hasOtherEnded = Atomic(false)
-            measure(next) { [self, remaining] result in
-                switch result {
-                case .failure(let failure): completion(.failure(failure))
-                case .success(let backlog):
-                    results.append([backlog])
-                    guard hasOtherEnded.exchange(true, ordering: .acquiringAndReleasing) else { return }
-                    append(remaining, to: results, until: deadline, completion: completion)
-                }
+    func backlogs(of consumers: [Consumer], until deadline: MonotonicInstant? = nil) async throws -> [Backlog] {
+        var backlogs: [Backlog] = []
+        for consumer in consumers {
+            guard snapshot.mayHaveUnread(consumer) else {
+                backlogs.append(aged(Backlog(consumer: consumer), oldestUnread: nil))
+                continue
             }
-            guard hasOtherEnded.exchange(true, ordering: .acquiringAndReleasing) else { return }
+            if let deadline, deadline <= .now, !backlogs.isEmpty { break }
+            let (backlog, oldest) = try await countUnread(of: consumer)
+            backlogs.append(aged(backlog, oldestUnread: try await findOldest(oldest)))
         }
+        return backlogs
     }
 
     /// Exact for up to `lanesCountedMax` lanes. Beyond that, it extrapolates from a sample of the younger lanes.
     ///
-    /// - Parameter completion: also gets the query for the oldest message, unless there certainly is none.
-    func countUnread(of consumer: Consumer, completion: @escaping Completion<(backlog: Backlog, oldest: MessageQuery?)>)
-    {
+    /// - Returns: also the query for the oldest message, unless there certainly is none.
+    func countUnread(of consumer: Consumer) async throws -> (backlog: Backlog, oldest: MessageQuery?) {
         let (frontier, cursors) = snapshot.lanes(of: consumer)
         let oldest: ArraySlice<LaneCursor> = cursors.prefix(Self.lanesCountedMax / 2)
         let others: ArraySlice<LaneCursor> = cursors.dropFirst(oldest.count)
@@ -103,18 +63,14 @@ final class BacklogReader: Sendable {
         let queries: [MessageQuery] =
             [query(for: consumer, after: frontier)]
             + (oldest + sample).map { query(for: consumer, in: $0, through: frontier) }
-        count(queries[...]) { result in
-            completion(
-                result.map { counts in
-                    let exact = counts.dropLast(sample.count).reduce(0) { $0 + $1.count }
-                    let sampled = counts.suffix(sample.count).reduce(0) { $0 + $1.count }
-                    var backlog = Backlog(consumer: consumer)
-                    backlog.unread = min(exact + sampled * others.count / max(sample.count, 1), Backlog.unreadMax)
-                    backlog.isLowerBound = counts.contains { $0.stoppedAt != nil }
-                    return (backlog, Self.queryForOldest(among: queries, counts))
-                }
-            )
-        }
+        var counts: [MessageCount] = []
+        for query in queries { counts.append(try await count(query)) }
+        let exact = counts.dropLast(sample.count).reduce(0) { $0 + $1.count }
+        let sampled = counts.suffix(sample.count).reduce(0) { $0 + $1.count }
+        var backlog = Backlog(consumer: consumer)
+        backlog.unread = min(exact + sampled * others.count / max(sample.count, 1), Backlog.unreadMax)
+        backlog.isLowerBound = counts.contains { $0.stoppedAt != nil }
+        return (backlog, Self.queryForOldest(among: queries, counts))
     }
 
     private static func queryForOldest(among queries: [MessageQuery], _ counts: [MessageCount]) -> MessageQuery? {
@@ -126,68 +82,38 @@ final class BacklogReader: Sendable {
         return query
     }
 
-    /// Runs the counts one at a time.
-    func count(
-        _ queries: ArraySlice<MessageQuery>,
-        after counts: [MessageCount] = [],
-        completion: @escaping Completion<[MessageCount]>
-    ) {
-        guard let next = queries.first else { return completion(.success(counts)) }
-        count(next) { [self] result in
-            switch result {
-            case .success(let found): count(queries.dropFirst(), after: counts + [found], completion: completion)
-            case .failure(let failure): completion(.failure(failure))
-            }
-        }
-    }
-
     /// Counts in bounded steps, between which other reads get the thread.
-    func count(
-        _ query: MessageQuery,
-        adding earlier: MessageCount? = nil,
-        completion: @escaping Completion<MessageCount>
-    ) {
-        replica.count(query) { [self] result in
-            guard case .success(let step) = result else { return completion(result) }
+    func count(_ query: MessageQuery) async throws -> MessageCount {
+        var rest = query
+        var earlier: MessageCount?
+        while true {
+            let step = try await awaiting { replica.count(rest, completion: $0) }.get()
             var total = step
             if let earlier, earlier.count > 0 {
                 total.count += earlier.count
                 total.emptyThrough = earlier.emptyThrough
             }
-            guard let stop = step.stoppedAt, stop > query.after, .now < patienceEnd else {
-                return completion(.success(total))
-            }
-            var rest = query
+            guard let stop = step.stoppedAt, stop > rest.after, .now < patienceEnd else { return total }
             rest.after = stop
             rest.limit -= step.count
-            count(rest, adding: total, completion: completion)
+            earlier = total
         }
     }
 
-    private func measure(_ consumer: Consumer, completion: @escaping Completion<Backlog>) {
-        countUnread(of: consumer) { [self] result in
-            guard case .success(let counted) = result, let oldest = counted.oldest else {
-                return completion(result.map { aged($0.backlog, oldestUnread: nil) })
-            }
-            findOldest(oldest, pagesLeft: Self.emptyPagesMax) { [self] result in
-                completion(result.map { aged(counted.backlog, oldestUnread: $0) })
-            }
-        }
-    }
-
-    private func findOldest(_ query: MessageQuery, pagesLeft: Int, completion: @escaping Completion<Timestamp?>) {
-        replica.page(query) { [self] result in
-            switch result {
-            case .success(let page) where page.messages.isEmpty && page.more && pagesLeft > 0:
+    private func findOldest(_ query: MessageQuery?) async throws -> Timestamp? {
+        guard var query else { return nil }
+        do {
+            var page = try await replica.page(query)
+            for number in 1...Self.emptyPagesMax where page.messages.isEmpty && page.more {
                 // The last page settles for the first message that was not checked.
-                var next = pagesLeft > 1 ? query : MessageQuery(after: 0, through: query.through, limit: 1)
-                next.after = page.scannedThrough
-                findOldest(next, pagesLeft: pagesLeft - 1, completion: completion)
-            case .success(let page): completion(.success(page.messages.first?.timestamp))
-            // Don't fail while the index is rebuilt. The age, like the count, is then too low.
-            case .failure(.indexing): completion(.success(nil))
-            case .failure(let failure): completion(.failure(failure))
+                if number == Self.emptyPagesMax { query = MessageQuery(after: 0, through: query.through, limit: 1) }
+                query.after = page.scannedThrough
+                page = try await replica.page(query)
             }
+            return page.messages.first?.timestamp
+        } catch ReadFailure.indexing {
+            // Don't fail while the index is rebuilt. The age, like the count, is then too low.
+            return nil
         }
     }
 

@@ -12,16 +12,16 @@ package protocol ConsumerAdapter: ProtocolAdapter {
 }
 
 extension ConsumerAdapter {
-    func route(using clients: ClientHandler) -> Route {
+    func route(using node: NodeContext) -> Route {
         Route(.post, "/", needs: .receive, query: ["wait"], mayLast: ["wait"]) { call throws(Problem) in
             let request = call.exchange.request
-            if let authorizer = clients.authorizer, call.caller.isLimited {
+            if let authorizer = node.authorizer, call.caller.isLimited {
                 let count: Int = messageCount(of: request)
                 try authorizer.charge(call, messages: count, bodyBytes: request.body.count)
                 if count > 0 { try authorizer.charge(call, storedBytes: request.body.count, messages: count) }
             }
             let isRepeatable = request.waitsForMessages || request.header(.idempotencyKey) != nil
-            try clients.begin(call, isRepeatable: isRepeatable, alwaysForwards: true) { step in
+            try node.begin(call, isRepeatable: isRepeatable, alwaysForwards: true) { step in
                 step.onPrimary { try handle(step) }
             }
         }

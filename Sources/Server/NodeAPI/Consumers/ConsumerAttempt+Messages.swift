@@ -27,9 +27,8 @@ extension ConsumerAttempt {
         pending.exchange.onHangUp { hangUp.cancel() }
         guard !hangUp.isCancelled else { return }
         let remainingWait = max(.zero, pending.begun + wait - .now)
-        let operation = ConsumerOperation.lease(max: count, duration: duration, wait: remainingWait)
-        perform(.consumer(name, operation, visible: caller.visibleFilters)) { result, copies in
-            guard case .leased(let deliveries) = result else { preconditionFailure("a lease returns deliveries") }
+        let operation = TypedOperation.lease(max: count, duration: duration, wait: remainingWait)
+        perform(.consumer(name, operation, visible: caller.visibleFilters)) { deliveries, copies in
             guard !deliveries.isEmpty else { return respond { render([]).stored(copies: copies) } }
             let attachLeases = tracking(deliveries, of: name)
             deliver(deliveries) { deliveries in
@@ -46,7 +45,7 @@ extension ConsumerAttempt {
     /// reaches the client. Dropping the function releases them too, which covers every error path.
     func tracking(_ deliveries: [LeasedMessage], of name: ExactText) -> @Sendable (inout Response) -> Void {
         let leases = deliveries.map(\.lease)
-        let receipt = handler.leaseReturn.receipt(for: leases, of: name, request: request)
+        let receipt = node.leaseReturn.receipt(for: leases, of: name, request: request)
         let listsLeases = request.isForwarded && request.header(.leases) != nil
         return { response in
             response.receipt = receipt
@@ -60,7 +59,7 @@ extension ConsumerAttempt {
         render: @escaping @Sendable ([LeasedMessage]) -> Response
     ) {
         let size = deliveries.indices.reduce(0) { $0 + deliveries[$1].message.approximateBytes }
-        let memory = handler.configuration.server.memory
+        let memory = node.configuration.server.memory
         guard size > MemoryBudget.exemptBytesMax else { return respond { render(deliveries) } }
         if let reservation = granted ?? memory.reserve(size, for: .responses, share: caller.memoryShare) {
             return respond { render(deliveries).holding(reservation) }
@@ -70,17 +69,22 @@ extension ConsumerAttempt {
         // Wait for at most half of the lease, because a lease that expires meanwhile would count as an attempt.
         let start = now.millisecondsSinceEpoch
         let remaining = Duration.milliseconds(max(start, deliveries[0].until.millisecondsSinceEpoch) - start)
-        let timeout = min(handler.configuration.server.memoryWait, remaining / 2)
+        let timeout = min(node.configuration.server.memoryWait, remaining / 2)
         memory.reserve(size, for: .responses, share: caller.memoryShare, within: timeout) { reservation in
             guard let reservation else { return pending.refuse(Problem(Refusal.overloaded)) }
-            messages(leases.map { $0.lease.id }) { messages in
-                let restored = zip(leases, messages).compactMap { held, message in
-                    message.map {
-                        LeasedMessage(lease: held.lease, attempt: held.attempt, until: held.until, message: $0)
-                    }
-                }
-                deliver(restored, granted: reservation, render: render)
-            }
+            runAsync { deliver(try await readAgain(leases), granted: reservation, render: render) }
+        }
+    }
+
+    /// Reads the messages of leases. Those that are gone, or exceed `bytesMax`, are left out.
+    func readAgain(
+        _ leases: [(lease: Lease, attempt: Int, until: Timestamp)],
+        bytesMax: Int = MessageQuery.usualBytesMax
+    )
+        async throws -> [LeasedMessage]
+    {
+        zip(leases, try await messages(leases.map { $0.lease.id }, bytesMax: bytesMax)).compactMap { held, message in
+            message.map { LeasedMessage(lease: held.lease, attempt: held.attempt, until: held.until, message: $0) }
         }
     }
 
@@ -94,7 +98,7 @@ extension ConsumerAttempt {
             return schedule(drafts, key: key) { _, scheduled, _, _ in try next(scheduled.map(\.number)) }
         }
         let payloads = Command.unstampedPayloads(of: drafts, key: key)
-        handler.log.store(payloads, key: key, copies: copies, for: pending) { stored in
+        node.log.store(payloads, key: key, copies: copies, for: pending) { stored in
             run { try next(Array(stored.ids)) }
         }
     }
@@ -111,33 +115,37 @@ extension ConsumerAttempt {
             // A duplicate needs no space, and a rejection would suggest that its original was not stored.
             if !drafts.allSatisfy({ snapshot.hasSentKey($0.key, to: name) }) {
                 try caller.requireUnreservedSpace(in: snapshot)
-                try caller.requireShareOfSentKeys(in: snapshot, meter: handler.sentKeyMeter)
+                try caller.requireShareOfSentKeys(in: snapshot, meter: node.sentKeyMeter)
             }
         }
         let payloads = drafts.map { (key: $0.key, payload: Command.unstampedPayload(of: $0.draft)) }
-        perform(.consumer(name, .sendOnce(payloads))) { result, _ in
-            guard case .stored(let ids) = result else { preconditionFailure("a send returns ids") }
-            try next(ids)
-        }
+        perform(.consumer(name, .sendOnce(payloads))) { ids, _ in try next(ids) }
     }
 
     /// - Parameters:
-    ///   - lease: the `next` of an ack that schedules the drafts.
-    ///   - request: makes the request that schedules the drafts.
+    ///   - ack: the ack that schedules the drafts, if any, with its `next`.
     ///   - reply: sends the response through the given attempt.
     func schedule(
         _ drafts: [Draft],
         key: IdempotencyKey?,
-        lease: ConsumerOperation? = nil,
-        by request: @escaping @Sendable ([(draft: Draft, deliver: Expiry)]) -> ConsumerRequest = { .schedule($0) },
+        with ack: SchedulingAck? = nil,
         reply: @escaping @Sendable (ConsumerAttempt, [ScheduledDraft], _ copies: Int, _ isReplay: Bool) throws -> Void
     ) {
         let submit: @Sendable () -> Void = {
-            let change = request(drafts.map { ($0, $0.deliver ?? .after(.zero)) })
-            acknowledge(change, key: key, next: lease) { step, result, copies in
-                if case .scheduled(let scheduled) = result { return try reply(step, scheduled, copies, false) }
-                guard case .repeated(let numbers) = result else { preconditionFailure("a schedule is new or repeated") }
-                readRepeated(numbers, of: drafts) { try reply(step, $0, copies, true) }
+            let timed = drafts.map { (draft: $0, deliver: $0.deliver ?? .after(.zero)) }
+            let change = ack.map {
+                TypedRequest.consumer(
+                    $0.consumer,
+                    .scheduling(timed, with: $0.operation),
+                    visible: caller.visibleFilters
+                )
+            }
+            acknowledge(change ?? .schedule(timed), key: key, next: ack?.next) { step, result, copies in
+                switch result {
+                case .new(let scheduled): try reply(step, scheduled, copies, false)
+                case .repeated(let numbers):
+                    runAsync { try await reply(step, readRepeated(numbers, of: drafts), copies, true) }
+                }
             }
         }
         charge(caller.isLimited ? daysOfDelay(of: drafts) : 0, of: .schedules) {
@@ -156,36 +164,21 @@ extension ConsumerAttempt {
     }
 
     /// Reads the schedules that an earlier request with the same key stored.
-    private func readRepeated(
-        _ numbers: ClosedRange<UInt64>,
-        of drafts: [Draft],
-        then next: @escaping @Sendable ([ScheduledDraft]) throws -> Void
-    ) {
-        replica.schedules(numbers) { result in
+    private func readRepeated(_ numbers: ClosedRange<UInt64>, of drafts: [Draft]) async throws -> [ScheduledDraft] {
+        do {
+            let scheduled = try await awaiting { replica.schedules(numbers, completion: $0) }.get()
+            guard scheduled.count < numbers.count else { return scheduled }
+            let stub = try await awaiting { replica.stub(at: numbers.lowerBound, completion: $0) }.get()
+            return stub?.restoring(scheduled, from: drafts) ?? scheduled
+        } catch {
             // Report a timeout, not a failure, because the drafts are stored.
-            guard case .success(let scheduled) = result else { return pending.refuse(.timedOut) }
-            guard scheduled.count < numbers.count else { return run { try next(scheduled) } }
-            replica.stub(at: numbers.lowerBound) { result in
-                guard case .success(let stub) = result else { return pending.refuse(.timedOut) }
-                run { try next(stub?.restoring(scheduled, from: drafts) ?? scheduled) }
-            }
-        }
-    }
-
-    func reserve(
-        _ bytes: Int,
-        in budget: MemoryBudget,
-        for use: MemoryBudget.Use,
-        then next: @escaping @Sendable (MemoryReservation) -> Void
-    ) {
-        let share: MemoryShare? = caller.memoryShare
-        if let reservation = budget.reserve(bytes, for: use, share: share) { return next(reservation) }
-        budget.reserve(bytes, for: use, share: share, within: (pending.answerBy - .now) / 2) { reservation in
-            guard let reservation else { return pending.refuse(Problem(Refusal.overloaded)) }
-            next(reservation)
+            throw Problem.timedOut
         }
     }
 }
+
+/// An ack whose `send` has `deliver`.
+typealias SchedulingAck = (consumer: ExactText, operation: ConsumerOperation, next: ConsumerOperation?)
 
 extension Response {
     func stored(copies: Int) -> Response {

@@ -17,22 +17,22 @@ extension ConsumerAttempt {
     /// Performs an ack, and the lease request `next` if there is one.
     ///
     /// - Parameter reply: sends the response to the ack through the given attempt, which adds the deliveries.
-    func acknowledge(
-        _ ack: ConsumerRequest,
+    func acknowledge<Value>(
+        _ ack: TypedRequest<Value>,
         key: IdempotencyKey? = nil,
         next: ConsumerOperation?,
-        reply: @escaping @Sendable (ConsumerAttempt, ConsumerResult, _ copies: Int) throws -> Void
+        reply: @escaping @Sendable (ConsumerAttempt, Value, _ copies: Int) throws -> Void
     ) {
-        guard let next, case .consumer(let name, _, _) = ack else {
+        guard let next, case .consumer(let name, _, _) = ack.untyped else {
             return perform(ack, key: key) { try reply(self, $0, $1) }
         }
-        let results = Rendezvous<(result: ConsumerResult, copies: Int), Amendment> { acknowledged, amendment in
+        let results = Rendezvous<(result: Value, copies: Int), Amendment> { acknowledged, amendment in
             var amended = self
             amended.pending.exchange = TransformingResponder(exchange: pending.exchange, amend: amendment)
             run { try reply(amended, acknowledged.result, acknowledged.copies) }
         }
         let lease = NextLease(next) { outcome in
-            handler.activity.record(.consumer(name, next), outcome, holder: caller.token?.claims.slotHolder, at: now)
+            node.activity.record(.consumer(name, next), outcome, holder: caller.token?.claims.slotHolder, at: now)
             let deliveries: [LeasedMessage] = if case .success(.leased(let leased), _) = outcome { leased } else { [] }
             results.provide(second: amendment(adding: deliveries, of: name))
         }
@@ -45,7 +45,7 @@ extension ConsumerAttempt {
         let attachLeases = deliveries.isEmpty ? nil : tracking(deliveries, of: name)
         let size = deliveries.indices.reduce(0) { $0 + deliveries[$1].message.approximateBytes }
         let isLarge = size > MemoryBudget.exemptBytesMax
-        let memory = handler.configuration.server.memory
+        let memory = node.configuration.server.memory
         let reservation = isLarge ? memory.reserve(size, for: .responses, share: caller.memoryShare) : nil
         // Release the leases instead of waiting for memory, which would delay the ack's response.
         if isLarge, reservation == nil { return amendment(adding: [], of: name) }

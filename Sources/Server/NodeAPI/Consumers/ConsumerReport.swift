@@ -15,11 +15,8 @@ struct ConsumerSummary: Sendable {
 }
 
 /// Reports on consumers in `/status` and `/metrics`.
-struct ConsumerReport: Sendable {
-    let replica: any ReplicaService
-    let activity: ConsumerActivity
-    let pushOrigins: Set<PushOrigin>
-    let authorizer: Authorizer?
+struct ConsumerReport: RouteHandler {
+    let node: NodeContext
 
     /// The maximum number of consumers that `/status` names for one kind of problem.
     private static let namedMax = 10
@@ -41,7 +38,7 @@ struct ConsumerReport: Sendable {
         var stuck = snapshot.heldBack.prefix(Self.namedMax).map(Self.explanation(ofHeldBack:))
         for consumer in snapshot.monitored where !consumer.settings.paused && status.kind == .voter {
             guard let origin = consumer.settings.push.flatMap({ PushOrigin(ofURL: $0.url) }),
-                !pushOrigins.contains(origin)
+                !configuration.pushOrigins.contains(origin)
             else { continue }
             stuck.append("This node can't push for the consumer \(consumer.name.text). Add --push-to \(origin).")
         }
@@ -89,9 +86,9 @@ struct ConsumerReport: Sendable {
             "Unhandled messages of consumers with keep that a size limit has removed.",
             Double(replica.status.metrics.unhandledRemovals.total)
         )
-        activity.histories.add(to: &metrics, in: replica.recentConsumers)
-        activity.pushes.add(to: &metrics)
-        activity.hooks.add(to: &metrics, of: replica.recentConsumers.state.hooks)
+        node.activity.histories.add(to: &metrics, in: replica.recentConsumers)
+        node.activity.pushes.add(to: &metrics)
+        node.activity.hooks.add(to: &metrics, of: replica.recentConsumers.state.hooks)
     }
 }
 

@@ -7,21 +7,18 @@ import Messaging
 import Security
 
 extension ConsumerAttempt {
-    /// Responds with the result of a change that involves no messages.
-    func respond(with result: ConsumerResult, copies: Int) {
-        respond {
-            let response: Response =
-                switch result {
-                case .consumer(let consumer, let isNew):
-                    .json(text: .object { $0.add(consumer, for: caller) }, status: isNew ? .created : .ok)
-                case .extended(let until): .json(text: .object { $0.add("until", until.description) })
-                case .count(let count): .json(text: .object { $0.add("count", count) })
-                case .done: Response(status: .noContent)
-                case .leased, .sent, .stored, .scheduled, .recurring, .hook, .repeated, .moveTask:
-                    preconditionFailure("the result has its own response")
-                }
-            return response.stored(copies: copies)
-        }
+    /// Performs a request, and responds with its result and its durability.
+    func respond<Value>(to request: TypedRequest<Value>, render: @escaping @Sendable (Value) -> Response) {
+        perform(request) { value, copies in respond { render(value).stored(copies: copies) } }
+    }
+}
+
+extension Response {
+    static var noContent: Response { Response(status: .noContent) }
+
+    /// The response to a request that has created or replaced a resource.
+    static func resource(isNew: Bool, _ members: (inout [UInt8]) -> Void) -> Response {
+        .object(status: isNew ? .created : .ok, members)
     }
 }
 

@@ -52,17 +52,21 @@ final class BacklogSurvey: Sendable {
     /// its share of the time, calls it at once.
     func refresh(completion: @escaping @Sendable () -> Void) {
         guard let deadline = beginRound() else { return completion() }
-        replica.consumerSnapshot { [self] snapshot in
-            let snapshot = snapshot ?? ConsumerSnapshot()
+        Task.immediate { [self] in
+            let snapshot = await snapshot()
             let permanent = activity.histories.workQueues.union(snapshot.monitored.map(\.name))
             measurements.withLock { $0.series.setPermanent(permanent) }
             let names = measurements.withLock { $0.series.names }
-            measure(names.compactMap { snapshot[$0] }, in: snapshot) { [self] backlogs in
-                // If a read fails, the series keep their last measurement.
-                record(backlogs ?? [])
-                continuePass(in: snapshot, until: deadline, afterPage: completion)
-            }
+            // If a read fails, the series keep their last measurement.
+            record(await measure(names.compactMap { snapshot[$0] }, in: snapshot) ?? [])
+            var hasEnded = await continuePass(in: snapshot, until: deadline, isFirstPage: true)
+            completion()
+            while !hasEnded { hasEnded = await continuePass(in: self.snapshot(), until: deadline, isFirstPage: false) }
         }
+    }
+
+    private func snapshot() async -> ConsumerSnapshot {
+        (try? await awaiting { replica.consumerSnapshot(completion: $0) }) ?? ConsumerSnapshot()
     }
 
     /// Returns the time by which the round should end, or nil if none may start.
@@ -77,37 +81,33 @@ final class BacklogSurvey: Sendable {
         }
     }
 
-    /// - Parameter afterPage: called after the first page of a round. A scrape waits for this call.
-    private func continuePass(
-        in snapshot: ConsumerSnapshot,
-        until deadline: MonotonicInstant,
-        afterPage: (@Sendable () -> Void)? = nil
-    ) {
+    /// Measures one page, and returns whether the round has ended.
+    ///
+    /// - Parameter isFirstPage: a scrape waits for the first page of a round, so its results are rendered at once.
+    private func continuePass(in snapshot: ConsumerSnapshot, until deadline: MonotonicInstant, isFirstPage: Bool) async
+        -> Bool
+    {
         let (cursor, series) = measurements.withLock { ($0.cursor, $0.series) }
         let page = snapshot.consumers(after: cursor, limit: Self.pageSize)
         let isLastPage = page.count < Self.pageSize
         // The round has already measured the consumers with series.
         let known = page.map(\.name).filter(series.contains)
-        measure(page.filter { !series.contains($0.name) }, in: snapshot) { [self] measured in
-            let now = replica.time
-            measurements.withLock { table in
-                let ranked = table.backlogs(of: series.ranked, in: snapshot)
-                table.series.rank(ranked + (measured ?? []))
-                guard let measured else { return }
-                let backlogs = measured + table.backlogs(of: known, in: snapshot)
-                table.addToPass(backlogs, nextAfter: isLastPage ? nil : page.last?.name, at: now)
-            }
-            let endsRound = measured == nil || isLastPage || deadline <= .now
-            if endsRound || afterPage != nil {
-                let text = MetricsText(table, in: snapshot)
-                state.withLock { $0.rendered = text }
-            }
-            if endsRound { endRound(deadline: deadline) }
-            afterPage?()
-            guard !endsRound else { return }
-            // Taking a new snapshot also moves the work off the index reader's thread.
-            replica.consumerSnapshot { [self] in continuePass(in: $0 ?? ConsumerSnapshot(), until: deadline) }
+        let measured = await measure(page.filter { !series.contains($0.name) }, in: snapshot)
+        let now = replica.time
+        measurements.withLock { table in
+            let ranked = table.backlogs(of: series.ranked, in: snapshot)
+            table.series.rank(ranked + (measured ?? []))
+            guard let measured else { return }
+            let backlogs = measured + table.backlogs(of: known, in: snapshot)
+            table.addToPass(backlogs, nextAfter: isLastPage ? nil : page.last?.name, at: now)
         }
+        let endsRound = measured == nil || isLastPage || deadline <= .now
+        if endsRound || isFirstPage {
+            let text = MetricsText(table, in: snapshot)
+            state.withLock { $0.rendered = text }
+        }
+        if endsRound { endRound(deadline: deadline) }
+        return endsRound
     }
 
     private func endRound(deadline: MonotonicInstant) {
@@ -118,17 +118,13 @@ final class BacklogSurvey: Sendable {
         }
     }
 
-    /// - Parameter completion: gets nil if a read fails.
-    private func measure(
-        _ consumers: [Consumer],
-        in snapshot: ConsumerSnapshot,
-        completion: @escaping @Sendable ([Backlog]?) -> Void
-    ) {
-        BacklogReader(replica: replica, snapshot: snapshot).backlogs(of: consumers[...]) { [logger] result in
-            if case .failure(let failure) = result {
-                logger.info("failed to measure backlogs; the next scrape retries", metadata: ["reason": "\(failure)"])
-            }
-            completion(try? result.get())
+    /// Returns nil if a read fails.
+    private func measure(_ consumers: [Consumer], in snapshot: ConsumerSnapshot) async -> [Backlog]? {
+        do {
+            return try await BacklogReader(replica: replica, snapshot: snapshot).backlogs(of: consumers)
+        } catch {
+            logger.info("failed to measure backlogs; the next scrape retries", metadata: ["reason": "\(error)"])
+            return nil
         }
     }
 }

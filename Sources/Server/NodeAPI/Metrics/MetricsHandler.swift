@@ -8,12 +8,10 @@ import Replica
 import TandemAPI
 
 /// `GET /metrics` for Prometheus and similar tools.
-struct MetricsHandler: Sendable {
-    let consumers: ConsumerReport
+struct MetricsHandler: RouteHandler {
+    let node: NodeContext
     let backlogs: BacklogSurvey
     let pusher: Pusher?
-    let lifecycle: Lifecycle
-    let version: String
     let http: HTTPMetrics
 
     /// After this time, a scrape gets the backlogs of the previous one.
@@ -29,6 +27,7 @@ struct MetricsHandler: Sendable {
 
     private func response(routes: [Route]) -> Response {
         var metrics = MetricsText()
+        let consumers = ConsumerReport(node: node)
         let status = consumers.measuredStatus()
         addNode(status, to: &metrics)
         addLog(status, to: &metrics)
@@ -43,8 +42,9 @@ struct MetricsHandler: Sendable {
 
     private func addNode(_ status: ReplicaStatus, to metrics: inout MetricsText) {
         metrics.begin("node_info", .gauge, "Node metadata as labels; always 1.")
+        let version = configuration.version
         metrics.add("node_info", ["node": status.nodeID.rawValue, "kind": status.kind.name, "version": version], 1)
-        let uptime = lifecycle.uptime / .seconds(1)
+        let uptime = node.lifecycle.uptime / .seconds(1)
         metrics.add("uptime_seconds", .gauge, "Time since the process started.", uptime)
         metrics.add("ready", .gauge, "Whether the node is ready to serve requests.", status.isReady ? 1 : 0)
         metrics.add("primary", .gauge, "Whether the node is the primary.", status.role == .leader ? 1 : 0)

@@ -7,62 +7,44 @@ import Node
 import Threads
 
 /// What operators see of the consumers' work. The primary responds, because only it knows their recent history.
-struct OverviewHandler: Sendable {
+struct OverviewHandler: RouteHandler {
     /// Ranking this many consumers costs a confined caller as much as one request.
     private static let consumersPerRequest: Int = 100
 
-    let clients: ClientHandler
+    let node: NodeContext
     let survey: BacklogSurvey
 
     /// `GET /backlogs`.
     func rankConsumers(_ call: RoutedRequest) throws(Problem) {
         let prefix: String = try call.caller.prefixForListing("")
-        let selection = try ConsumerRanking.Selection(call.query, prefix: prefix, limit: clients.pageLimit(call))
+        let selection = try ConsumerRanking.Selection(call.query, prefix: prefix, limit: messages.pageLimit(call))
         if call.caller.prefix != nil {
-            let scanned: Int = clients.replica.recentConsumers.definitions(inside: ExactText(prefix)).count
-            try clients.authorizer?.charge(call, messages: scanned / Self.consumersPerRequest, bodyBytes: 0)
+            let scanned: Int = replica.recentConsumers.definitions(inside: ExactText(prefix)).count
+            try authorizer?.charge(call, messages: scanned / Self.consumersPerRequest, bodyBytes: 0)
         }
-        try onPrimary(call) { step in
-            survey.refresh {
-                step.read { snapshot in
-                    let check = check(in: snapshot)
-                    let deadline = MonotonicInstant.now + (step.pending.answerBy - .now) / 2
-                    let ranking = ConsumerRanking(selection, for: call.caller, check: check, until: deadline)
-                    let json = [UInt8].object { $0.add(ranking, check: check, for: call.caller) }
-                    step.respond { .json(text: json) }
-                }
-            }
+        try node.serve(call) { step in
+            try await step.requirePrimary()
+            try await awaiting { done in survey.refresh { done(()) } }
+            let check = check(in: try await step.snapshot())
+            let deadline = MonotonicInstant.now + (step.pending.answerBy - .now) / 2
+            let ranking = ConsumerRanking(selection, for: call.caller, check: check, until: deadline)
+            return .object { $0.add(ranking, check: check, for: call.caller) }
         }
     }
 
     /// `GET /consumers/{name}/activity`.
     func showActivity(_ call: RoutedRequest) throws(Problem) {
         let name = try call.consumerName()
-        try onPrimary(call) { step in
-            step.read { snapshot in
-                step.backlogs(of: [try call.caller.consumer(name, in: snapshot)], in: snapshot) { backlogs in
-                    survey.record(backlogs)
-                    let check = check(in: snapshot)
-                    let json = [UInt8].object { $0.add(activityOf: backlogs[0], check: check, for: call.caller) }
-                    step.respond { .json(text: json) }
-                }
-            }
+        try node.serve(call) { step in
+            let snapshot = try await step.snapshotOnPrimary()
+            let backlogs = try await step.backlogs(of: [call.caller.consumer(name, in: snapshot)], in: snapshot)
+            survey.record(backlogs)
+            return .object { $0.add(activityOf: backlogs[0], check: check(in: snapshot), for: call.caller) }
         }
     }
 
-    private func onPrimary(_ call: RoutedRequest, _ body: @escaping @Sendable (ConsumerAttempt) -> Void) throws(Problem)
-    {
-        try MediaType.requireAcceptsJSON(call.exchange.request)
-        try clients.begin(call) { step in step.onPrimary { body(step) } }
-    }
-
     private func check(in snapshot: ConsumerSnapshot) -> AttentionCheck {
-        AttentionCheck(
-            snapshot: snapshot,
-            table: survey.table,
-            histories: clients.activity.histories,
-            now: clients.replica.time
-        )
+        AttentionCheck(snapshot: snapshot, table: survey.table, histories: node.activity.histories, now: replica.time)
     }
 }
 

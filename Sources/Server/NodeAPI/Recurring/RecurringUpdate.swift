@@ -22,16 +22,16 @@ struct RecurringUpdate: Sendable {
         _ body: RecurringBody,
         for call: RoutedRequest,
         in snapshot: ConsumerSnapshot,
-        handler: ClientHandler
+        node: NodeContext
     ) throws {
         let caller = call.caller
-        let revocations = handler.replica.revocations.list
+        let revocations = node.replica.revocations.list
         let decide: @Sendable (Recurring?) throws -> RecurringBody.Plan = { current in
             // The response has the message, so one that the caller may not see is reported like a missing one.
-            let mayPatch = current.map { caller.maySee($0) && caller.mayChange($0) } ?? false
-            if body.isPatch, !mayPatch { throw Problem(ConsumerError.noSuchRecurring) }
+            let mayPatch = current.map { $0.isVisible(to: caller) && caller.mayChange($0) } ?? false
+            if body.isPatch, !mayPatch { throw Recurring.missing }
             try caller.requireChange(of: name, from: current)
-            try call.checkPreconditions(of: "recurring message", exists: current != nil)
+            try Recurring.checkPreconditions(of: call, on: current)
             return try body.plan(for: current, isRevoked: current?.isRevoked(by: revocations) == true, caller: caller)
         }
         let current = snapshot.state.recurring[name]
@@ -45,7 +45,7 @@ struct RecurringUpdate: Sendable {
         if current == nil { try caller.requireUnreservedSpace(in: snapshot) }
         var definition = plan.definition
         // Resuming is checked like setting, so pausing can always be allowed.
-        if !plan.isPaused, let limits = handler.authorizer?.storedAllowances(of: caller) {
+        if !plan.isPaused, let limits = node.authorizer?.storedAllowances(of: caller) {
             try definition.require(subjectAllowance: limits.subject)
             try definition.require(issuerAllowance: limits.issuer, named: name, among: snapshot.state.recurring)
         }

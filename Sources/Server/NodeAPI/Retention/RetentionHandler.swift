@@ -10,12 +10,9 @@ import Synchronization
 import TandemAPI
 
 /// `/retention`: the cluster's policy, its rules, and the disk usage of recipients.
-struct RetentionHandler: Sendable {
-    let clients: ClientHandler
+struct RetentionHandler: RouteHandler {
+    let node: NodeContext
     let administration: AdministrationHandler
-
-    private var replica: any ReplicaService { administration.replica }
-    private var relay: Relay { administration.relay }
 
     // MARK: The policy
 
@@ -29,7 +26,7 @@ struct RetentionHandler: Sendable {
     }
 
     func setPolicy(_ call: RoutedRequest) throws(Problem) {
-        let fields: JSONFields = try administration.fields(
+        let fields: JSONFields = try messages.fields(
             of: call,
             RetentionPolicy.fieldNames + RetentionOptions.fieldNames,
             example: #"{"maxAge":"7d","maxMessages":1000000,"maxBytes":20000000000}"#
@@ -47,23 +44,17 @@ struct RetentionHandler: Sendable {
     // MARK: Rules
 
     func listRules(_ call: RoutedRequest) throws(Problem) {
-        let prefix: String = try call.query.one("prefix") ?? ""
-        let after = ExactText(try call.query.one("after") ?? "")
-        let limit: Int = try clients.pageLimit(call)
+        let listing = try ResourceListing(call, messages)
         try read(call) { status in
-            let found: [RetentionRule] = status.compaction.rules.sorted.filter {
-                $0.name > after && $0.name.text.utf8.starts(with: prefix.utf8)
-            }
-            let page: [MessageRetention.Rule] = found.prefix(limit).map { MessageRetention.Rule($0) }
-            return call.page(after: page.last?.name ?? after.text, more: found.count > limit) {
-                $0.add("rules", encoding: page)
+            listing.page(of: status.compaction.rules.sorted.drop { $0.name <= listing.after }) { json, page in
+                json.add("rules", encoding: page.map { MessageRetention.Rule($0) })
             }
         }
     }
 
     func showRule(_ call: RoutedRequest) throws(Problem) {
         try read(call) { status in
-            guard let rule = status.compaction.rules[call.ruleName] else { throw Problem(RuleRefusal.noSuchRule) }
+            let rule = try RetentionRule.visible(status.compaction.rules[call.ruleName], to: call.caller)
             return .json(MessageRetention.Rule(rule))
         }
     }
@@ -72,7 +63,7 @@ struct RetentionHandler: Sendable {
     func setRule(_ call: RoutedRequest) throws(Problem) {
         let isPatch = call.exchange.request.method == .patch
         // Ignore `name`, so that a client can send the response of `GET` back.
-        let fields = try clients.fields(
+        let fields = try messages.fields(
             of: call,
             RulePatch.fieldNames,
             ignoring: ["name"],
@@ -82,8 +73,8 @@ struct RetentionHandler: Sendable {
         // Report an invalid body without asking the primary.
         let decided = DecidedRule(isPatch ? nil : try patch.applied(to: nil))
         let change = RetentionChange.updateRule(call.ruleName) { current in
-            if isPatch, current == nil { throw Problem(RuleRefusal.noSuchRule) }
-            try call.checkPreconditions(of: "rule", exists: current != nil)
+            if isPatch, current == nil { throw RetentionRule.missing }
+            try RetentionRule.checkPreconditions(of: call, on: current)
             let rule = try patch.applied(to: isPatch ? current : nil)
             decided.rule.withLock { $0 = rule }
             return rule
@@ -95,23 +86,22 @@ struct RetentionHandler: Sendable {
     }
 
     func removeRule(_ call: RoutedRequest) throws(Problem) {
-        perform(.removeRule(call.ruleName), for: call) { Response(status: .noContent) }
+        perform(.removeRule(call.ruleName), for: call) { .noContent }
     }
 
     // MARK: Usage
 
     func showUsage(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
-        let limit: Int = try clients.pageLimit(call)
-        try clients.begin(call) { step in
-            step.onPrimary {
-                let status: ReplicaStatus = replica.status
-                if status.format?.allows(.compaction) == false { throw Problem(.notKnownToAll(.compaction)) }
-                guard let usage = RetentionUsage(status, limit: limit) else {
-                    throw Problem(.measuring, "The primary is still reading its log. Retry shortly.")
-                }
-                step.respond { .json(usage) }
+        let limit = try messages.pageLimit(call)
+        try node.serve(call) { step in
+            try await step.requirePrimary()
+            let status = replica.status
+            if status.format?.allows(.compaction) == false { throw Problem(.notKnownToAll(.compaction)) }
+            guard let usage = RetentionUsage(status, limit: limit) else {
+                throw Problem(.measuring, "The primary is still reading its log. Retry shortly.")
             }
+            return .json(usage)
         }
     }
 
@@ -122,9 +112,9 @@ struct RetentionHandler: Sendable {
         _ call: RoutedRequest,
         _ render: @escaping @Sendable (ReplicaStatus) throws -> Response
     ) throws(Problem) {
-        try clients.readConsumers(call) { step, _ in
-            let response: Response = try render(replica.status)
-            step.respond { response }
+        try node.serve(call) { step in
+            _ = try await step.snapshot()
+            return try render(replica.status)
         }
     }
 
@@ -135,15 +125,13 @@ struct RetentionHandler: Sendable {
         deciding decided: DecidedRule? = nil,
         _ render: @escaping @Sendable () -> Response
     ) {
-        administration.change(call) { pending in
-            relay.onPrimary(pending) {
-                replica.retain(change) { outcome in
-                    switch outcome {
-                    case .set: pending.exchange.respond(with: render)
-                    case .refused(let refusal): pending.refuse(Problem(refusal, of: decided?.rule.withLock { $0 }))
-                    case .notAccepted(let reason): relay.settle(pending, after: reason)
-                    }
-                }
+        administration.serve(call) { step in
+            try await step.requirePrimary()
+            let outcome = try await awaiting { replica.retain(change, completion: $0) }
+            switch outcome {
+            case .set: return render()
+            case .refused(let refusal): throw Problem(refusal, of: decided?.rule.withLock { $0 })
+            case .notAccepted(let reason): throw reason
             }
         }
     }
@@ -154,6 +142,14 @@ private final class DecidedRule: Sendable {
     let rule: Mutex<RetentionRule?>
 
     init(_ rule: RetentionRule?) { self.rule = Mutex(rule) }
+}
+
+extension RetentionRule: NamedResource {
+    static let kind = "rule"
+    static let missing = Problem(RuleRefusal.noSuchRule)
+
+    /// Only administrators reach the routes of rules.
+    func isVisible(to caller: Caller) -> Bool { true }
 }
 
 extension RoutedRequest {

@@ -6,11 +6,9 @@ import Security
 import TandemAPI
 
 /// `GET /`: the console for browsers, and a short introduction for other clients.
-struct HomeHandler: Sendable {
-    let replica: any ReplicaService
+struct HomeHandler: RouteHandler {
+    let node: NodeContext
     let health: HealthHandler
-    let version: String
-    let isSecured: Bool
 
     func page(_ call: RoutedRequest) throws(Problem) {
         let accept = call.exchange.request.header(.accept) ?? "*/*"
@@ -21,8 +19,8 @@ struct HomeHandler: Sendable {
         var page = HomePage(
             replica.status,
             unreadiness: health.unreadiness,
-            version: version,
-            isSecured: isSecured
+            version: configuration.version,
+            isSecured: authorizer != nil
         )
         if !call.caller.has(.status) { page.state = "This node requires TLS and a token." }
         var response = Response.text(page.text)

@@ -4,16 +4,15 @@ import Node
 import TandemAPI
 
 /// `/status`. Every node responds immediately, in any state.
-struct StatusHandler: Sendable {
-    let configuration: APIConfiguration
-    let consumers: ConsumerReport
-    let lifecycle: Lifecycle
+struct StatusHandler: RouteHandler {
+    let node: NodeContext
 
     func report(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
+        let consumers = ConsumerReport(node: node)
         let measured = consumers.measuredStatus()
         let credentials = configuration.server.credentials
-        var status = ClusterStatus(measured, credentials, version: configuration.version, uptime: lifecycle.uptime)
+        var status = ClusterStatus(measured, credentials, version: configuration.version, uptime: node.lifecycle.uptime)
         status.setSchemes(for: call.exchange.request)
         let report = StatusReport(status: status, keyCount: measured.keyCount, consumers: consumers.summary)
         call.exchange.respond(.json(report))

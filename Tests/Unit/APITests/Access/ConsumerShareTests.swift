@@ -134,7 +134,7 @@ final class ConsumerShareTests: SecuredTestCase {
             )
             let taken = Recurring(name: name, definition: definition, progress: .init(state: .active, next: .latest))
             let owner = try caller { ($0.scopes, $0.prefix) = ([scope], "a/") }
-            XCTAssertFalse(owner.maySee(taken))
+            XCTAssertFalse(taken.isVisible(to: owner))
             return (try? owner.requireChange(of: name, from: taken)) != nil
         }
         XCTAssertTrue(try mayReplace("a/nightly", of: "blog"))

@@ -20,9 +20,9 @@ extension ClientHandler {
         let resumed = read.resumed
         let wait = read.wait
         let exchange = try authorizer?.guardRead(call, staysOpen: read.staysOpen) ?? call.exchange
-        let pending = PendingRequest(exchange, configuration: configuration, wait: wait) { [self] pending in
-            let step = ConsumerAttempt(handler: self, pending: pending, caller: call.caller, copies: 1, wait: wait)
-            let start: @Sendable (ConsumerSnapshot) throws -> Void = { [self] snapshot in
+        let pending = PendingRequest(exchange, configuration: configuration, wait: wait) { pending in
+            let step = ConsumerAttempt(node: node, pending: pending, caller: call.caller, copies: 1, wait: wait)
+            let start: @Sendable (ConsumerSnapshot) throws -> Void = { snapshot in
                 let consumer = try call.caller.consumer(ExactText(name), in: snapshot)
                 try consumer.settings.filter.requireFitsInURL()
                 var read = read
@@ -34,7 +34,7 @@ extension ClientHandler {
             }
             if read.selection.consistency == .stale, replica.status.kind != .witness { return step.readStale(start) }
             guard let stream, !exchange.request.isForwarded else { return step.read(start) }
-            replica.read(hold: pending.hold) { [self] outcome in
+            replica.read(hold: pending.hold) { outcome in
                 switch outcome {
                 case .readable: step.readStale(start)
                 case .notAccepted(.notPrimary(let primary)):
@@ -64,7 +64,7 @@ extension ClientHandler {
             headers: headers,
             transport: exchange.request.transport
         )
-        _ = relay.forwarder.send(probe, to: primary, within: configuration.requestTimeout / 2) { [self] result, _ in
+        _ = node.relay.forwarder.send(probe, to: primary, within: configuration.requestTimeout / 2) { result, _ in
             guard case .success(let response) = result, response.status.code <= 404 else {
                 return exchange.refuse(stream, because: .noPrimary)
             }

@@ -3,12 +3,14 @@ import HTTPAPI
 import HTTPServer
 import TandemAPI
 
-extension ClientHandler {
-    /// `GET /usage`: the largest users of a resource on this node.
-    func listUsage(_ call: RoutedRequest) throws(Problem) {
+/// `GET /usage`: the largest users of a resource on this node.
+struct UsageHandler: RouteHandler {
+    let node: NodeContext
+
+    func list(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let resource: SubjectUsage.Resource = try call.query.word("by") ?? .requests
-        let limit: Int = try pageLimit(call)
+        let limit: Int = try messages.pageLimit(call)
         guard let authorizer else { return call.exchange.respond(.json(UsageReport([]))) }
         // Ranking many subjects would delay the other connections of this thread.
         DispatchQueue.global().async {

@@ -12,9 +12,12 @@ import Security
 /// The primary decides, with the current hook. Every node first verifies the request with its own, possibly stale copy,
 /// and limits only the rate of those that fail. A flood of forgeries therefore never gets a real webhook rejected.
 /// Each node that verifies a request charges it to the hook's owner, so a backup does not forward a flood either.
-extension ClientHandler {
-    func receiveHookEvent(_ received: RoutedRequest) throws(Problem) {
-        let name: ExactText = try received.name(of: "hook")
+struct HookEventHandler: RouteHandler {
+    let node: NodeContext
+    let unverifiedRate = UnverifiedRate()
+
+    func receive(_ received: RoutedRequest) throws(Problem) {
+        let name: ExactText = try received.name(of: Hook.kind)
         let known: Hook? = replica.recentConsumers.state.hooks[name]
         let verified: Result<HookEvent, Problem>? = known.map { event(in: received.exchange.request, for: $0) }
         let localEvent: HookEvent? = try? verified?.get()
@@ -27,23 +30,25 @@ extension ClientHandler {
         }
         if let localEvent { try charge(localEvent) }
         // Providers don't follow redirects.
-        try begin(call, isRepeatable: localEvent?.key != nil, alwaysForwards: true) { [self] step in
-            step.readOnPrimary { [self] snapshot in
-                guard let hook = snapshot.state.hooks[name] else { throw Problem.noSuchHook }
-                switch (hook == known ? verified : nil) ?? event(in: step.request, for: hook) {
-                case .success(let event):
-                    if localEvent == nil { try charge(event) }
-                    store(event, step)
-                case .failure(let problem):
-                    recordHook(.rejected(problem.detail), of: hook)
-                    throw problem
+        try node.begin(call, isRepeatable: localEvent?.key != nil, alwaysForwards: true) { step in
+            step.onPrimary {
+                step.read { snapshot in
+                    guard let hook = snapshot.state.hooks[name] else { throw Hook.missing }
+                    switch (hook == known ? verified : nil) ?? event(in: step.request, for: hook) {
+                    case .success(let event):
+                        if localEvent == nil { try charge(event) }
+                        store(event, step)
+                    case .failure(let problem):
+                        recordHook(.rejected(problem.detail), of: hook)
+                        throw problem
+                    }
                 }
             }
         }
     }
 
     /// Counts a webhook that the HTTP server or the router has refused.
-    func countRefusedHookEvent(at pathValues: [String: String], _ problem: Problem) {
+    func countRefusal(at pathValues: [String: String], _ problem: Problem) {
         guard let name = pathValues["name"], let hook = replica.recentConsumers.state.hooks[ExactText(name)] else {
             return
         }
@@ -80,17 +85,16 @@ extension ClientHandler {
 
     private func store(_ event: HookEvent, _ step: ConsumerAttempt) {
         let payloads = Command.adding(event.key, to: [event.payload])
-        log.store(payloads, key: event.key, copies: step.copies, for: step.pending) { [self] stored in
+        node.log.store(payloads, key: event.key, copies: step.copies, for: step.pending) { stored in
             let isDuplicate = stored.firstStamp == nil
             recordHook(isDuplicate ? .duplicate : .accepted, of: event.hook)
             step.respond {
-                let json = [UInt8].object {
+                Response.object {
                     $0.add("id", stored.ids.lowerBound)
                     $0.add("duplicate", isDuplicate)
-                }
-                return Response.json(text: json).stored(copies: stored.copies)
+                }.stored(copies: stored.copies)
             }
-        } onRefusal: { [self] reason in
+        } onRefusal: { reason in
             switch reason {
             case .diskFull, .recipientFull: recordHook(.rejected(Problem(reason).detail), of: event.hook)
             default: break
@@ -100,6 +104,6 @@ extension ClientHandler {
     }
 
     private func recordHook(_ result: HookActivity.Result, of hook: Hook) {
-        activity.hooks.record(result, of: hook, at: replica.time)
+        node.activity.hooks.record(result, of: hook, at: replica.time)
     }
 }

@@ -4,12 +4,14 @@ import HTTPTypes
 import Node
 
 /// `GET /backup`. It is never forwarded: a node that can't serve it names the primary.
-extension ClientHandler {
+struct BackupHandler: RouteHandler {
+    let node: NodeContext
+
     func backup(_ call: RoutedRequest) throws(Problem) {
-        try requireSameHistory()
+        try node.requireSameHistory()
         let exchange = try authorizer?.guardRead(call, staysOpen: true, outlastsExpiry: true) ?? call.exchange
         messages.park(exchange)
-        replica.backup(hold: configuration.hold) { [self] outcome in
+        replica.backup(hold: configuration.hold) { outcome in
             switch outcome {
             case .started(let session):
                 let headers: HTTPFields = [
@@ -27,7 +29,7 @@ extension ClientHandler {
                 exchange.refuse(Problem(.backupInProgress, detail, headers: [.retryAfter: "1"]))
             case .notAccepted(let reason):
                 exchange.refuse(Problem(reason.shown(to: exchange.request), knowing: replica.status.problems))
-            case .failed(let failure): refuse(exchange, failure)
+            case .failed(let failure): node.refuse(exchange, failure)
             }
         }
     }

@@ -8,19 +8,20 @@ import Node
 import Security
 
 /// The actions on a consumer: lease, ack, nack, release, extend and seek.
-extension ClientHandler {
+struct WorkHandler: RouteHandler {
+    let node: NodeContext
+
     func lease(_ call: RoutedRequest) throws(Problem) {
         let name = try call.consumerName()
         let (count, duration) = try messages.leaseRequest(in: call)
         // Safe to repeat: the leases of a lost response are released or expire, and the messages are delivered again.
-        try begin(call, isRepeatable: true) { step in
+        try node.begin(call, isRepeatable: true) { step in
             step.lease(from: name, max: count, for: duration, wait: step.wait) { deliveries in
                 let isHeldBack = deliveries.isEmpty && step.replica.recentConsumers.isHeldBack(name)
-                let json = [UInt8].object { json in
+                return .object { json in
                     json.add("deliveries", objects: deliveries) { $0.add($1) }
                     json.add("heldBack", isHeldBack ? ConsumerReport.explanation(ofHeldBack: name) : nil)
                 }
-                return .json(text: json)
             }
         }
     }
@@ -48,13 +49,12 @@ extension ClientHandler {
         }
         let key = try IdempotencyKey.read(from: call.exchange.request, scope: call.caller.token?.owner ?? "")
         guard let source = ack.send else {
-            let ack = ConsumerRequest.consumer(
-                try call.consumerName(),
-                operation([]),
-                visible: call.caller.visibleFilters
-            )
-            return try begin(call, isRepeatable: from == nil) { step in
-                step.acknowledge(ack, next: next) { $0.respond(with: $1, copies: $2) }
+            let name = try call.consumerName()
+            let ack = TypedRequest.consumer(name, .ignoringResult(operation([])), visible: call.caller.visibleFilters)
+            return try node.begin(call, isRepeatable: from == nil) { step in
+                step.acknowledge(ack, next: next) { step, _, copies in
+                    step.respond { .noContent.stored(copies: copies) }
+                }
             }
         }
         let body = try MessageBody(nested: source, messages.bodyLimits)
@@ -73,23 +73,26 @@ extension ClientHandler {
         try authorizer?.charge(call, messages: body.payloads.count, bodyBytes: request.body.count)
         try authorizer?.charge(call, storedBytes: body.payloadBytes, messages: body.payloads.count)
         if key == nil, let overdue = body.overdue(at: replica.time) { throw overdue }
+        let name = try call.consumerName()
         guard !body.isScheduled else {
-            return try acknowledge(call, operation([]), scheduling: body.drafts(), key: key, next: next)
+            let ack = (consumer: name, operation: operation([]), next: next)
+            return try ScheduleHandler(node: node).schedule(
+                body.drafts(),
+                key: key,
+                isBatch: true,
+                with: ack,
+                for: call
+            )
         }
-        let payloads = Command.adding(key, to: body.payloads)
-        let change = ConsumerRequest.consumer(
-            try call.consumerName(),
-            operation(payloads),
-            visible: call.caller.visibleFilters
-        )
+        let ack = TypedOperation.sending(with: operation(Command.adding(key, to: body.payloads)))
+        let change = TypedRequest.consumer(name, ack, visible: call.caller.visibleFilters)
         let reply = SendResponse(body: body, preference: Preferences(request.header(.prefer)).return, reservation: nil)
-        try begin(call, isRepeatable: key != nil) { [self] step in
-            step.acknowledge(change, key: key, next: next) { [self] step, result, copies in
+        try node.begin(call, isRepeatable: key != nil) { step in
+            step.acknowledge(change, key: key, next: next) { step, result, copies in
                 switch result {
-                case .sent(let ids, let stamps):
+                case .new(let (ids, stamps)):
                     step.respond { reply.response(ids: ids, .synced(copies: copies)) { stamps[$0] } }
-                case .repeated(let ids): log.replay(reply, ids: ids, copies: copies, to: step.pending.exchange)
-                default: preconditionFailure("an ack with messages is new or repeated")
+                case .repeated(let ids): node.log.replay(reply, ids: ids, copies: copies, to: step.pending.exchange)
                 }
             }
         }
@@ -97,30 +100,22 @@ extension ClientHandler {
 
     /// Handles a nack, a release or an extension.
     func changeLeases(_ change: LeaseChange) -> Route.Handler {
-        { [self] call throws(Problem) in
-            try perform(messages.operation(change, in: call), for: call, isRepeatable: true)
+        { call throws(Problem) in
+            let operation = try messages.operation(change, in: call)
+            guard change == .extend else {
+                return try node.perform(.ignoringResult(operation), for: call, isRepeatable: true) { .noContent }
+            }
+            try node.perform(.extending(operation), for: call, isRepeatable: true) { until in
+                .object { $0.add("until", until.description) }
+            }
         }
     }
 
     func seek(_ call: RoutedRequest) throws(Problem) {
-        guard let position = try fields(of: call, ["after"], example: #"{"after":0}"#).position("after") else {
+        let fields = try messages.fields(of: call, ["after"], example: #"{"after":0}"#)
+        guard let position = try fields.position("after") else {
             throw .invalidField("after", "is missing; it must be a message id or \"latest\"")
         }
-        try perform(.seek(position), for: call)
-    }
-
-    func perform(_ operation: ConsumerOperation, for call: RoutedRequest, isRepeatable: Bool = false) throws(Problem) {
-        try MediaType.requireAcceptsJSON(call.exchange.request)
-        let change = ConsumerRequest.consumer(try call.consumerName(), operation, visible: call.caller.visibleFilters)
-        try begin(call, isRepeatable: isRepeatable) { $0.perform(change, then: $0.respond(with:copies:)) }
-    }
-
-    func fields(
-        of call: RoutedRequest,
-        _ names: [String],
-        ignoring ignored: [String] = [],
-        example: String?
-    ) throws(Problem) -> JSONFields {
-        try messages.fields(of: call, names, ignoring: ignored, example: example)
+        try node.perform(.ignoringResult(.seek(position)), for: call) { .noContent }
     }
 }

@@ -1,0 +1,130 @@
+import Consumers
+import HTTPAPI
+import HTTPServer
+import HTTPTransport
+import HTTPTypes
+import MessageQueries
+import Messaging
+import Security
+
+/// Creates, inspects and removes consumers.
+struct ConsumerHandler: RouteHandler {
+    let node: NodeContext
+
+    func set(_ call: RoutedRequest) throws(Problem) {
+        let name = try call.consumerName()
+        let fields = try messages.settingsFields(of: call)
+        let (push, patch) = (try pushPatch(in: fields, of: call), try SettingsPatch(fields))
+        try update(name, start: fields.initialPosition(), for: call) { current in
+            let settings = try patch.applied(to: ConsumerSettings(), push: push, replacing: current)
+            try call.checkPreconditions(of: name, from: current, to: settings)
+            return settings
+        }
+    }
+
+    func change(_ call: RoutedRequest) throws(Problem) {
+        let name = try call.consumerName()
+        let fields = try messages.settingsFields(of: call)
+        let (push, patch) = (try pushPatch(in: fields, of: call), try SettingsPatch(fields))
+        try update(name, start: .after(0), for: call) { current in
+            // Another user's consumer is reported like a missing one.
+            guard let current, call.caller.mayConsume(current.filter) else {
+                throw Problem(ConsumerError.noSuchConsumer)
+            }
+            return try patch.applied(to: current, push: push, replacing: current)
+        }
+    }
+
+    private func update(
+        _ name: ExactText,
+        start: ConsumerOperation.Position,
+        for call: RoutedRequest,
+        _ change: @escaping @Sendable (ConsumerSettings?) throws -> ConsumerSettings
+    ) throws(Problem) {
+        try node.begin(call, isRepeatable: true) { step in
+            step.respond(to: step.updateRequest(for: name, start: start, change)) { consumer, isNew in
+                .resource(isNew: isNew) { $0.add(consumer, for: call.caller) }
+            }
+        }
+    }
+
+    private func pushPatch(in body: JSONFields, of call: RoutedRequest) throws(Problem) -> PushPatch? {
+        guard body.omittingNulls["push"] != nil else { return nil }
+        // Check the scope first, because the error for a disallowed URL would reveal the node's configuration.
+        try call.caller.require(.admin)
+        return try body.object("push", names: PushPatch.names, ignoring: PushPatch.readOnlyNames)
+            .map { fields throws(Problem) in try PushPatch(fields, origins: configuration.pushOrigins) }
+    }
+
+    func remove(_ call: RoutedRequest) throws(Problem) {
+        try node.perform(.ignoringResult(.remove), for: call) { .noContent }
+    }
+
+    func show(_ call: RoutedRequest) throws(Problem) {
+        let name = try call.consumerName()
+        try node.serve(call) { step in
+            let snapshot = try await step.snapshot()
+            let consumer = try call.caller.consumer(name, in: snapshot)
+            if consumer.settings.push != nil {
+                // Only the primary knows the latest pushes. Forward in every mode, because any node serves this route.
+                var forwarded = step
+                forwarded.pending.alwaysForwards = true
+                try await forwarded.requirePrimary()
+            }
+            let backlog = try await step.backlogs(of: [consumer], in: snapshot)[0]
+            return .object { $0.add(backlog, pushes: node.activity.pushes[consumer], for: call.caller) }
+        }
+    }
+
+    func list(_ call: RoutedRequest) throws(Problem) {
+        let prefix = try call.caller.prefixForListing(call.query.one("prefix") ?? "")
+        let after = try call.query.one("after") ?? ""
+        let limit = try messages.pageLimit(call)
+        try node.serve(call) { step in
+            let snapshot = try await step.snapshot()
+            let found = snapshot.consumers(prefix: prefix, after: ExactText(after), limit: limit + 1)
+            let visible: [Consumer] = found.prefix(limit).filter { call.caller.mayConsume($0.settings.filter) }
+            let page = try await step.backlogs(of: visible, in: snapshot)
+            let isCut = page.count < visible.count
+            let last = isCut ? page.last?.consumer : found.prefix(limit).last
+            return call.page(after: last?.name.text ?? after, more: isCut || found.count > limit) { json in
+                json.add("consumers", objects: page) { $0.add($1, for: call.caller) }
+            }
+        }
+    }
+
+    func listOpen(_ call: RoutedRequest) throws(Problem) {
+        let name = try call.consumerName()
+        let after = try call.afterNumber()
+        let limit = try messages.pageLimit(call)
+        let previewBytes = try call.query.previewBytes
+        let word = try call.query.one("state")
+        let states = OpenMessage.State.allCases
+        let state = states.first { $0.name == word }
+        if let word, state == nil { throw Query.invalid("state", word, "one of", states.map(\.name)) }
+        try node.serve(call) { step in
+            let snapshot = try await step.snapshot()
+            _ = try call.caller.consumer(name, in: snapshot)
+            let open = snapshot.open(name, state: state, after: after, limit: limit + 1)
+            let reservation = try await step.reserve()
+            let messages = try await step.messages(open.prefix(limit).map(\.id))
+            let page = zip(open, messages).compactMap { entry, message in message.map { (entry, $0) } }
+            let last = open.prefix(messages.count).last?.id ?? after
+            let response = call.page(after: "\(last)", more: open.count > messages.count) { json in
+                json.add("open", objects: page) { $0.add($1.0, message: $1.1, previewBytes: previewBytes) }
+            }
+            return response.holding(reservation)
+        }
+    }
+}
+
+extension SettingsPatch {
+    /// - Parameter current: the consumer's settings until now.
+    fileprivate func applied(to base: ConsumerSettings, push: PushPatch?, replacing current: ConsumerSettings?)
+        throws(Problem) -> ConsumerSettings
+    {
+        var settings = base
+        if let push { settings.setPush(try push.applied(to: base.push, keepingCredentialsOf: current?.push)) }
+        return applied(to: settings)
+    }
+}

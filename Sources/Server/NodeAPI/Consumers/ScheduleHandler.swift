@@ -1,0 +1,164 @@
+import Coding
+import Consumers
+import HTTPAPI
+import HTTPServer
+import HTTPTypes
+import MessageQueries
+import Messaging
+import Security
+
+/// Schedules messages, and inspects and cancels them.
+struct ScheduleHandler: RouteHandler, MessageScheduler {
+    let node: NodeContext
+
+    func schedule(_ write: MessageWrite, of call: RoutedRequest) throws(Problem) {
+        try schedule(write.drafts, key: write.key, isBatch: write.reply.body.isBatch, for: call)
+    }
+
+    func schedule(
+        _ drafts: [Draft],
+        key: IdempotencyKey?,
+        isBatch: Bool,
+        with ack: SchedulingAck? = nil,
+        for call: RoutedRequest
+    ) throws(Problem) {
+        try node.begin(call, isRepeatable: key != nil) { step in
+            step.schedule(drafts, key: key, with: ack) { step, scheduled, copies, isReplay in
+                guard !isReplay || scheduled.elementsEqual(drafts, by: { $0.isStored(from: $1) }) else {
+                    throw Problem(
+                        .keyReused,
+                        "This Idempotency-Key was already used for other messages. Use a new key."
+                    )
+                }
+                step.respond { Self.accepted(scheduled, isBatch: isBatch, isReplay: isReplay).stored(copies: copies) }
+            }
+        }
+    }
+
+    private static func accepted(_ scheduled: [ScheduledDraft], isBatch: Bool, isReplay: Bool) -> Response {
+        var json: [UInt8] = []
+        json.appendArray(scheduled) { json, entry in json.appendObject { $0.add(entry) } }
+        var response = Response.json(text: isBatch ? json : Array(json.dropFirst().dropLast()), status: .accepted)
+        if isReplay { response.headers[.idempotencyReplayed] = "true" }
+        return response
+    }
+
+    func list(_ call: RoutedRequest) throws(Problem) {
+        let (filter, after, limit) = (try call.scheduleFilter(), try call.afterNumber(), try messages.pageLimit(call))
+        let previewBytes: Int? = try call.query.previewBytes
+        guard call.caller.hasWithinPrefix(.receive(nil)) || filter.sender.map({ call.caller.has(.sent($0)) }) == true
+        else {
+            throw .scopeMissing(filter.sender.map { .sent($0) } ?? .receive(nil))
+        }
+        try node.serve(call) { step in
+            let snapshot = try await step.snapshot()
+            let reservation = try await step.reserve()
+            let page = try await step.readSchedules { record in
+                try snapshot.scheduled(
+                    matching: filter,
+                    after: after,
+                    limit: limit,
+                    readsMax: max(limit, ConsumerLimits.batchMax),
+                    bytesMax: MessageQuery.usualBytesMax,
+                    record: record
+                )
+            }
+            let response = call.page(after: "\(page.last)", more: page.more) { json in
+                json.add("scheduled", objects: page.drafts) { $0.add(withMessage: $1, previewBytes: previewBytes) }
+            }
+            return response.holding(reservation)
+        }
+    }
+
+    func show(_ call: RoutedRequest) throws(Problem) {
+        let number = try call.messageID()
+        try node.serve(call) { step in
+            let snapshot = try await step.snapshot()
+            let reservation = try await step.reserve(responseBytes: configuration.contentBytesMax)
+            let entry = try await step.readSchedules { try snapshot.scheduled(number: number, record: $0) }
+            guard let entry, call.caller.mayReadPending(entry.draft) else { throw Problem(ConsumerError.noSuchMessage) }
+            return .object { $0.add(withMessage: entry) }.holding(reservation)
+        }
+    }
+
+    /// Cancels one page of the matching schedules, and links to the next one.
+    func cancelMatching(_ call: RoutedRequest) throws(Problem) {
+        let (filter, after) = (try call.scheduleFilter(), try call.afterNumber())
+        guard filter.recipient != nil || filter.sender != nil else {
+            throw Problem(
+                .invalidParameter,
+                "Choose the messages to cancel with recipient=NAME, sender=NAME or both.",
+                .init(parameter: "recipient")
+            )
+        }
+        if filter.sender != nil || !call.caller.hasWithinPrefix(.send(nil)) {
+            try call.caller.require(.send(filter.sender))
+        }
+        try node.serve(call, isRepeatable: true) { step in
+            let snapshot = try await step.snapshotOnPrimary()
+            // Keep only the numbers, because no memory is reserved for the drafts.
+            let (numbers, last, more) = try await step.readSchedules { record in
+                let page = try snapshot.scheduled(
+                    matching: filter,
+                    after: after,
+                    limit: ConsumerLimits.batchMax,
+                    bytesMax: MessageQuery.usualBytesMax,
+                    record: record
+                )
+                return (page.drafts.filter { call.caller.maySend($0.draft) }.map(\.number), page.last, page.more)
+            }
+            let (count, copies) = try await step.commit(.cancelSchedules(numbers))
+            return call.page(after: "\(last)", more: more) { $0.add("count", count) }.stored(copies: copies)
+        }
+    }
+
+    func cancel(_ call: RoutedRequest) throws(Problem) {
+        let number = try call.messageID()
+        try node.serve(call) { step in
+            let snapshot = try await step.snapshot()
+            let entry = try await step.readSchedules { try snapshot.scheduled(number: number, record: $0) }
+            guard let entry, call.caller.maySend(entry.draft) else { throw Problem(ConsumerError.noSuchMessage) }
+            return .noContent.stored(copies: try await step.commit(.ignoringResult(.cancelScheduled(number))).copies)
+        }
+    }
+}
+
+extension RoutedRequest {
+    /// Matches only recipients inside the caller's prefix.
+    fileprivate func scheduleFilter() throws(Problem) -> MessageFilter {
+        var filter = MessageFilter(
+            recipient: try MessageFilter.party("recipient", query),
+            sender: try MessageFilter.party("sender", query)
+        )
+        if let recipient = filter.recipient {
+            try caller.requireInsidePrefix(recipient)
+        } else {
+            filter.recipientPrefix = caller.prefix
+        }
+        return filter
+    }
+}
+
+extension [UInt8] {
+    fileprivate mutating func add(withMessage entry: ScheduledDraft, previewBytes: Int? = nil) {
+        add(entry)
+        append(jsonKey: "message")
+        append(json: entry.submitted, previewBytes: previewBytes, embeddingJSON: true)
+    }
+}
+
+extension ScheduledDraft {
+    /// The draft without the fields that describe its schedule.
+    fileprivate var submitted: Draft {
+        var draft = draft
+        (draft.scheduled, draft.deliver) = (nil, nil)
+        return draft
+    }
+
+    fileprivate func isStored(from other: Draft) -> Bool {
+        if case .at(let time) = other.deliver, time > due { return false }
+        var draft = submitted
+        draft.deliver = other.deliver
+        return draft == other
+    }
+}

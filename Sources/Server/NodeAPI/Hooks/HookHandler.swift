@@ -1,0 +1,105 @@
+import Coding
+import Consumers
+import HTTPAPI
+import HTTPServer
+import HTTPTypes
+import Messaging
+import Node
+
+/// Creates, inspects and removes hooks. The primary answers reads too, because it has the counts.
+struct HookHandler: RouteHandler {
+    let node: NodeContext
+
+    func set(_ call: RoutedRequest) throws(Problem) {
+        try call.caller.requireHookAccess()
+        let name = try call.name(of: Hook.kind)
+        let fields = try messages.fields(
+            of: call,
+            HookBody.names,
+            ignoring: HookBody.readOnlyNames,
+            example: HookBody.example
+        )
+        let body = try HookBody(fields, name: name)
+        try call.caller.requireDefinition(of: body.requested, in: replica.recentConsumers)
+        let change = TypedRequest.setHook(name) { current in
+            if current != nil { try Hook.requireRemoval(of: current, by: call.caller) }
+            try Hook.checkPreconditions(of: call, on: current)
+            return try body.hook(replacing: current, owner: call.caller.hookOwner)
+        }
+        try node.begin(call, isRepeatable: true) { step in
+            step.perform(change) { result, copies in
+                let (hook, isNew) = result
+                if isNew { node.activity.hooks.forget(name) }
+                step.respond { .resource(isNew: isNew) { describe(hook, to: &$0) }.stored(copies: copies) }
+            }
+        }
+    }
+
+    func remove(_ call: RoutedRequest) throws(Problem) {
+        try call.caller.requireHookAccess()
+        try MediaType.requireAcceptsJSON(call.exchange.request)
+        let name = try call.name(of: Hook.kind)
+        let change = ConsumerRequest.hook(name) { current in
+            try Hook.requireRemoval(of: current, by: call.caller)
+            return nil
+        }
+        try node.begin(call) { step in
+            step.perform(.ignoringResult(change)) { _, copies in
+                node.activity.hooks.forget(name)
+                step.respond { .noContent.stored(copies: copies) }
+            }
+        }
+    }
+
+    func show(_ call: RoutedRequest) throws(Problem) {
+        try call.caller.requireHookAccess()
+        let name = try call.name(of: Hook.kind)
+        try node.serve(call) { step in
+            let hook = try await Hook.visible(step.snapshotOnPrimary().state.hooks[name], to: call.caller)
+            return .object { describe(hook, to: &$0) }
+        }
+    }
+
+    func list(_ call: RoutedRequest) throws(Problem) {
+        try call.caller.requireHookAccess()
+        let listing = try ResourceListing(call, messages)
+        let only = try call.query.one("only")
+        if let only, only != "rejecting" { throw Query.invalid("only", only, "one of", ["rejecting"]) }
+        try node.serve(call) { step in
+            let hooks = try await step.snapshotOnPrimary().state.hooks.all(after: listing.after)
+            let matching = hooks.lazy.filter { only == nil || node.activity.hooks[$0.name].isRejecting }
+            return listing.page(of: matching) { json, page in json.add("hooks", objects: page) { describe($1, to: &$0) }
+            }
+        }
+    }
+
+    private func describe(_ hook: Hook, to json: inout [UInt8]) {
+        json.add(hook, node.activity.hooks[hook.name])
+        guard let owner = hook.owner else { return }
+        json.add(owner.creator)
+        json.add("revoked", owner.isRevoked(by: replica.revocations.list))
+    }
+}
+
+extension [UInt8] {
+    fileprivate mutating func add(_ hook: Hook, _ counts: HookActivity.Counts) {
+        add("name", hook.name.text)
+        add("provider", hook.provider.name)
+        add("sender", hook.sender.text)
+        add("recipient", hook.recipient.text)
+        add("headers", hook.headers)
+        if case .hmac(let hmac) = hook.provider {
+            add("signatureHeader", hmac.signatureHeader)
+            add("encoding", hmac.isBase64 ? "base64" : "hex")
+            add("prefix", hmac.prefix)
+            add("idHeader", hmac.idHeader)
+        }
+        add("accepted", counts.accepted)
+        add("duplicates", counts.duplicates)
+        add("rejected", counts.rejected)
+        add("lastAccepted", counts.lastAccepted?.description)
+        if let last = counts.lastRejection {
+            add("lastRejection", ["time": last.time.description, "reason": last.reason])
+        }
+    }
+}

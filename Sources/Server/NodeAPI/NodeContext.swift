@@ -1,0 +1,117 @@
+import Consumers
+import HTTPAPI
+import HTTPServer
+import HTTPTypes
+import Logging
+import MessageQueries
+import Node
+import Replica
+
+/// What the handlers of a node's routes share. It is a class because each request retains it until the response.
+final class NodeContext: Sendable {
+    let configuration: APIConfiguration
+    let replica: any ReplicaService
+    let relay: Relay
+    let lifecycle: Lifecycle
+    let authorizer: Authorizer?
+    let activity: ConsumerActivity
+    let leaseReturn: LeaseReturn
+    let log: ReplicaLog
+    let messages: MessageHandler
+    let progressMeter = ShareMeter { $0.progressBytes(inside: $1) }
+    let sentKeyMeter = ShareMeter { $0.sentKeyBytes(inside: $1) }
+    let copyMeter = CopyMeter()
+    let scheduleSample = ScheduleSample()
+
+    init(
+        relay: Relay,
+        lifecycle: Lifecycle,
+        origins: OriginPolicy,
+        authorizer: Authorizer?,
+        activity: ConsumerActivity,
+        logger: Logger
+    ) {
+        configuration = relay.configuration
+        replica = relay.replica
+        self.relay = relay
+        self.lifecycle = lifecycle
+        self.authorizer = authorizer
+        self.activity = activity
+        leaseReturn = LeaseReturn(relay: relay, logger: logger)
+        log = ReplicaLog(relay: relay, lifecycle: lifecycle)
+        messages = MessageHandler(
+            configuration: configuration,
+            log: log,
+            origins: origins,
+            authorizer: authorizer,
+            logger: logger
+        )
+    }
+
+    /// Calls `attempt` now, and again whenever the primary may have changed.
+    ///
+    /// - Parameter isRepeatable: whether the request may be forwarded again after its outcome became unknown.
+    func begin(
+        _ call: RoutedRequest,
+        isRepeatable: Bool = false,
+        alwaysForwards: Bool = false,
+        attempt: @escaping @Sendable (ConsumerAttempt) throws -> Void
+    ) throws(Problem) {
+        let isRead = [.get, .head].contains(call.exchange.request.method)
+        let copies = isRead ? 1 : try log.copies(call.query)
+        let wait = try call.wait()
+        let guarded = isRead || wait > .zero ? try authorizer?.guardRead(call, staysOpen: wait > .zero) : nil
+        let exchange = guarded ?? call.exchange
+        let responder = isRead ? exchange : leaseReturn.watching(exchange)
+        var pending = PendingRequest(responder, configuration: configuration, wait: wait) { [self] in
+            var step = ConsumerAttempt(node: self, pending: $0, caller: call.caller, copies: copies, wait: wait)
+            step.settlesLease = call.settlesLease
+            step.run { try attempt(step) }
+        }
+        pending.isIdempotent = isRead || isRepeatable
+        pending.alwaysForwards = alwaysForwards
+        guard isRead || !lifecycle.isStopping else { return relay.settle(pending, after: .stopping) }
+        messages.park(pending.exchange, longer: wait)
+        pending.attempt(pending)
+    }
+
+    /// Like `begin`, for a JSON route whose attempts are written as `async` code.
+    func serve(
+        _ call: RoutedRequest,
+        isRepeatable: Bool = false,
+        attempt: @escaping @Sendable (ConsumerAttempt) async throws -> Response
+    ) throws(Problem) {
+        try MediaType.requireAcceptsJSON(call.exchange.request)
+        try begin(call, isRepeatable: isRepeatable) { step in step.respondAsync { try await attempt(step) } }
+    }
+
+    /// Performs an operation on the consumer that the path names, and responds with its result.
+    func perform<Value>(
+        _ operation: TypedOperation<Value>,
+        for call: RoutedRequest,
+        isRepeatable: Bool = false,
+        render: @escaping @Sendable (Value) -> Response
+    ) throws(Problem) {
+        try MediaType.requireAcceptsJSON(call.exchange.request)
+        let request = TypedRequest.consumer(try call.consumerName(), operation, visible: call.caller.visibleFilters)
+        try begin(call, isRepeatable: isRepeatable) { $0.respond(to: request, render: render) }
+    }
+
+    func requireSameHistory() throws(Problem) { if replica.status.historyDiffers { throw .historyDiffers } }
+
+    func refuse(_ exchange: any Responder, _ failure: ReadFailure) {
+        messages.refuse(exchange, failure, firstID: replica.status.firstID)
+    }
+}
+
+/// The handler of one resource's routes, or a part of one.
+protocol RouteHandler: Sendable {
+    var node: NodeContext { get }
+}
+
+extension RouteHandler {
+    var configuration: APIConfiguration { node.configuration }
+    var replica: any ReplicaService { node.replica }
+    var authorizer: Authorizer? { node.authorizer }
+    var messages: MessageHandler { node.messages }
+}

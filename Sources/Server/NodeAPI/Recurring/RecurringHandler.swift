@@ -1,0 +1,115 @@
+import Coding
+import Consumers
+import HTTPAPI
+import HTTPServer
+import HTTPTypes
+import MessageQueries
+import Messaging
+import Node
+
+/// Creates, inspects and removes recurring messages.
+struct RecurringHandler: RouteHandler {
+    private static let shownTimes = 3
+
+    let node: NodeContext
+
+    /// `PUT` replaces the recurring message, and `PATCH` changes the given fields of an existing one.
+    func set(_ call: RoutedRequest) throws(Problem) {
+        let name = try call.name(of: Recurring.kind)
+        let isPatch = call.exchange.request.method == .patch
+        let example = isPatch ? #"{"paused":true}"# : RecurringBody.example
+        let body = try RecurringBody(
+            messages.fields(of: call, RecurringBody.names, ignoring: RecurringBody.readOnlyNames, example: example),
+            isPatch: isPatch,
+            contentBytesMax: configuration.contentBytesMax
+        )
+        if let draft = body.draft, let denial = call.caller.denial(of: draft) { throw denial }
+        try node.serve(call, isRepeatable: true) { step in
+            // The primary's zone data counts, because it computes the times.
+            let snapshot = try await step.snapshotOnPrimary()
+            // A `Result` keeps a rejection from being reported as a failed read.
+            let update = try await step.readSchedules { _ in
+                Result { try RecurringUpdate(name, body, for: call, in: snapshot, node: node) }
+            }.get()
+            switch update.effect {
+            case .unchanged(let recurring): return .object { describe(recurring, in: update.zone, to: &$0) }
+            case .request(let request):
+                let ((recurring, isNew), copies) = try await step.commit(.setRecurring(request))
+                return .resource(isNew: isNew) { describe(recurring, in: update.zone, to: &$0) }.stored(copies: copies)
+            }
+        }
+    }
+
+    func remove(_ call: RoutedRequest) throws(Problem) {
+        try MediaType.requireAcceptsJSON(call.exchange.request)
+        let name = try call.name(of: Recurring.kind)
+        let request = RecurringRequest(name, .remove) { try Recurring.requireRemoval(of: $0, by: call.caller) }
+        try node.begin(call) { $0.respond(to: .ignoringResult(.recurring(request))) { .noContent } }
+    }
+
+    func show(_ call: RoutedRequest) throws(Problem) {
+        let name: ExactText = try call.name(of: Recurring.kind)
+        let preview: Timestamp? = try call.query.one("from").map { text throws(Problem) in
+            guard let time = Timestamp(lenient: text) else {
+                throw Query.invalid("from", text, "a time such as 2027-03-28T00:00:00Z")
+            }
+            return time
+        }
+        try node.serve(call) { step in
+            let recurring = try await Recurring.visible(step.snapshot().state.recurring[name], to: call.caller)
+            return try await step.readSchedules { _ in
+                .object { describe(recurring, in: recurring.zone, after: preview, to: &$0) }
+            }
+        }
+    }
+
+    func list(_ call: RoutedRequest) throws(Problem) {
+        let listing = try ResourceListing(call, messages)
+        let previewBytes = try call.query.previewBytes
+        try node.serve(call) { step in
+            let table = try await step.snapshot().state.recurring
+            let reservation = try await step.reserve()
+            let response = try await step.readSchedules { _ in
+                listing.page(of: table.all(after: listing.after)) { json, page in
+                    json.add("recurring", objects: page) {
+                        describe($1, in: $1.zone, previewBytes: previewBytes, to: &$0)
+                    }
+                }
+            }
+            return response.holding(reservation)
+        }
+    }
+
+    private func describe(
+        _ stored: Recurring,
+        in zone: ZoneRules?,
+        after start: Timestamp? = nil,
+        previewBytes: Int? = nil,
+        to json: inout [UInt8]
+    ) {
+        var recurring: Recurring = stored
+        let definition: Recurring.Definition = recurring.definition
+        // The primary records a revocation a little later, but obeys it at once.
+        if stored.isRevoked(by: replica.revocations.list) { recurring.progress.state = .revoked }
+        json.add("name", recurring.name.text)
+        switch definition.timetable {
+        case .cron(let expression, let zone):
+            json.add("cron", expression.text)
+            json.add("timeZone", zone)
+        case .every(let interval): json.add("every", interval.shortForm)
+        }
+        json.add("paused", recurring.progress.state == .paused)
+        json.append(jsonKey: "message")
+        json.append(json: definition.draft, previewBytes: previewBytes, embeddingJSON: true)
+        json.add("state", recurring.progress.state.name)
+        let upcoming = recurring.upcoming(Self.shownTimes, now: replica.time, after: start, in: zone)
+        json.add("next", upcoming.map(\.description))
+        json.add("last", orNull: recurring.progress.last?.description)
+        if let creator = definition.creator { json.add(creator) }
+    }
+}
+
+extension Recurring {
+    /// Nil if this node lacks the zone's data. It may block.
+    fileprivate var zone: ZoneRules? { try? TimeZoneDatabase.system.load(definition.timetable.zoneName) }
+}
