@@ -7,7 +7,7 @@ import XCTest
 ///
 /// Fields of the same type have different values, so that swapping two of them changes the bytes.
 final class Format4ConsumerEncodingTests: EncodingTestCase {
-    private let creator = Recurring.Creator(issuer: "shop", subject: "Zoë", issuedAt: 1_735_787_045)
+    private let creator = Creator(issuer: "shop", subject: "Zoë", issuedAt: 1_735_787_045)
     private let urgent = LaneKey(group: "Zoë", priority: 9)
     private let draft = Draft(sender: "cron", recipient: "reports", content: "daily")
 

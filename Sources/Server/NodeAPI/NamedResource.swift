@@ -74,7 +74,7 @@ struct ResourceListing: Sendable {
 }
 
 extension [UInt8] {
-    mutating func add(_ creator: Recurring.Creator) {
+    mutating func add(_ creator: Creator) {
         add("creator", ["issuer": creator.issuer, "subject": creator.subject.text])
     }
 }

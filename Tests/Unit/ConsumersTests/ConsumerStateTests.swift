@@ -146,9 +146,9 @@ final class ConsumerStateTests: XCTestCase {
         }
         let dispatcher = ConsumerDispatcher(testing: state)
         dispatcher.begin(at: Self.time)
-        XCTAssertFalse(dispatcher.continueIndexing())
-        XCTAssertTrue(dispatcher.continueIndexing())
-        XCTAssertEqual(dispatcher.index.deadlines.count, 3000)
+        XCTAssertFalse(dispatcher.timers.continueIndexing())
+        XCTAssertTrue(dispatcher.timers.continueIndexing())
+        XCTAssertEqual(dispatcher.tracker.index.deadlines.count, 3000)
     }
 
     func testALargeRedriveRunsInSteps() {
@@ -166,16 +166,16 @@ final class ConsumerStateTests: XCTestCase {
             return dispatcher.takeBatch()
         }
         XCTAssertEqual(batches.map { $0.replies.map(\.result) }, [[], [.success(.count(2100))]])
-        XCTAssertEqual(dispatcher.state["q"]?.counts.waiting, 2100)
+        XCTAssertEqual(dispatcher.context.state["q"]?.counts.waiting, 2100)
     }
 
     func testTimersRestartWhenTheClockIsSetBack() {
         let dispatcher = ConsumerDispatcher(testing: state)
         dispatcher.begin(at: Timestamp(millisecondsSinceEpoch: 4999))
         dispatcher.advance()
-        XCTAssertEqual(dispatcher.state["q"]?.counts.leased, 1)
+        XCTAssertEqual(dispatcher.context.state["q"]?.counts.leased, 1)
         dispatcher.begin(at: Timestamp(millisecondsSinceEpoch: 1000))
         dispatcher.advance()
-        XCTAssertEqual(dispatcher.state["q"]?.counts.leased, 0)
+        XCTAssertEqual(dispatcher.context.state["q"]?.counts.leased, 0)
     }
 }

@@ -14,7 +14,7 @@ final class DispatcherTests: XCTestCase {
     private func dispatcher() -> ConsumerDispatcher {
         let dispatcher = ConsumerDispatcher(testing: state, lastInheritedStamp: Self.stamp)
         dispatcher.begin(at: Self.start)
-        while dispatcher.indexing != nil { dispatcher.advance() }
+        while dispatcher.timers.hasWork { dispatcher.advance() }
         return dispatcher
     }
 
@@ -89,14 +89,14 @@ final class DispatcherTests: XCTestCase {
             _ = first.takeBatch()
         }
         XCTAssertEqual(leaseCount("full", on: first), 1)
-        XCTAssertEqual(first.state["full"]?.counts.dead, ConsumerLimits.openMax)
-        XCTAssertLessThan(first.state.encodedSize, 12 * ConsumerLimits.openMax)
+        XCTAssertEqual(first.context.state["full"]?.counts.dead, ConsumerLimits.openMax)
+        XCTAssertLessThan(first.context.state.encodedSize, 12 * ConsumerLimits.openMax)
 
-        state = first.state
+        state = first.context.state
         let second = dispatcher()
         second.setTime(tomorrow, trusted: tomorrow, isAvailable: true)
         second.advance()
-        XCTAssertLessThan(second.state["full"]?.counts.dead ?? .max, ConsumerLimits.openMax - 2000)
+        XCTAssertLessThan(second.context.state["full"]?.counts.dead ?? .max, ConsumerLimits.openMax - 2000)
     }
 
     func testSchedulesOfOneRecipientLeaveSpaceForOthers() throws {
@@ -108,7 +108,7 @@ final class DispatcherTests: XCTestCase {
         }
         for _ in 1...63 { _ = try schedule(to: "greedy").get() }
         XCTAssertEqual(schedule(to: "greedy"), .failure(.schedulesFull(recipient: "greedy")))
-        XCTAssertTrue(ConsumerSnapshot(dispatcher.state).isNearlyFull)
+        XCTAssertTrue(ConsumerSnapshot(dispatcher.context.state).isNearlyFull)
         XCTAssertNoThrow(try schedule(to: "other").get())
         for number in 1...20 { _ = schedule(to: "greedy\(number)") }
         XCTAssertNoThrow(try run(.consumer("new", .put(ConsumerSettings())), on: dispatcher).get())
@@ -124,13 +124,13 @@ final class DispatcherTests: XCTestCase {
         for (trusted, leased) in [(nil, 0), (Self.start, 1)] {
             dispatcher.setTime(tomorrow, trusted: trusted, isAvailable: true)
             XCTAssertEqual(leaseCount("unread", on: dispatcher, expires: inTwoHours), leased)
-            XCTAssertEqual(dispatcher.state["waiting"]?.counts.total, 1)
-            XCTAssertEqual(dispatcher.state.scheduledCount, 1)
+            XCTAssertEqual(dispatcher.context.state["waiting"]?.counts.total, 1)
+            XCTAssertEqual(dispatcher.context.state.scheduledCount, 1)
         }
         dispatcher.setTime(tomorrow, trusted: tomorrow, isAvailable: true)
         dispatcher.advance()
-        XCTAssertEqual(dispatcher.state["waiting"]?.counts.total, 0)
-        XCTAssertEqual(dispatcher.state.scheduledCount, 0)
+        XCTAssertEqual(dispatcher.context.state["waiting"]?.counts.total, 0)
+        XCTAssertEqual(dispatcher.context.state.scheduledCount, 0)
     }
 
     func testScheduleDelayCountsFromTheLaterTimeIfClocksDisagree() {
@@ -146,7 +146,7 @@ final class DispatcherTests: XCTestCase {
     func testNewPrimaryReleasesOnlyInheritedPushLeases() {
         create("pushed", open: 1, .leased, push: .init(url: "http://127.0.0.1/", secrets: ["s"]))
         create("worked", open: 1, .leased)
-        let snapshot = ConsumerSnapshot(dispatcher().state)
+        let snapshot = ConsumerSnapshot(dispatcher().context.state)
         XCTAssertEqual(snapshot.open("pushed", state: .waiting, limit: 9).map(\.attempt), [0])
         XCTAssertEqual(snapshot.open("worked", state: .leased, limit: 9).map(\.attempt), [1])
     }

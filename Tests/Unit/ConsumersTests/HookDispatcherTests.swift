@@ -14,7 +14,7 @@ final class HookDispatcherTests: XCTestCase {
             lastAvailable: .latest,
             sweepInterval: .seconds(1)
         )
-        environment.recurring.isRevoked = { $0.subject == subject }
+        environment.isRevoked = { $0.subject == subject }
         let dispatcher = ConsumerDispatcher(state, environment: environment)
         dispatcher.writesFourthFormat = true
         dispatcher.begin(at: Timestamp(millisecondsSinceEpoch: 1))
@@ -58,7 +58,7 @@ final class HookDispatcherTests: XCTestCase {
     func testSweepsRecordARevocationOnceAndTheOwnerSurvivesEncoding() throws {
         var hooks: [Hook] = (100...250).map { number in
             var hook = Hook(name: ExactText("a/\(number)"), recipient: "a/jobs", provider: .github, secrets: ["a"])
-            hook.owner = Hook.Owner(Recurring.Creator(issuer: "shop", subject: "\(number)", issuedAt: 7), prefix: "a/")
+            hook.owner = Hook.Owner(Creator(issuer: "shop", subject: "\(number)", issuedAt: 7), prefix: "a/")
             return hook
         }
         hooks[0].owner?.keysPerDay = 1
@@ -76,7 +76,7 @@ final class HookDispatcherTests: XCTestCase {
         try commit(dispatcher)
         hooks[150].owner?.wasRevoked = true
         XCTAssertEqual(Array(try ConsumerState(decoding: state.encoded[...]).hooks.all()), hooks)
-        XCTAssertEqual(state.hooks["a/250"]?.owner?.isRevoked(by: RevocationList()), true)
+        XCTAssertEqual(state.hooks["a/250"]?.isRevoked(by: RevocationList()), true)
         sweepAll()
         XCTAssertNil(dispatcher.idleTime)
     }

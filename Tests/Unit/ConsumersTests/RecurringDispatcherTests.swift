@@ -30,8 +30,8 @@ final class RecurringDispatcherTests: XCTestCase {
                 lastAvailable: .latest,
                 sweepInterval: .seconds(1)
             )
-            environment.recurring.zone = { [unowned self] _ in zone }
-            environment.recurring.isRevoked = { [unowned self] in revoked.contains($0.subject) }
+            environment.zone = { [unowned self] _ in zone }
+            environment.isRevoked = { [unowned self] in revoked.contains($0.subject) }
             environment.exceedsQuota = { [unowned self] in
                 $0.count > quotas[Command.draft(ofOwn: $0[0]).recipient] ?? .max
             }
@@ -68,7 +68,7 @@ final class RecurringDispatcherTests: XCTestCase {
             _ timetable: Timetable = .every(.seconds(10)),
             to recipient: String = "jobs",
             bytes: Int = 1,
-            by creator: Recurring.Creator? = nil,
+            by creator: Creator? = nil,
             paused: Bool = false
         ) throws -> ConsumerError? {
             let draft = Draft(sender: "cron", recipient: recipient, content: String(repeating: "x", count: bytes))
@@ -106,8 +106,8 @@ final class RecurringDispatcherTests: XCTestCase {
 
     private func state(of name: ExactText) -> Recurring.State? { primary.state.recurring[name]?.progress.state }
 
-    private func user(_ name: String, of issuer: String = "shop") -> Recurring.Creator {
-        Recurring.Creator(issuer: issuer, subject: name, issuedAt: 1)
+    private func user(_ name: String, of issuer: String = "shop") -> Creator {
+        Creator(issuer: issuer, subject: name, issuedAt: 1)
     }
 
     func testEachOccurrenceIsStoredOnceThroughAFailover() throws {
@@ -241,7 +241,7 @@ final class RecurringDispatcherTests: XCTestCase {
 
     func testOperatorsTokenHasAShareOnlyIfItIsConfined() throws {
         let draft = Draft(sender: "a", recipient: "b", content: String(repeating: "x", count: 300 << 10))
-        let creator: Recurring.Creator = user("worker", of: Issuer.builtIn)
+        let creator: Creator = user("worker", of: Issuer.builtIn)
         var request = RecurringRequest("a", .set(.init(draft, timetable: .every(.seconds(9)), creator: creator)))
         request.isConfined = true
         XCTAssertEqual(try primary.request(request), .recurringFull(.subject))
@@ -250,7 +250,7 @@ final class RecurringDispatcherTests: XCTestCase {
     }
 
     func testApplicationAtItsShareLeavesSpaceForTheOperator() throws {
-        func fill(_ creator: (Int) -> Recurring.Creator, _ prefix: String) throws -> ConsumerError? {
+        func fill(_ creator: (Int) -> Creator, _ prefix: String) throws -> ConsumerError? {
             for number in 1...300 {
                 if let error = try primary.set("\(prefix)\(number)", bytes: 64 << 10, by: creator(number)) {
                     return error

@@ -7,7 +7,7 @@ import XCTest
 
 /// Recurring messages, and acks that schedule messages, on a whole replica.
 final class RecurringReplicaTests: XCTestCase {
-    private func everySecond(to recipient: String, by creator: Recurring.Creator? = nil) -> ConsumerRequest {
+    private func everySecond(to recipient: String, by creator: Creator? = nil) -> ConsumerRequest {
         var draft = Draft(sender: "cron", recipient: recipient, content: "tick", expires: .after(.seconds(600)))
         (draft.group, draft.priority, draft.attributes) = ("g", 7, ["a": "b"])
         let definition = Recurring.Definition(draft, timetable: .every(.seconds(1)), creator: creator)

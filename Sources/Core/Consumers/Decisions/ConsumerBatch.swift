@@ -25,7 +25,7 @@ struct PendingBatch {
     private var schedulers: [(call: UInt64, schedules: Range<Int>)] = []
     var replies: [ConsumerBatch.Reply] = []
     var changesProtection: Bool = false
-    /// Whether the batch has the change of `ConsumerDispatcher.requestErasure`.
+    /// Whether the batch has the change of `DispatchContext.requestErasure`.
     var requestsErasure = false
     /// The messages that move tasks have added.
     var movedCopies: [[UInt8]] = []

@@ -1,254 +1,337 @@
 import DequeModule
 package import Messaging
 
-/// Makes the primary's decisions about consumers during one term.
+/// Makes the primary's decisions about consumers during one term. It routes each request to a `DispatcherPart`, and
+/// runs the parts in order.
 ///
 /// It works on its own copy of the state, which includes its uncommitted decisions. The owner must propose every batch
 /// in order, and must discard the dispatcher if a proposal is rejected or the term ends.
 package final class ConsumerDispatcher {
-    /// What the dispatcher needs from its replica.
+    /// What the dispatcher needs from its replica. No call may block.
     package struct Environment {
         let stamp: () -> HybridTimestamp
         /// Whether the disks have space for this many bytes of new messages.
-        let hasSpace: (_ bytes: Int, _ isDeadLetter: Bool) -> Bool
+        let hasSpace: (_ bytes: Int, _ usingReserve: Bool) -> Bool
         /// Leases with a stamp up to this one were granted by earlier primaries.
         let lastInheritedStamp: HybridTimestamp
         /// When the cluster could last serve workers, before this dispatcher started.
         let lastAvailable: Timestamp
         /// The owner starts a turn and calls `sweep` at least this often.
         let sweepInterval: Duration
-        let detailedDeadLetters: Int
-        let lanesMax: Int
+        package var detailedDeadLetters = ConsumerLimits.detailedDeadLetters
+        package var lanesMax = ConsumerLimits.lanesMax
         /// Whether these messages would exceed a recipient's quota. A batch counts only once it is proposed.
         package var exceedsQuota: (_ payloads: [[UInt8]]) -> Bool = { _ in false }
-        package var recurring = RecurringEnvironment()
+        package var isRevoked: (Creator) -> Bool = { _ in false }
+        package var zone: (_ name: String) -> ZoneRules.Lookup = { _ in .missing }
 
         package init(
             stamp: @escaping () -> HybridTimestamp,
             hasSpace: @escaping (Int, Bool) -> Bool,
             lastInheritedStamp: HybridTimestamp,
             lastAvailable: Timestamp,
-            sweepInterval: Duration,
-            detailedDeadLetters: Int = ConsumerLimits.detailedDeadLetters,
-            lanesMax: Int = ConsumerLimits.lanesMax
+            sweepInterval: Duration
         ) {
             self.stamp = stamp
             self.hasSpace = hasSpace
             self.lastInheritedStamp = lastInheritedStamp
             self.lastAvailable = lastAvailable
             self.sweepInterval = sweepInterval
-            self.detailedDeadLetters = detailedDeadLetters
-            self.lanesMax = lanesMax
         }
     }
 
-    let environment: Environment
-    var state: ConsumerState
-    /// The time for leases and retries. An error in it is harmless: a message is only delivered earlier or later.
-    private(set) var now = Timestamp(millisecondsSinceEpoch: 0)
-    /// The time for expiry and schedules, whose effects can't be undone. Nil while the clocks are being compared.
-    private(set) var trustedNow: Timestamp?
-    /// The later time if two clocks disagree; otherwise `now`.
-    private(set) var latestNow = Timestamp(millisecondsSinceEpoch: 0)
-    private(set) var outages: Outages
-    private(set) var log = LogExtent()
-    /// The last entry of the log, including uncommitted ones.
-    private(set) var lastIndex: UInt64 = 0
-    /// Whether all members can read the fourth format.
-    package var writesFourthFormat = false
-    /// Retention has removed the messages up to this id, so none of them is open any more.
-    private var forgotten: UInt64 = 0
-
-    var batch = PendingBatch()
-    let queues = DeliveryQueues()
-    var index = OpenIndex()
-    /// The schedules whose drafts are in memory.
-    var dueSchedules = SortedMap<Deadline, Void>()
-    var prefetch = SchedulePrefetch()
-    var lostSchedules: [UInt64] = []
-    var agenda: RecurringAgenda
-    var hookSweep = HookSweep()
-    var erasure = ErasureWatch()
-    /// Whether scheduled messages wait for disk space until the next `sweep`.
-    var lacksSpace = false
-    /// Whether the next `advance` releases the holds of `keep` consumers.
-    var checksHolds = false
-    /// Whether the next `advance` looks for sent keys to forget.
-    var checksKeys: Bool = false
-    /// The groups whose first unread message waits for the consumer's `delay`, by the end of that wait.
-    var delayedGroups = SortedMap<Deadline, ExactText>()
-    /// The id to which the retention holds of all idle `keep` consumers were last advanced.
-    var sharedHold: UInt64?
-    /// `state.retentionHold` at its first use in this turn. Finding it visits every `keep` consumer.
-    var retentionHoldOfTurn: UInt64?
-    /// Nil once `index` and `dueSchedules` cover the whole state.
-    var indexing: IndexingCursor? = IndexingCursor()
-    var reads: Deque<CandidateRead> = []
-    var redrives: Deque<Redrive> = []
-    package internal(set) var copiedBytes = CopiedBytes()
-    package internal(set) var timeouts = LeaseTimeouts()
-    /// The consumers that may have dead letters to pack.
-    var packable = SortedMap<ExactText, Void>()
-    var emptyLeases: [UInt64] = []
-    /// The carries that a read in progress may not have seen, oldest first, each with its log index.
-    var removals: Deque<(index: UInt64, removal: Removal)> = []
+    let context: DispatchContext
+    private let scheduler: Scheduler
+    private let recurring: RecurringScheduler
+    private let hooks: HookRegistry
+    private let deduplicator: Deduplicator
+    let tracker: OpenTracker
+    private let attempts: Attempts
+    private let admin: ConsumerAdmin
+    private let removals: Removals
+    let timers: OpenTimers
+    private let reader: QueueReader
+    private let positions: LanePositions
+    private let selector: LeaseSelector
+    private let leases: Leases
+    private let deadLetters: DeadLetters
+    private let holds: RetentionHolds
+    private let mover: MoveTaskRunner
+    private let server: QueueServer
 
     package init(_ state: ConsumerState, environment: Environment) {
-        self.state = state
-        self.environment = environment
-        agenda = RecurringAgenda(state.recurring)
-        let gapMax = environment.sweepInterval + Self.clockTolerance
-        outages = Outages(lastAvailable: environment.lastAvailable, gapMax: gapMax)
+        context = DispatchContext(state, environment: environment)
+        scheduler = Scheduler(context)
+        recurring = RecurringScheduler(context)
+        hooks = HookRegistry(context)
+        deduplicator = Deduplicator(context)
+        tracker = OpenTracker(context)
+        attempts = Attempts(context)
+        admin = ConsumerAdmin(tracker)
+        removals = Removals(tracker)
+        timers = OpenTimers(tracker, attempts, scheduler)
+        reader = QueueReader(tracker, removals)
+        positions = LanePositions(reader)
+        selector = LeaseSelector(tracker, reader, positions)
+        leases = Leases(tracker, attempts, selector)
+        deadLetters = DeadLetters(tracker, reader, removals)
+        holds = RetentionHolds(reader, positions)
+        mover = MoveTaskRunner(tracker, positions, selector, leases)
+        server = QueueServer(reader, positions, selector, leases, deadLetters, holds, mover)
     }
 
-    package var pendingBytes: Int { batch.byteCount }
-    package var isBatchFull: Bool { batch.isFull }
-    /// Whether `observe` needs the applied messages.
-    package var wantsMessages: Bool { !queues.all.isEmpty }
+    // MARK: Turns
+
+    /// Whether all members can read the fourth format.
+    package var writesFourthFormat: Bool {
+        get { context.writesFourthFormat }
+        set { context.writesFourthFormat = newValue }
+    }
+
+    package var pendingBytes: Int { context.batch.byteCount }
+    package var isBatchFull: Bool { context.batch.isFull }
+    package var copiedBytes: CopiedBytes { deadLetters.copiedBytes }
+    package var timeouts: LeaseTimeouts { attempts.timeouts }
 
     /// How long until `advance` has work; nil if it has none.
     package var idleTime: Duration? {
-        let hasRequests = queues.hasPending || !redrives.isEmpty || !batch.isEmpty
-        let hasSweepWork = checksHolds || checksKeys || !hookSweep.revoked.isEmpty
-        let hasMaintenance = indexing != nil || hasSweepWork || forgotten < log.emptyThrough
-        guard !hasRequests, !hasMaintenance, packable.isEmpty || !writesFourthFormat else { return .zero }
-        let trusted = lesser(index.expiries.timeUntilFirst(from: trustedNow), timeUntilOccurrence)
-        let local = lesser(index.deadlines.timeUntilFirst(from: now), delayedGroups.timeUntilFirst(from: now))
-        return lesser(local, lesser(timeUntilSchedule, trusted))
+        guard context.batch.isEmpty, !server.hasWork, !deadLetters.hasWork else { return .zero }
+        let hasSweepWork = holds.hasWork || deduplicator.hasWork || hooks.hasWork
+        guard !hasSweepWork, !removals.hasWork, !timers.hasWork, !tracker.hasWork else { return .zero }
+        let untilRetry = lesser(timers.timeUntilDue, selector.timeUntilDue)
+        return lesser(untilRetry, lesser(scheduler.timeUntilDue, recurring.timeUntilDue))
     }
 
     /// Sets the clocks for a turn.
     ///
     /// - Parameter isAvailable: whether the cluster can store a worker's ack or extension now.
     package func setTime(_ time: Timestamp, trusted: Timestamp?, latest: Timestamp? = nil, isAvailable: Bool) {
-        if time.adding(Self.clockTolerance) < now {
-            indexing = IndexingCursor()
-            outages.clockWasSetBack()
-            endDelays(through: .latest, limit: .max)
+        if time.adding(DispatchContext.clockTolerance) < context.now {
+            timers.restartIndexing()
+            attempts.outages.clockWasSetBack()
+            selector.endDelays(through: .latest, limit: .max)
         }
         // The time is trusted again, so wake the requests that waited to learn whether a message has expired.
-        if trustedNow == nil, trusted != nil { for queue in queues.all { queues.wake(queue) } }
-        now = time
-        trustedNow = trusted
-        latestNow = latest ?? time
-        outages.record(isAvailable: isAvailable, at: time)
+        if context.trustedNow == nil, trusted != nil { for queue in context.queues.all { context.queues.wake(queue) } }
+        context.now = time
+        context.trustedNow = trusted
+        context.latestNow = latest ?? time
+        attempts.outages.record(isAvailable: isAvailable, at: time)
     }
 
     /// Starts a turn. All messages up to `log.applied` must have been observed.
     package func begin(log: LogExtent, lastIndex: UInt64) {
-        self.log = log
-        self.lastIndex = lastIndex
-        retentionHoldOfTurn = nil
-        erasure.follow(log.contents)
+        context.log = log
+        context.lastIndex = lastIndex
+        context.erasure.follow(log.contents)
+        deadLetters.beginTurn()
     }
 
     /// Does a bounded amount of the work that is due: timeouts, scheduled messages and waiting lease requests.
+    ///
+    /// This and `idleTime` name each part, because a loop would add a retain and a virtual call per part to every turn.
     package func advance() {
-        closeRemoved()
-        guard continueIndexing() else { return }
-        handleDeadlines()
-        endDelays(through: now, limit: Self.stepsPerTurn)
-        if checksKeys { forgetKeys() }
-        storeOccurrences()
-        recordRevokedHooks()
-        continueRedrive()
-        packDeadLetters()
-        if checksHolds { releaseHolds() }
-        for _ in 0..<Self.stepsPerTurn {
-            guard !batch.isFull, let queue = queues.nextPending() else { break }
-            serve(queue)
-        }
-        deliverSchedules()
+        removals.advance()
+        guard timers.continueIndexing() else { return }
+        timers.advance()
+        selector.advance()
+        deduplicator.advance()
+        recurring.advance()
+        hooks.advance()
+        deadLetters.advance()
+        tracker.advance()
+        holds.advance()
+        server.advance()
+        scheduler.advance()
+    }
+
+    /// Periodic maintenance. The server goes last, because it drops the queues that no other part has used.
+    package func sweep() {
+        for part in [scheduler, recurring, hooks, mover, deduplicator, holds, positions, server] { part.sweep() }
     }
 
     /// The decisions since the last call, to be appended directly after `lastIndex`.
     package func takeBatch() -> ConsumerBatch? {
-        guard !batch.isEmpty else { return nil }
-        let pending = batch
-        batch = PendingBatch()
-        let finished = pending.finish(at: lastIndex + 1, stamp: environment.stamp) { schedule, isLogged, number in
-            state.apply(.schedule(schedule, isLogged: isLogged), at: number)
-            indexSchedule(schedule, number: number)
+        guard !context.batch.isEmpty else { return nil }
+        let pending = context.batch
+        context.batch = PendingBatch()
+        let finished = pending.finish(at: context.lastIndex + 1, stamp: context.environment.stamp) {
+            scheduler.add($0, isLogged: $1, number: $2)
         }
-        lastIndex += UInt64(finished.payloads.count)
+        context.lastIndex += UInt64(finished.payloads.count)
         return finished
-    }
-
-    package func takeRead() -> CandidateRead? { reads.popFirst() }
-
-    /// Removes and returns the lease requests that ended without a message.
-    package func takeEmptyLeases() -> [UInt64] {
-        defer { emptyLeases = [] }
-        return emptyLeases
     }
 
     /// Replaces this copy of the state with the equal applied one, to share memory. All batches must be applied.
     package func share(_ applied: ConsumerState) {
-        if batch.isEmpty, forgotten >= log.emptyThrough { state = applied }
+        if context.batch.isEmpty, !removals.hasWork { context.state = applied }
     }
 
-    // MARK: Changes
+    // MARK: The log
 
-    /// Adds a change to the batch, and applies it to the state and everything derived from it.
-    func write(_ change: ConsumerChange) {
-        switch change {
-        case .remove(let name), .seek(let name, _):
-            if state.keeping[name] != nil { batch.changesProtection = true }
-            unindex(detailedIDs(of: name, through: .max), of: name)
-            queues[name]?.restart(from: nil)
-        case .ackThrough(let name, let id): unindex(detailedIDs(of: name, through: id), of: name)
-        case .close(let name, let ids, _), .pack(let name, let ids): unindex(ids, of: name)
-        case .open(let name, let messages):
-            unindex(messages.map(\.id), of: name)
-            addToIndex(messages, of: name)
-        case .unschedule(let numbers): for number in numbers { unindexSchedule(number) }
-        case .define(let consumer):
-            if consumer.settings.keep, state.keeping[consumer.name] == nil { batch.changesProtection = true }
-            queues.wake(queues[consumer.name])
-            noticeDeadLetters(of: consumer)
-        case .advance, .advanceLanes, .releaseHold, .releaseHolds, .moved, .schedule, .deleteMessage, .recurring,
-            .defineHook, .removeHook:
-            break
-        case .rememberKeys, .forgetKeys, .moveTask: break
-        }
-        state.apply(change, at: 0)
-        batch.add(change)
+    /// Whether `observe` needs the applied messages.
+    package var wantsMessages: Bool { !context.queues.all.isEmpty }
+
+    /// Offers an applied message to the active consumers. Messages must be observed in order.
+    package func observe(_ payload: [UInt8], id: UInt64) { reader.observe(payload, id: id) }
+
+    /// Reports that messages up to this id were applied without being observed.
+    package func missed(through id: UInt64) { reader.missed(through: id) }
+
+    /// Updates the state for a carry that was just appended to the log.
+    package func remove(_ removal: Removal, at index: UInt64) { removals.remove(removal, at: index) }
+
+    /// Reports that every read in progress began after this entry was applied.
+    package func readsHaveSeen(_ index: UInt64) { removals.readsHaveSeen(index) }
+
+    package func takeRead() -> CandidateRead? { context.reads.popFirst() }
+
+    package func complete(_ read: CandidateRead, with found: Candidates) {
+        guard case .schedules(let numbers) = read.selection else { return reader.complete(read, with: found) }
+        scheduler.completeRead(of: numbers, with: found.schedules)
     }
 
-    func addToIndex(_ messages: [OpenMessage], of name: ExactText) {
-        index.insert(messages, of: name, now: now)
-        queues.wake(queues[name])
-        if messages.contains(where: { $0.state == .dead }), let consumer = state[name] {
-            noticeDeadLetters(of: consumer)
-        }
+    /// Handles a failed read. Returns the lease requests that were waiting for it.
+    package func fail(_ read: CandidateRead) -> [UInt64] {
+        guard case .schedules = read.selection else { return reader.fail(read) }
+        scheduler.failRead()
+        return []
     }
 
-    func unindex(_ ids: [UInt64], of name: ExactText) {
-        let queue = queues[name]
-        let open = state.open[name]?.detailed
-        let messages: [OpenMessage] = ids.compactMap { open?[$0] }
-        index.remove(messages, of: name)
-        if erasure.isRunning { erasure.recordChanges(of: messages) }
-        for message in messages { queue?.lanes.unblock(message.lane.group) }
-        for id in ids { queue?.unload(id) }
-        queues.wake(queue)
+    /// Removes and returns the schedules that were dropped, because the log has lost their records.
+    package func takeLostSchedules() -> [UInt64] { scheduler.takeLostSchedules() }
+
+    // MARK: Waiting lease requests
+
+    /// Ends the wait of a lease request. The request still gets any messages that were stored before it arrived.
+    package func endWait(of call: UInt64, on name: ExactText) { server.endWait(of: call, on: name) }
+
+    /// Removes a lease request, and returns whether it was still waiting.
+    package func withdraw(_ call: UInt64, from name: ExactText) -> Bool {
+        context.queues[name]?.waiters.remove(call) != nil
     }
 
-    private func detailedIDs(of name: ExactText, through last: UInt64) -> [UInt64] {
-        state.open[name]?.detailed.prefix { $0.key <= last }.map { $0.key } ?? []
+    /// Whether the consumer's lease requests wait for a read, or for the turn that follows one.
+    package func isReading(for name: ExactText) -> Bool {
+        context.queues[name].map { $0.isReading || $0.lanes.hasUnsavedSearch } ?? false
     }
 
-    /// Closes messages that retention has removed, in case a record that was in flight at the time reopened them.
-    private func closeRemoved() {
-        guard forgotten < log.emptyThrough else { return }
-        for name in state.consumers(withOpenThrough: log.emptyThrough) {
-            while let open = state.open[name], open.firstID ?? .max <= log.emptyThrough {
-                guard !batch.isFull else { return }
-                write(.close(name, open.ids(limit: Self.stepsPerTurn).filter { $0 <= log.emptyThrough }, isAck: false))
+    /// Removes and returns the lease requests that ended without a message.
+    package func takeEmptyLeases() -> [UInt64] { server.takeEmptyLeases() }
+
+    // MARK: Requests
+
+    /// Decides a validated request, and returns whether it was accepted. The reply is in the next batch, except that
+    /// a lease request waits for messages, and a redrive of all messages takes several turns.
+    package func decide(_ request: ConsumerRequest, key: IdempotencyKey? = nil, for call: UInt64) -> Bool {
+        do {
+            if let result = try result(of: request, key, call) {
+                context.batch.replies.append((call, .success(result)))
             }
-            if let consumer = state[name] { write(.advance(name, to: consumer.after, gap: true)) }
+            return true
+        } catch {
+            context.batch.replies.append((call, .failure(error)))
+            return false
         }
-        forgotten = log.emptyThrough
-        state.forget(through: forgotten)
+    }
+
+    /// Whether the request may be a retry of a stored one. A request that acknowledges unhandled messages is no retry.
+    package func mayBeRetry(_ request: ConsumerRequest) -> Bool {
+        guard case .consumer(let name, let operation, let isVisible) = request, let consumer = context.state[name],
+            isVisible?(consumer.settings.filter) ?? true
+        else { return true }
+        switch operation {
+        case .ack(let leases, _): return leases.allSatisfy { context.state.open[name]?[$0.id]?.stamp != $0.stamp }
+        case .ackThrough(let id, _, _): return id <= consumer.after
+        case .scheduling(_, let ack): return mayBeRetry(.consumer(name, ack, visible: isVisible))
+        default: return true
+        }
+    }
+
+    /// Returns nil if the result is determined later. A part validates a request completely before it changes anything.
+    private func result(of request: ConsumerRequest, _ key: IdempotencyKey?, _ call: UInt64) throws(ConsumerError)
+        -> ConsumerResult?
+    {
+        switch request {
+        case .consumer(let name, let operation, let isVisible):
+            guard let consumer = context[name] else {
+                guard case .set(let start, let update) = operation else { throw .noSuchConsumer }
+                return try admin.create(name, with: update(nil).get(), at: start)
+            }
+            guard isVisible?(consumer.settings.filter) ?? true else { throw .noSuchConsumer }
+            return try perform(operation, on: consumer, key: key, call)
+        case .schedule(let drafts):
+            scheduler.schedule(try scheduler.schedules(for: drafts), key: key, for: call)
+            return nil
+        case .cancelScheduled(let number):
+            guard context.state.schedules.contains(number) else { throw .noSuchMessage }
+            scheduler.unschedule([number])
+        case .cancelSchedules(let numbers):
+            let pending = Set(numbers).sorted().filter(context.state.schedules.contains)
+            scheduler.unschedule(pending)
+            return .count(pending.count)
+        case .recurring(let request): return try recurring.decide(request)
+        case .hook(let name, let update): return try hooks.decide(name, update)
+        case .deleteMessage(let id): try removals.deleteMessage(id)
+        }
+        return .done
+    }
+
+    private func perform(_ operation: ConsumerOperation, on consumer: Consumer, key: IdempotencyKey?, _ call: UInt64)
+        throws(ConsumerError) -> ConsumerResult?
+    {
+        let name = consumer.name
+        switch operation {
+        case .set(_, let update):
+            var changed = consumer
+            changed.settings = try update(consumer.settings).get()
+            return try admin.define(changed, replacing: consumer.settings)
+        case .remove: admin.remove(name)
+        case .seek(let position): admin.seek(name, after: try admin.resolve(position, for: consumer.settings))
+        case .purge(let numbers):
+            // Seek to the last log index, which includes scheduled messages that are delivered but not yet applied.
+            admin.seek(name, after: context.lastIndex)
+            scheduler.unschedule(numbers)
+        case .lease(let max, let duration, let wait):
+            server.enqueue(call, for: consumer, max: max, duration: duration, mayWait: wait > .zero)
+            return nil
+        case .ack(let held, let payloads):
+            // A repeated ack succeeds, unless it carries messages to send, which would be stored twice.
+            let closedThrough = payloads.isEmpty ? context.frontier(of: consumer) : 0
+            try leases.acknowledge(held, of: consumer, closedThrough: closedThrough)
+            return send(payloads, call)
+        case .ackThrough(let through, let from, let payloads):
+            try admin.acknowledge(through: through, from: from, of: consumer)
+            return send(payloads, call)
+        case .scheduling(let drafts, let ack):
+            // As with `send`, a repeated ack must fail, or the drafts would be scheduled twice.
+            if case .ack(let held, _) = ack { _ = try leases.holders(of: held, consumer, closedThrough: 0) }
+            let schedules = try scheduler.schedules(for: drafts)
+            _ = try perform(ack, on: consumer, key: nil, call)
+            scheduler.schedule(schedules, key: key, for: call)
+            return nil
+        case .nack(let held, let delay, let reason, let dead):
+            try leases.nack(held, of: consumer, reason: reason, delay: delay, isDead: dead)
+        case .release(let held, let delay, let reason):
+            leases.release(try leases.holders(of: held, consumer), of: name, reason: reason, delay: delay)
+        case .extend(let held, let duration): return try leases.extend(held, of: consumer, by: duration)
+        case .redriveMoved(let copies, let discard, let readAt):
+            return .count(try deadLetters.redriveMoved(copies, readAt: readAt, of: consumer, discard: discard))
+        case .redrive(let ids?, let discard):
+            return .count(deadLetters.redrive(Set(ids).sorted(), of: name, discard: discard))
+        case .redrive(nil, let discard):
+            deadLetters.redriveAll(of: name, discard: discard, for: call)
+            return nil
+        case .sendOnce(let messages): return .stored(try deduplicator.sendOnce(messages, to: name))
+        case .startMove(let definition): return .moveTask(try mover.startMove(definition, of: consumer))
+        case .cancelMove(let id): return .moveTask(try mover.cancelMove(id, of: name))
+        }
+        return .done
+    }
+
+    private func send(_ payloads: [[UInt8]], _ call: UInt64) -> ConsumerResult? {
+        guard !payloads.isEmpty else { return .done }
+        context.batch.send(payloads, for: call)
+        return nil
     }
 }

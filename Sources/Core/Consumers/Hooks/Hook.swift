@@ -1,7 +1,7 @@
 package import Messaging
 
 /// An endpoint that stores a provider's signed webhooks as messages. It requires format 4.
-package struct Hook: Hashable, Sendable {
+package struct Hook: RevocableResource, Hashable {
     /// How requests are signed.
     package enum Provider: Hashable, Sendable {
         case github
@@ -30,22 +30,17 @@ package struct Hook: Hashable, Sendable {
 
     /// The confined token that last set the hook. Its subject pays for the hook's messages.
     package struct Owner: Hashable, Sendable {
-        package let creator: Recurring.Creator
+        package let creator: Creator
         package let prefix: ExactText
         // The token's claims, which replace a node's defaults.
         package var rate: UInt64?
         package var storedPerDay: Int?
         package var keysPerDay: Int?
-        /// A revocation is recorded, because revocations are pruned.
         package var wasRevoked: Bool = false
 
-        package init(_ creator: Recurring.Creator, prefix: ExactText) {
+        package init(_ creator: Creator, prefix: ExactText) {
             self.creator = creator
             self.prefix = prefix
-        }
-
-        package func isRevoked(by revocations: RevocationList) -> Bool {
-            wasRevoked || creator.isRevoked(by: revocations)
         }
     }
 
@@ -61,6 +56,9 @@ package struct Hook: Hashable, Sendable {
     /// Nil for an operator's hook.
     package var owner: Owner?
 
+    package var creator: Creator? { owner?.creator }
+    package var wasRevoked: Bool { owner?.wasRevoked == true }
+
     /// The sender is the hook's name.
     package init(name: ExactText, recipient: ExactText, provider: Provider, secrets: [String]) {
         self.name = name
@@ -71,24 +69,4 @@ package struct Hook: Hashable, Sendable {
     }
 }
 
-/// The hooks by name.
-package struct HookTable: Sendable {
-    private var entries = SortedMap<ExactText, Hook>()
-    private(set) var encodedSize: Int = 0
-
-    package var count: Int { entries.count }
-    package var isEmpty: Bool { entries.isEmpty }
-
-    package subscript(name: ExactText) -> Hook? { entries[name] }
-
-    /// The hooks in the byte order of their names.
-    package func all(after name: ExactText? = nil) -> some Sequence<Hook> {
-        entries.elements(after: name).lazy.map { $0.value }
-    }
-
-    mutating func define(_ hook: Hook) {
-        encodedSize += hook.encodedSize - (entries.set(hook.name, hook)?.encodedSize ?? 0)
-    }
-
-    mutating func remove(_ name: ExactText) { encodedSize -= entries.remove(name)?.encodedSize ?? 0 }
-}
+package typealias HookTable = ResourceTable<Hook>

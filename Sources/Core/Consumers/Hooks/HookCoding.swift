@@ -17,7 +17,7 @@ private enum ProviderTag: UInt8 {
 }
 
 extension Hook {
-    var encodedSize: Int {
+    package var encodedSize: Int {
         var bytes: [UInt8] = []
         bytes.append(hook: self)
         return bytes.count
@@ -65,7 +65,7 @@ extension ByteReader {
     }
 
     private mutating func owner() throws(ByteCodingError) -> Hook.Owner {
-        let creator = try Recurring.Creator(issuer: name().text, subject: name().text, issuedAt: id())
+        let creator = try Creator(issuer: name().text, subject: name().text, issuedAt: id())
         var owner = Hook.Owner(creator, prefix: try name())
         owner.rate = try limit().map { UInt64($0) }
         owner.storedPerDay = try limit()

@@ -57,30 +57,13 @@ package enum Timetable: Hashable, Sendable {
 }
 
 /// A message that the primary stores again and again, by a timetable.
-package struct Recurring: Hashable, Sendable {
-    /// The token that last set the recurring message. Pausing and resuming do not change it.
-    package struct Creator: Hashable, Sendable {
-        package var issuer: String
-        package var subject: ExactText
-        package var issuedAt: UInt64
-
-        package init(issuer: String, subject: String, issuedAt: UInt64) {
-            self.issuer = issuer
-            self.subject = ExactText(subject)
-            self.issuedAt = issuedAt
-        }
-
-        package func isRevoked(by revocations: RevocationList) -> Bool {
-            revocations.revokes(issuer: issuer, subject: subject.text, issuedAt: issuedAt)
-        }
-    }
-
+package struct Recurring: RevocableResource, Hashable {
     /// What a client sets.
     package struct Definition: Hashable, Sendable {
         package var timetable: Timetable
         /// Every initializer ensures that this is a message.
         let payload: [UInt8]
-        /// Nil on a cluster without authentication.
+        /// Nil on a cluster without authentication. Pausing and resuming do not change it.
         package var creator: Creator?
 
         package init(_ draft: Draft, timetable: Timetable, creator: Creator? = nil) {
@@ -110,7 +93,7 @@ package struct Recurring: Hashable, Sendable {
     package enum State: UInt8, CaseIterable, Sendable {
         case active = 0
         case paused = 1
-        /// The creator's token was revoked. This is recorded, because revocations are pruned.
+        /// The creator's token was revoked.
         case revoked = 2
         // In these states, the primary keeps trying to store a due occurrence.
         case diskFull = 3
@@ -133,9 +116,8 @@ package struct Recurring: Hashable, Sendable {
     package let definition: Definition
     package var progress: Progress
 
-    package func isRevoked(by revocations: RevocationList) -> Bool {
-        progress.state == .revoked || definition.creator?.isRevoked(by: revocations) == true
-    }
+    package var creator: Creator? { definition.creator }
+    package var wasRevoked: Bool { progress.state == .revoked }
 
     /// The next planned times; none if it has stopped.
     ///

@@ -90,7 +90,7 @@ extension ByteReader {
 
     mutating func recurring() throws(ByteCodingError) -> Recurring {
         let (own, progress, timetable) = try (name(), progress(), timetable())
-        let creator = try Recurring.Creator(issuer: name().text, subject: name().text, issuedAt: id())
+        let creator = try Creator(issuer: name().text, subject: name().text, issuedAt: id())
         let payload = Array(try take(Int(try number(bytes: 4))))
         let definition = try Recurring.Definition(
             payload: payload,

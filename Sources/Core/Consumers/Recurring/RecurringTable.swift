@@ -1,5 +1,5 @@
 import Coding
-package import Messaging
+import Messaging
 
 /// The limits on recurring messages, which the state stores in full.
 package enum RecurringLimits {
@@ -14,63 +14,32 @@ package enum RecurringLimits {
     package static let subjectBytesMax: Int = 256 << 10
 }
 
-/// The recurring messages by name.
-package struct RecurringTable: Sendable {
-    private struct Usage {
-        var count: Int = 0
-        var bytes: Int = 0
-    }
+package typealias RecurringTable = ResourceTable<Recurring>
 
-    private var entries = SortedMap<ExactText, Recurring>()
-    /// The usage of each issuer and of each of its subjects.
-    private var usage = SortedMap<ExactText, Usage>()
-    private var entryBytes: Int = 0
-
+extension RecurringTable {
     var encodedSize: Int { isEmpty ? 0 : 4 + entryBytes }
-    package var count: Int { entries.count }
-    package var isEmpty: Bool { entries.isEmpty }
-
-    package subscript(name: ExactText) -> Recurring? { entries[name] }
-
-    /// The recurring messages in the byte order of their names.
-    package func all(after name: ExactText? = nil) -> some Sequence<Recurring> {
-        entries.elements(after: name).lazy.map { $0.value }
-    }
 
     mutating func apply(_ change: RecurringChange) {
         switch change {
-        case .define(let recurring):
-            if let previous = entries.set(recurring.name, recurring) { account(for: previous, sign: -1) }
-            account(for: recurring, sign: 1)
-        case .remove(let name): if let previous = entries.remove(name) { account(for: previous, sign: -1) }
+        case .define(let recurring): define(recurring)
+        case .remove(let name): remove(name)
         case .advance(let name, let progress):
-            guard var recurring = entries[name] else { return }
+            guard var recurring = self[name] else { return }
             recurring.progress = progress
-            entries.set(name, recurring)
-        }
-    }
-
-    private mutating func account(for recurring: Recurring, sign: Int) {
-        let bytes: Int = sign * recurring.encodedSize
-        entryBytes += bytes
-        guard let creator = recurring.definition.creator else { return }
-        for key in [creator.issuerKey, creator.subjectKey] {
-            let old: Usage = usage[key] ?? Usage()
-            let new = Usage(count: old.count + sign, bytes: old.bytes + bytes)
-            if new.count > 0 { usage.set(key, new) } else { usage.remove(key) }
+            define(recurring)
         }
     }
 
     /// The limit that defining this recurring message would exceed. A change that uses no more space is always allowed.
     func exceededShare(by recurring: Recurring, isConfined: Bool) -> RecurringLimits.Share? {
-        var changed: RecurringTable = self
-        changed.apply(.define(recurring))
+        var changed = self
+        changed.define(recurring)
         let free = Usage(
             count: RecurringLimits.countMax - changed.count,
             bytes: RecurringLimits.bytesMax - changed.encodedSize
         )
         guard free.count >= 0, free.bytes >= 0 else { return .cluster }
-        guard let creator = recurring.definition.creator, isConfined || creator.issuer != Issuer.builtIn else {
+        guard let creator = recurring.creator, isConfined || creator.issuer != Issuer.builtIn else {
             return nil
         }
         func exceeds(_ key: ExactText, count: Int, bytes: Int) -> Bool {
@@ -83,10 +52,4 @@ package struct RecurringTable: Sendable {
         // An application may use four times what stays free, so it always leaves space for others.
         return exceeds(creator.issuerKey, count: 4 * free.count, bytes: 4 * free.bytes) ? .issuer : nil
     }
-}
-
-extension Recurring.Creator {
-    fileprivate var issuerKey: ExactText { ExactText(issuer) }
-    /// No issuer has a slash in its name.
-    fileprivate var subjectKey: ExactText { ExactText("\(issuer)/\(subject.text)") }
 }

@@ -42,7 +42,7 @@ extension ConsumerState {
     /// The part of the state that uses the most space. Takes constant time.
     package var largestPart: (part: Part, bytes: Int) {
         let parts: [(part: Part, bytes: Int)] = [
-            (.consumers, table.encodedSizeMax + hooks.encodedSize),
+            (.consumers, table.encodedSizeMax + hooks.entryBytes),
             (.schedules, schedules.encodedSize + recurring.encodedSize), (.deletions, 8 * deleted.count),
         ]
         let rest = encodedSize - parts.reduce(0) { $0 + $1.bytes }

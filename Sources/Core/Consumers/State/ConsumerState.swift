@@ -38,7 +38,7 @@ package struct ConsumerState: Sendable {
     /// An upper bound of the length of `encoded`, in constant time.
     package var encodedSize: Int {
         53 + table.encodedSizeMax + variableBytes + schedules.encodedSize + 8 * deleted.count
-            + recurring.encodedSize + hooks.encodedSize + sentKeys.encodedSize + moveTasks.encodedSize
+            + recurring.encodedSize + hooks.entryBytes + sentKeys.encodedSize + moveTasks.encodedSize
     }
 
     subscript(name: ExactText) -> Consumer? { table[name].map(withCounts) }

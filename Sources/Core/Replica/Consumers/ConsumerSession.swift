@@ -73,12 +73,12 @@ final class ConsumerSession: ReplicaComponent {
             lastInheritedStamp: leadership.lastInheritedStamp,
             // The cluster was available at least until the timestamp of its last entry.
             lastAvailable: max(Timestamp(millisecondsSinceEpoch: seen), applier.broker.latestStamp.timestamp),
-            sweepInterval: requests.context.settings.tuning.retentionCheck,
-            detailedDeadLetters: requests.context.settings.tuning.detailedDeadLetters,
-            lanesMax: requests.context.settings.tuning.lanesMax
+            sweepInterval: requests.context.settings.tuning.retentionCheck
         )
-        environment.recurring.zone = requests.context.settings.timeZone
-        environment.recurring.isRevoked = { $0.isRevoked(by: applier.broker.revocations) }
+        environment.detailedDeadLetters = requests.context.settings.tuning.detailedDeadLetters
+        environment.lanesMax = requests.context.settings.tuning.lanesMax
+        environment.zone = requests.context.settings.timeZone
+        environment.isRevoked = { $0.isRevoked(by: applier.broker.revocations) }
         environment.exceedsQuota = { [quotas = requests.retention.quotas] in
             quotas.fullRecipient(of: $0, applier) != nil
         }

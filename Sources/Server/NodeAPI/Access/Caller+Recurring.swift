@@ -5,9 +5,9 @@ import Security
 
 /// The scopes for scheduled and recurring messages. Changing one needs the scopes for sending its message.
 extension Caller {
-    var creator: Recurring.Creator? {
+    var creator: Creator? {
         token.map {
-            Recurring.Creator(issuer: $0.claims.issuer, subject: $0.claims.subject, issuedAt: $0.claims.issuedAt)
+            Creator(issuer: $0.claims.issuer, subject: $0.claims.subject, issuedAt: $0.claims.issuedAt)
         }
     }
 
@@ -21,7 +21,7 @@ extension Caller {
 
     func mayChange(_ recurring: Recurring) -> Bool { maySend(recurring.definition.envelope) }
 
-    func isSubject(of owner: Recurring.Creator?) -> Bool {
+    func isSubject(of owner: Creator?) -> Bool {
         owner != nil && owner?.issuer == creator?.issuer && owner?.subject == creator?.subject
     }
 

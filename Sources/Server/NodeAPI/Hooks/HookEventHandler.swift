@@ -65,7 +65,7 @@ struct HookEventHandler: RouteHandler {
                 now: replica.time,
                 contentBytesMax: configuration.contentBytesMax
             )
-            guard hook.owner?.isRevoked(by: replica.revocations.list) == true else { return event }
+            guard hook.isRevoked(by: replica.revocations.list) else { return event }
             throw Problem(
                 .tokenRevoked,
                 "The token that set this hook has been revoked. Set it again with a valid one."

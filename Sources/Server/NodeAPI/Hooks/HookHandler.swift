@@ -77,7 +77,7 @@ struct HookHandler: RouteHandler {
         json.add(hook, node.activity.hooks[hook.name])
         guard let owner = hook.owner else { return }
         json.add(owner.creator)
-        json.add("revoked", owner.isRevoked(by: replica.revocations.list))
+        json.add("revoked", hook.isRevoked(by: replica.revocations.list))
     }
 }
 

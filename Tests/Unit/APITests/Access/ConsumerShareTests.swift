@@ -130,7 +130,7 @@ final class ConsumerShareTests: SecuredTestCase {
             let definition = Recurring.Definition(
                 Draft(sender: "eve", recipient: "eve", content: "x"),
                 timetable: .every(.seconds(60)),
-                creator: Recurring.Creator(issuer: issuer, subject: "eve", issuedAt: Self.now)
+                creator: Creator(issuer: issuer, subject: "eve", issuedAt: Self.now)
             )
             let taken = Recurring(name: name, definition: definition, progress: .init(state: .active, next: .latest))
             let owner = try caller { ($0.scopes, $0.prefix) = ([scope], "a/") }

@@ -198,7 +198,7 @@ final class QuotaTests: SecuredTestCase {
         let definition = Recurring.Definition(
             Draft(sender: "eve", recipient: "bob", content: String(repeating: "x", count: 10_000)),
             timetable: .every(.seconds(1)),
-            creator: Recurring.Creator(issuer: "shop", subject: "eve", issuedAt: Self.now)
+            creator: Creator(issuer: "shop", subject: "eve", issuedAt: Self.now)
         )
         let paused = Recurring(name: "r", definition: definition, progress: .init(state: .paused, next: .latest))
         replica.update { $0.consumers.apply(.recurring(.define(paused))) }
@@ -216,7 +216,7 @@ final class QuotaTests: SecuredTestCase {
         let definition = Recurring.Definition(
             Draft(sender: "eve", recipient: "bob", content: "x"),
             timetable: .every(.seconds(60)),
-            creator: Recurring.Creator(issuer: "shop", subject: "another", issuedAt: Self.now)
+            creator: Creator(issuer: "shop", subject: "another", issuedAt: Self.now)
         )
         let first = Recurring(name: "first", definition: definition, progress: .init(state: .active, next: .latest))
         replica.update { $0.consumers.apply(.recurring(.define(first))) }

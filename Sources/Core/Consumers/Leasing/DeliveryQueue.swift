@@ -40,7 +40,7 @@ final class DeliveryQueue {
     var hasWorkers = false
     /// Whether any retry was leased, so that the queue knows whose turn it is.
     var hasLeasedRetries = false
-    /// The progress of `ConsumerDispatcher.checkCursors`; nil if no check is due.
+    /// The progress of `LanePositions.checkCursors`; nil if no check is due.
     var cursorCheck: CursorCheck?
     private let usage: CacheUsage
     private unowned let queues: DeliveryQueues
@@ -107,9 +107,10 @@ final class DeliveryQueues {
 
     subscript(name: ExactText) -> DeliveryQueue? { byName[name] }
 
-    func activate(_ consumer: Consumer, in state: ConsumerState, lastMessage: UInt64) -> DeliveryQueue {
+    func activate(_ consumer: Consumer, lanes: SortedMap<ExactText, LaneCursors>, lastMessage: UInt64) -> DeliveryQueue
+    {
         let existing = byName[consumer.name]
-        let queue = existing ?? DeliveryQueue(consumer, state.lanes[consumer.name], lastMessage: lastMessage, in: self)
+        let queue = existing ?? DeliveryQueue(consumer, lanes[consumer.name], lastMessage: lastMessage, in: self)
         if existing == nil {
             all.append(queue)
             byName[queue.name] = queue

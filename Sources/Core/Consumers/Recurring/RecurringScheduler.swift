@@ -1,50 +1,39 @@
 import Messaging
 
-/// What the dispatcher needs from its replica for recurring messages. No call may block.
-package struct RecurringEnvironment {
-    package var zone: (_ name: String) -> ZoneRules.Lookup = { _ in .missing }
-    package var isRevoked: (Recurring.Creator) -> Bool = { _ in false }
+/// Sets and removes recurring messages. Stores each occurrence exactly once, in one atomic batch with the change that
+/// moves `next` past it.
+final class RecurringScheduler: DispatcherPart {
+    private static let occurrencesPerTurn = 100
+    /// An upper bound of what an `advance` change adds to the log, with the overhead of its batch's entries.
+    private static let changeBytesMax = Draft.partyBytesMax + 256
+    private static let blockedRetry = Duration.seconds(1)
+    private static let zoneLoadingRetry = Duration.milliseconds(10)
 
-    package init() {}
-}
-
-/// When the primary next looks at each running recurring message. It is derived from the state.
-struct RecurringAgenda {
-    private(set) var deadlines = SortedMap<Deadline, Void>()
+    /// When to look next at each recurring message that is running or newly revoked. `plan` keeps the two in step.
+    private var deadlines = SortedMap<Deadline, Void>()
     private var times: [ExactText: Timestamp] = [:]
-    /// The last name that `sweepRecurring` has visited.
-    var sweptThrough: ExactText?
+    private var revocationSweep = RevocationSweep()
 
-    init(_ table: RecurringTable) { for recurring in table.all() { plan(recurring.name, for: recurring) } }
+    override init(_ context: DispatchContext) {
+        super.init(context)
+        for recurring in context.state.recurring.all() { plan(recurring.name, for: recurring) }
+    }
 
-    mutating func plan(_ name: ExactText, for recurring: Recurring?) {
+    private func plan(_ name: ExactText, for recurring: Recurring?) {
         plan(name, at: recurring?.progress.state.isRunning == true ? recurring?.progress.next : nil)
     }
 
-    mutating func plan(_ name: ExactText, at time: Timestamp?) {
+    private func plan(_ name: ExactText, at time: Timestamp?) {
         if let previous = times[name] { deadlines.remove(Deadline(previous, 0, name)) }
         times[name] = time
         if let time { deadlines.set(Deadline(time, 0, name), ()) }
     }
-}
-
-// Stores each occurrence exactly once, in one atomic batch with the change that moves `next` past it.
-extension ConsumerDispatcher {
-    /// The maximum number of recurring messages that a turn or a sweep visits.
-    private static let recurringPerTurn: Int = 100
-    /// An upper bound of what an `advance` change adds to the log, with the overhead of its batch's entries.
-    private static let changeBytesMax: Int = Draft.partyBytesMax + 256
-    private static let blockedRetry: Duration = .seconds(1)
-    private static let zoneLoadingRetry: Duration = .milliseconds(10)
-
-    /// How long until `storeOccurrences` has work; nil if it has none.
-    var timeUntilOccurrence: Duration? { agenda.deadlines.timeUntilFirst(from: trustedNow) }
 
     // MARK: Requests
 
     func decide(_ request: RecurringRequest) throws(ConsumerError) -> ConsumerResult {
-        let previous: Recurring? = state.recurring[request.name]
-        do { try request.authorize(previous) } catch { throw .updateRejected(UpdateRejection(error)) }
+        let previous: Recurring? = context.state.recurring[request.name]
+        try checkPreconditions(of: previous, with: request.authorize)
         guard case .set(let definition, let isPaused, let zone) = request.action else {
             guard previous != nil else { throw .noSuchRecurring }
             update(.remove(request.name))
@@ -55,13 +44,13 @@ extension ConsumerDispatcher {
         let recurring = Recurring(name: request.name, definition: definition, progress: progress)
         guard recurring != previous else { return .recurring(recurring, isNew: false) }
 
-        if let share = state.recurring.exceededShare(by: recurring, isConfined: request.isConfined) {
+        if let share = context.state.recurring.exceededShare(by: recurring, isConfined: request.isConfined) {
             throw .recurringFull(share)
         }
-        let growth: Int = recurring.encodedSize - (previous?.encodedSize ?? 0)
+        let growth = recurring.growth(over: previous)
         if growth > 0 {
-            guard state.freeScheduleBytes >= batch.scheduleBytes + growth else { throw .stateFull }
-            try requireStateSpace(growth)
+            guard context.state.freeScheduleBytes >= context.batch.scheduleBytes + growth else { throw .stateFull }
+            try context.requireStateSpace(growth)
         }
         if let old = previous?.definition,
             old.payload != definition.payload || old.creator?.subject != definition.creator?.subject
@@ -81,7 +70,7 @@ extension ConsumerDispatcher {
         }
         // Start after the last occurrence, which would otherwise be repeated if the clocks were set back.
         let last: Timestamp? = previous?.progress.last
-        let start: Timestamp = max(latestNow, last ?? latestNow)
+        let start: Timestamp = max(context.latestNow, last ?? context.latestNow)
         return Recurring.Progress(
             state: .active,
             next: timetable.next(after: start, anchor: start, in: zone),
@@ -90,22 +79,24 @@ extension ConsumerDispatcher {
     }
 
     private func update(_ change: RecurringChange) {
-        write(.recurring(change))
-        agenda.plan(change.name, for: state.recurring[change.name])
+        context.write(.recurring(change))
+        plan(change.name, for: context.state.recurring[change.name])
     }
 
     // MARK: Occurrences
 
-    func storeOccurrences() {
-        guard timeUntilOccurrence == .zero, let time = trustedNow else { return }
+    override var timeUntilDue: Duration? { deadlines.timeUntilFirst(from: trustedNow) }
+
+    override func advance() {
+        guard timeUntilDue == .zero, let time = trustedNow else { return }
         // Quotas count a batch only once it is proposed.
         var uncounted: [ExactText: [[UInt8]]] = [:]
-        for _ in 0..<Self.recurringPerTurn {
-            guard !batch.isFull, timeUntilOccurrence == .zero else { return }
-            guard let name = agenda.deadlines.first?.key.consumer, let recurring = state.recurring[name] else {
+        for _ in 0..<Self.occurrencesPerTurn {
+            guard !context.batch.isFull, timeUntilDue == .zero else { return }
+            guard let name = deadlines.first?.key.consumer, let recurring = context.state.recurring[name] else {
                 preconditionFailure("a recurring message is planned but not stored")
             }
-            if isRevoked(recurring) {
+            if hasUnrecordedRevocation(recurring) {
                 enter(.revoked, recurring)
             } else {
                 let recipient = ExactText(recurring.definition.envelope.recipient)
@@ -118,26 +109,24 @@ extension ConsumerDispatcher {
         let timetable: Timetable = recurring.definition.timetable
         let due: Timestamp = recurring.progress.next
         // A sweep that finds a revocation plans a visit ahead of time, even to a paused message.
-        guard due <= time, recurring.progress.state.isRunning else {
-            return agenda.plan(recurring.name, for: recurring)
-        }
+        guard due <= time, recurring.progress.state.isRunning else { return plan(recurring.name, for: recurring) }
         let zone: ZoneRules
-        switch timetable.zoneName.map(environment.recurring.zone) ?? .found(.utc) {
+        switch timetable.zoneName.map(context.environment.zone) ?? .found(.utc) {
         case .found(let rules): zone = rules
-        case .loading: return agenda.plan(recurring.name, at: time.adding(Self.zoneLoadingRetry))
+        case .loading: return plan(recurring.name, at: time.adding(Self.zoneLoadingRetry))
         case .missing: return postpone(recurring, because: .zoneMissing, at: time)
         }
         var payload: [UInt8] = recurring.definition.payload
         Command.startExpiry(of: &payload, at: timetable.latest(from: due, through: time, in: zone))
         Command.mark(&payload, as: Occurrence(name: recurring.name.text, due: due))
-        guard environment.hasSpace(batch.byteCount + payload.count + Self.changeBytesMax, false) else {
+        guard context.hasSpace(for: payload.count + Self.changeBytesMax) else {
             return postpone(recurring, because: .diskFull, at: time)
         }
-        guard !environment.exceedsQuota(uncounted + [payload]) else {
+        guard !context.environment.exceedsQuota(uncounted + [payload]) else {
             return postpone(recurring, because: .recipientFull, at: time)
         }
         uncounted.append(payload)
-        batch.send([payload])
+        context.batch.send([payload])
         // Continue after the current time, so that all missed occurrences become this one message.
         let next: Timestamp = timetable.next(after: time, anchor: due, in: zone)
         update(.advance(recurring.name, Recurring.Progress(state: .active, next: next, last: due)))
@@ -146,10 +135,10 @@ extension ConsumerDispatcher {
     /// Moves a blocked recurring message behind the others that are due.
     private func postpone(_ recurring: Recurring, because obstacle: Recurring.State, at time: Timestamp) {
         // A record that does not fit on the disk would fail the other decisions of its batch.
-        if recurring.progress.state != obstacle, environment.hasSpace(batch.byteCount + Self.changeBytesMax, true) {
+        if recurring.progress.state != obstacle, context.hasSpace(for: Self.changeBytesMax, usingReserve: true) {
             enter(obstacle, recurring)
         }
-        agenda.plan(recurring.name, at: time.adding(Self.blockedRetry))
+        plan(recurring.name, at: time.adding(Self.blockedRetry))
     }
 
     private func enter(_ newState: Recurring.State, _ recurring: Recurring) {
@@ -158,22 +147,16 @@ extension ConsumerDispatcher {
         update(.advance(recurring.name, progress))
     }
 
-    private func isRevoked(_ recurring: Recurring) -> Bool {
-        recurring.definition.creator.map(environment.recurring.isRevoked) ?? false
-    }
-
     /// Visits the next few recurring messages. This keeps their zones loaded, and notices a revocation that would be
     /// pruned before the next occurrence.
-    func sweepRecurring() {
-        let visited = Array(state.recurring.all(after: agenda.sweptThrough).prefix(Self.recurringPerTurn))
-        agenda.sweptThrough = visited.count == Self.recurringPerTurn ? visited.last?.name : nil
-        for recurring in visited where recurring.progress.state != .revoked {
+    override func sweep() {
+        for recurring in revocationSweep.next(in: context.state.recurring) where !recurring.wasRevoked {
             // The retry of an overdue message would be far away if the clocks were set back.
             let isOverdue: Bool = trustedNow.map { recurring.progress.next <= $0 } ?? false
-            if isOverdue { agenda.plan(recurring.name, for: recurring) }
+            if isOverdue { plan(recurring.name, for: recurring) }
             // This includes a paused message, which keeps its creator when it is resumed.
-            if isRevoked(recurring) { agenda.plan(recurring.name, at: Timestamp(millisecondsSinceEpoch: 0)) }
-            _ = recurring.definition.timetable.zoneName.map(environment.recurring.zone)
+            if hasUnrecordedRevocation(recurring) { plan(recurring.name, at: Timestamp(millisecondsSinceEpoch: 0)) }
+            _ = recurring.definition.timetable.zoneName.map(context.environment.zone)
         }
     }
 }

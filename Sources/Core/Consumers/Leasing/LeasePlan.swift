@@ -26,7 +26,7 @@ struct LeasePlan {
     /// A lane whose turn was passed on, because its search may take long.
     var searching: Lane?
     /// How many more lanes and retries the plan may skip, so that it does not delay heartbeats.
-    var skipsLeft: Int = ConsumerDispatcher.stepsPerTurn
+    var skipsLeft: Int = DispatcherPart.stepsPerTurn
 
     init(for consumer: Consumer, wanted: Int, newAllowed: Int, lastID: UInt64) {
         self.consumer = consumer

@@ -1,10 +1,11 @@
 import DequeModule
 import Messaging
 
-// Chooses the messages for a lease request. Higher priorities come first. Within a priority, retries come first, except
-// directly after a lease in which they did. The lanes take turns with one message each, or with one batch if the
-// consumer has `maxBatchPerGroup`.
-extension ConsumerDispatcher {
+/// Chooses the messages for a lease request.
+///
+/// Higher priorities come first. Within a priority, retries come first, except directly after a lease in which they
+/// did. The lanes take turns with one message each, or with one batch if the consumer has `maxBatchPerGroup`.
+final class LeaseSelector: DispatcherPart {
     private enum Step {
         case proceed
         /// The plan is complete, although it may have space left.
@@ -15,13 +16,27 @@ extension ConsumerDispatcher {
         case read(Lane)
     }
 
+    /// The groups whose first unread message waits for the consumer's `delay`, by the end of that wait.
+    private var delayedGroups = SortedMap<Deadline, ExactText>()
+
+    private let tracker: OpenTracker
+    private let reader: QueueReader
+    private let positions: LanePositions
+
+    init(_ tracker: OpenTracker, _ reader: QueueReader, _ positions: LanePositions) {
+        self.tracker = tracker
+        self.reader = reader
+        self.positions = positions
+        super.init(tracker.context)
+    }
+
     /// Takes the messages for a request from the queue. Returns nil if the request must wait.
     func select(for waiter: DeliveryQueue.Waiter, _ consumer: Consumer, _ queue: DeliveryQueue) -> LeasePlan? {
         let wanted: Int = min(waiter.max, consumer.settings.maxLeased - consumer.counts.leased)
         let newAllowed: Int = newMessagesAllowed(for: consumer)
         var plan = LeasePlan(for: consumer, wanted: wanted, newAllowed: newAllowed, lastID: waiter.lastID)
         guard !consumer.settings.paused, wanted > 0 else { return plan }
-        let isDiscovering: Bool = discoverLanes(of: queue)
+        let isDiscovering: Bool = positions.discoverLanes(of: queue)
         guard !isDiscovering || queue.lanes.discovered >= waiter.horizon else { return nil }
 
         var step: Step = .proceed
@@ -33,12 +48,12 @@ extension ConsumerDispatcher {
         case .proceed, .stop:
             plan.commit(to: queue.lanes)
             if !plan.retried.isEmpty { queue.hasLeasedRetries = true }
-            if let lane = plan.searching { readUnread(of: lane, for: queue) }
+            if let lane = plan.searching { reader.readUnread(of: lane, for: queue) }
             return plan
         case .wait: plan.cancel(in: queue.lanes)
         case .read(let lane):
             plan.cancel(in: queue.lanes)
-            readUnread(of: lane, for: queue)
+            reader.readUnread(of: lane, for: queue)
         }
         return nil
     }
@@ -69,16 +84,16 @@ extension ConsumerDispatcher {
     }
 
     private func newMessagesAllowed(for consumer: Consumer) -> Int {
-        let open: OpenMessages? = state.open[consumer.name]
-        guard orderBarrier(of: consumer) == nil, !state.isHeldBack(open) else { return 0 }
+        let open: OpenMessages? = context.state.open[consumer.name]
+        guard orderBarrier(of: consumer) == nil, !context.state.isHeldBack(open) else { return 0 }
         // Each retry also takes space in snapshots and checkpoints, which compaction can't reclaim.
         let hasManyRetries = consumer.counts.waiting >= ConsumerLimits.retriesOnFullDisk
-        return hasManyRetries && !environment.hasSpace(0, true) ? 0 : state.spaceForLeases(open)
+        return hasManyRetries && !context.environment.hasSpace(0, true) ? 0 : context.state.spaceForLeases(open)
     }
 
     /// An ordered consumer's first packed retry. Its group is unknown, so no later message may overtake it.
     private func orderBarrier(of consumer: Consumer) -> UInt64? {
-        consumer.settings.ordered ? state.open[consumer.name]?.packed.redriven.firstID : nil
+        consumer.settings.ordered ? context.state.open[consumer.name]?.packed.redriven.firstID : nil
     }
 
     /// How many consecutive messages of a group an ordered consumer's lease request may take.
@@ -94,14 +109,17 @@ extension ConsumerDispatcher {
     ///   - planned: how many messages of the group are about to be leased.
     func isBlocked(_ group: ExactText, of consumer: Consumer, before id: UInt64 = .max, planned: Int = 0) -> Bool {
         guard let limit = consumer.settings.groupLimit else { return false }
-        let activity: GroupActivity = state.open[consumer.name]?.activity(of: group) ?? GroupActivity()
+        let activity: GroupActivity = context.state.open[consumer.name]?.activity(of: group) ?? GroupActivity()
         guard consumer.settings.ordered else { return activity.leased + planned >= limit }
         // A batch is a prefix of its group: first the retries in id order, then the unread messages.
         let followsRetry: Bool = activity.waiting.ids().dropFirst(planned).prefix(1).contains { $0 < id }
-        let precedesLeases = activity.leased > 0 && id < activity.leasedIDs.first ?? 0
+        let precedesLeases = activity.leased > 0 && id < (activity.leasedIDs.first ?? 0)
         let isLocked = activity.leased > 0 && !(precedesLeases && consumer.settings.retriesWithinBatch)
         return isLocked || planned >= batchSize(of: consumer) || followsRetry
     }
+
+    /// Whether the message may have expired, but no trusted time is known. It is then neither leased nor dropped.
+    private func isExpiryInDoubt(_ message: Message) -> Bool { trustedNow == nil && message.hasExpired(at: now) }
 
     /// Ends a plan that has skipped too many lanes or retries. An empty one continues in the next turn.
     private func pause(_ plan: LeasePlan, _ queue: DeliveryQueue) -> Step {
@@ -112,19 +130,24 @@ extension ConsumerDispatcher {
 
     // MARK: Unread messages
 
+    /// Gives turns to the lanes of one priority, until the plan is full or no lane has more.
+    ///
+    /// A lane's first turn moves it from `lanes.turns` to `plan.visited`, from where the plan's `commit` or `cancel`
+    /// returns it. A lane that supplies a message joins `served` for another turn. Any other is done for this plan.
     private func addUnread(_ priority: UInt8, to plan: inout LeasePlan, _ queue: DeliveryQueue, horizon: UInt64) -> Step
     {
-        let lanes: LaneSet = queue.lanes
+        let lanes = queue.lanes
         let level = Int(priority)
         guard !lanes.turns[level].isEmpty else { return .proceed }
-        let floor: UInt64 = unreadFloor(of: plan.consumer)
-        // The lanes that have had a turn in this plan, and get another one if messages are still wanted.
-        var again: Deque<Lane> = []
-        let takesBatches: Bool = batchSize(of: plan.consumer) > 1
+        let floor = positions.unreadFloor(of: plan.consumer)
+        let takesBatches = batchSize(of: plan.consumer) > 1
+        var served: Deque<Lane> = []
         while plan.takesNew {
             guard plan.skipsLeft > 0 else { return pause(plan, queue) }
-            let isFirstTurn: Bool = !lanes.turns[level].isEmpty && (again.isEmpty || !takesBatches)
-            guard let lane = isFirstTurn ? lanes.turns[level].popFirst() : again.popFirst() else { break }
+            // Every lane has its first turn before any has a second, except that a lane completes its batch at once.
+            let continuesBatch = takesBatches && !served.isEmpty
+            let isFirstTurn = !continuesBatch && !lanes.turns[level].isEmpty
+            guard let lane = isFirstTurn ? lanes.turns[level].popFirst() : served.popFirst() else { break }
             if isFirstTurn {
                 guard staysInTurn(lane, of: plan, queue, floor: floor) else {
                     plan.skipsLeft -= 1
@@ -132,28 +155,32 @@ extension ConsumerDispatcher {
                 }
                 plan.visited.append(lane)
             }
-            let group: ExactText = lane.key.group
-            guard !isBlocked(group, of: plan.consumer, planned: plan.count(of: group)) else { continue }
-            // `earliest` does not see what the plan has taken, so a batch can't span the priorities of a group.
-            if takesBatches, plan.count(of: group) > 0, lanes.lanes(of: group).count > 1 { continue }
+            let group = lane.key.group
+            let planned = plan.count(of: group)
+            guard !isBlocked(group, of: plan.consumer, planned: planned) else { continue }
+            // A group has one lane for each of its priorities. `earliest` does not see what the plan has taken, so it
+            // can't find the second message of a batch among several lanes.
+            let batchMaySpanLanes = takesBatches && planned > 0 && lanes.lanes(of: group).count > 1
+            guard !batchMaySpanLanes else { continue }
             // In an ordered consumer, a message of high priority lends its turn to the earlier ones of its group.
-            let source: Lane = plan.consumer.settings.ordered ? earliest(lanes.lanes(of: group), floor) ?? lane : lane
-            while let message = source.firstUnplanned, isUnavailable(message) { plan.pass(firstOf: source) }
-            guard let message = source.firstUnplanned else {
-                guard source.isBehind else { continue }
-                guard !source.isSearching else {
-                    plan.searching = plan.searching ?? source
-                    continue
-                }
-                // Keep the lane's turn for after the read.
+            let isOrdered = plan.consumer.settings.ordered
+            let source = isOrdered ? positions.earliest(lanes.lanes(of: group), floor) ?? lane : lane
+            while let message = source.firstUnplanned, positions.isUnavailable(message) { plan.pass(firstOf: source) }
+            if let message = source.firstUnplanned {
+                guard !isExpiryInDoubt(message) else { return .stop }
+                guard isDue(unread: message, in: plan, lanes) else { continue }
+                plan.add(message, from: source)
+                served.append(lane)
+            } else if source.isBehind, source.isSearching {
+                // The lane's next read may take long, so the other lanes don't wait for it.
+                plan.searching = plan.searching ?? source
+            } else if source.isBehind {
+                // The lane's next message is on disk. Keep its turn for after the read.
                 if isFirstTurn { lanes.turns[level].prepend(plan.visited.removeLast()) }
-                let missesEarlierMessages: Bool = source.scanned < horizon && queue.hasCacheSpace
+                // A reply must consider the messages that were stored before its request, if the cache can hold them.
+                let missesEarlierMessages = source.scanned < horizon && queue.hasCacheSpace
                 return plan.messages.isEmpty || missesEarlierMessages ? .read(source) : .stop
             }
-            guard !isExpiryInDoubt(message) else { return .stop }
-            guard isDue(unread: message, in: plan, lanes) else { continue }
-            plan.add(message, from: source)
-            again.append(lane)
         }
         return .proceed
     }
@@ -164,12 +191,12 @@ extension ConsumerDispatcher {
 
     /// Sets aside a lane that is finished or blocked, and returns false in that case.
     private func staysInTurn(_ lane: Lane, of plan: LeasePlan, _ queue: DeliveryQueue, floor: UInt64) -> Bool {
-        let (consumer, group): (Consumer, ExactText) = (plan.consumer, lane.key.group)
+        let (consumer, group) = (plan.consumer, lane.key.group)
         // Don't remove messages that the plan has already taken, through another lane of the group.
-        if lane.planned == 0 { refresh(lane, floor: floor) }
+        if lane.planned == 0 { positions.refresh(lane, floor: floor) }
         if lane.isFinished {
             lane.place = .idle
-            retire(lane, of: queue)
+            positions.retire(lane, of: queue)
             return false
         }
         // Count the retries that start a batch, but don't set a lane aside because the plan has filled that batch.
@@ -186,10 +213,29 @@ extension ConsumerDispatcher {
         return false
     }
 
-    /// The lane that has the first unread message, or that must be read to find it.
-    func earliest(_ lanes: some Sequence<Lane>, _ floor: UInt64) -> Lane? {
-        for lane in lanes { refresh(lane, floor: floor) }
-        return lanes.lazy.filter { !$0.isFinished }.min { ($0.position, $0.key) < ($1.position, $1.key) }
+    // MARK: Delays
+
+    override var timeUntilDue: Duration? { delayedGroups.timeUntilFirst(from: now) }
+
+    override func advance() { endDelays(through: now, limit: Self.stepsPerTurn) }
+
+    /// When a message has waited for the consumer's `delay`; nil if that time has come.
+    private func endOfDelay(of message: Message, for consumer: Consumer) -> Timestamp? {
+        guard let delay = consumer.settings.delay else { return nil }
+        let end: Timestamp = message.timestamp.adding(delay)
+        // Timestamps never go back. If the clock was ahead or is set back, a group must not wait until it catches up.
+        let isFromTheFuture: Bool = message.timestamp > now.adding(max(delay, DispatchContext.clockTolerance))
+        return end <= now || isFromTheFuture ? nil : end
+    }
+
+    func endDelays(through time: Timestamp, limit: Int) {
+        for _ in 0..<limit {
+            guard let group = delayedGroups.first?.value, let end = delayedGroups.popFirst(through: time) else {
+                return
+            }
+            queues[end.consumer]?.lanes.unblock(group)
+            queues.wake(queues[end.consumer])
+        }
     }
 
     // MARK: Retries
@@ -209,8 +255,8 @@ extension ConsumerDispatcher {
             }
             guard !isExpiryInDoubt(message) else { return .stop }
             // Check the exact expiry, because the state has only a rounded one for a packed message.
-            guard !hasExpired(message.expires) else {
-                write(.close(consumer.name, [id], isAck: false))
+            guard !context.hasExpired(message.expires) else {
+                tracker.close([id], of: consumer.name)
                 return .wait
             }
             let group: ExactText = message.lane.group
@@ -219,7 +265,9 @@ extension ConsumerDispatcher {
             }
             if let lane = laneOwedLastLease(before: message, in: plan, queue) {
                 if let next = lane.firstUnplanned {
-                    if !isUnavailable(next), !isExpiryInDoubt(next), isDue(unread: next, in: plan, queue.lanes) {
+                    if !positions.isUnavailable(next), !isExpiryInDoubt(next),
+                        isDue(unread: next, in: plan, queue.lanes)
+                    {
                         plan.add(next, from: lane)
                         continue
                     }
@@ -240,7 +288,7 @@ extension ConsumerDispatcher {
         let isLastLease =
             !consumer.settings.ordered && isBlocked(group, of: consumer, planned: plan.count(of: group) + 1)
         guard isLastLease, plan.takesNew, let lane = queue.lanes[retry.lane], lane.followsRetry else { return nil }
-        if lane.planned == 0 { refresh(lane, floor: unreadFloor(of: consumer)) }
+        if lane.planned == 0 { positions.refresh(lane, floor: positions.unreadFloor(of: consumer)) }
         return lane
     }
 
@@ -251,16 +299,16 @@ extension ConsumerDispatcher {
         let limit = queue.mayPrefetch ? max(wanted, queue.prefetch) : wanted
         var skipsLeft: Int = Self.stepsPerTurn
         let ids: [UInt64] = retries(priority, of: plan.consumer, limit: limit, skipsLeft: &skipsLeft)
-        read(.ids(ids.filter { queue.loaded[$0] == nil }.sorted()), for: queue)
+        reader.read(.ids(ids.filter { queue.loaded[$0] == nil }.sorted()), for: queue)
     }
 
     /// The first waiting messages of one priority whose delay is over. Those of blocked groups are set aside.
     private func retries(_ priority: UInt8, of consumer: Consumer, limit: Int, skipsLeft: inout Int) -> [UInt64] {
-        guard let open = state.open[consumer.name] else { return [] }
+        guard let open = context.state.open[consumer.name] else { return [] }
         let barrier: UInt64 = orderBarrier(of: consumer) ?? .max
         var ids: [UInt64] = []
         var blocked: [OpenMessage] = []
-        for id in index.ready(priority, of: consumer.name) where id < barrier {
+        for id in tracker.index.ready(priority, of: consumer.name) where id < barrier {
             guard ids.count < limit, blocked.count < skipsLeft else { break }
             let message: OpenMessage? = consumer.settings.groupLimit == nil ? nil : open.detailed[id]
             if let message, isBlocked(message.lane.group, of: consumer, before: id) {
@@ -273,11 +321,11 @@ extension ConsumerDispatcher {
                 ids.append(id)
             }
         }
-        index.block(blocked, of: consumer.name, isOrdered: consumer.settings.ordered)
+        tracker.index.block(blocked, of: consumer.name, isOrdered: consumer.settings.ordered)
         skipsLeft -= blocked.count
         guard priority == LaneKey.usualPriority, !open.packed.redriven.isEmpty else { return ids }
         // An ordered consumer always gets one, because no other message can be leased to free space.
-        let space: Int = max(state.spaceForLeases(open), consumer.settings.ordered ? 1 : 0)
+        let space: Int = max(context.state.spaceForLeases(open), consumer.settings.ordered ? 1 : 0)
         let packed = open.packed.ids(.waiting, limit: min(limit, space))
         guard !consumer.settings.ordered else { return Array((ids + packed).sorted().prefix(limit)) }
         let byDueTime = (ids + packed).map { (due: open[$0]?.until ?? now, id: $0) }.sorted { $0 < $1 }

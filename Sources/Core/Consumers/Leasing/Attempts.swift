@@ -1,12 +1,21 @@
 import Coding
 import Messaging
 
-// Ends leases that were not acknowledged. An attempt counts only if the handler reported a failure, or if the lease
-// timed out while the cluster was available.
-extension ConsumerDispatcher {
+/// Decides what becomes of a message whose lease ends without an ack. An attempt counts only if the handler reported a
+/// failure, or if the lease timed out while the cluster was available.
+final class Attempts: DispatcherPart {
     // These texts are stored as a message's reason. Both mean that the message's worker may still be running.
     private static let timeoutReason = "lease expired"
     private static let interruptedReason = "lease expired after an outage; not counted as an attempt"
+
+    var outages: Outages
+    private(set) var timeouts = LeaseTimeouts()
+
+    override init(_ context: DispatchContext) {
+        let gapMax = context.environment.sweepInterval + DispatchContext.clockTolerance
+        outages = Outages(lastAvailable: context.environment.lastAvailable, gapMax: gapMax)
+        super.init(context)
+    }
 
     private static func isReserved(_ reason: String?) -> Bool { reason == timeoutReason || reason == interruptedReason }
 
@@ -17,7 +26,7 @@ extension ConsumerDispatcher {
             // Extend the lease by the time lost. Restart it at the outage's end, so that the time is added only once.
             return message.entering(.leased, at: end, until: message.until.adding(timeLost))
         }
-        guard !hasExpired(message.expires) else { return nil }
+        guard !context.hasExpired(message.expires) else { return nil }
         // Don't count the attempt: the lease's response may have been lost in the outage, so that no handler ran.
         guard timeLost == nil else { return uncounted(message, reason: Self.interruptedReason, delay: .zero) }
         timeouts.add(message, of: consumer.name)
@@ -89,7 +98,17 @@ extension ConsumerDispatcher {
     }
 
     private func storable(_ reason: String?, of name: ExactText) -> String? {
-        guard let reason, !reason.isEmpty, state.hasSpaceForReasons(of: name) else { return nil }
+        guard let reason, !reason.isEmpty, context.state.hasSpaceForReasons(of: name) else { return nil }
         return reason.truncatedInTheMiddle(toBytes: ConsumerLimits.reasonBytesMax)
+    }
+}
+
+extension OpenMessage {
+    func entering(_ state: State, at now: Timestamp, until: Timestamp) -> OpenMessage {
+        var message = self
+        message.state = state
+        message.since = now
+        message.until = until
+        return message
     }
 }

@@ -3,9 +3,15 @@ import Messaging
 
 /// The lanes of one active consumer, and the order in which they take turns.
 ///
-/// The plain lane, of the messages without a group or priority, always exists. The others are *discovered* in id order:
-/// from newly applied messages, or from the message index. No message after `frontier` may be leased, because an
-/// undiscovered message of its group may precede it.
+/// The plain lane, of the messages without a group or priority, always exists. The others are *discovered* in id order,
+/// from three sources:
+///
+///     stored cursors      a read of the message index      `arrivals`, in memory
+///     ───────────────┬────────────────────────────────┬──────────────────────────▶ ids
+///               `discovered`                     `unobserved`
+///
+/// Discovery moves `discovered` to the right, and past `unobserved` once no read is needed. No message after `frontier`
+/// may be leased, because an undiscovered message of its group may precede it.
 final class LaneSet {
     private struct Arrival {
         var id: UInt64
@@ -15,28 +21,36 @@ final class LaneSet {
     }
 
     let plain: Lane
-    /// For each priority, the lanes that may have a message to lease.
-    var turns: [Deque<Lane>] = Array(repeating: [], count: LaneKey.priorities.count)
+    /// All lanes, including the plain one. Decisions must not depend on the order of this dictionary, or of `cached`.
+    private var byGroup: [ExactText: [Lane]]
     /// The number of lanes, apart from the plain one.
-    private(set) var count: Int = 0
+    private(set) var count = 0
+
+    /// The stored cursors that have no `Lane` yet.
+    private var restoring: SortedMap<LaneCursor, Void>.Iterator?
     /// Every lane that has an unread message up to this id is in the set, once `restoring` is nil.
     private(set) var discovered: UInt64
     /// Messages up to this id were applied without being added to `arrivals`. Only a read can discover their lanes.
     private(set) var unobserved: UInt64
-    /// Whether a long search has made progress that is not stored yet.
-    var hasUnsavedSearch = false
-    /// The priorities in which retries went first in the latest lease, so that unread messages go first in the next.
-    var unreadGoesFirst: Set<UInt8> = []
-    /// The stored cursors that have no `Lane` yet.
-    private var restoring: SortedMap<LaneCursor, Void>.Iterator?
-    /// The messages after `unobserved` that are not plain, and whose lanes are not discovered yet.
+    /// The messages after `unobserved` that are not plain, and whose lanes are not discovered yet, in id order.
     private var arrivals: [Arrival] = []
     private var lastArrival: UInt64 = 0
-    /// Decisions must not depend on the order of these dictionaries.
-    private var byGroup: [ExactText: [Lane]]
-    private var cached: [LaneKey: Lane] = [:]
+
+    /// For each priority, the lanes whose `place` is `inTurn`, except those that the current `LeasePlan` has visited.
+    var turns: [Deque<Lane>] = Array(repeating: [], count: LaneKey.priorities.count)
+    /// The number of lanes in `byGroup` whose `place` is `blocked`.
+    private var blockedCount = 0
+    /// The priorities in which retries went first in the latest lease, so that unread messages go first in the next.
+    var unreadGoesFirst: Set<UInt8> = []
+
+    /// The lanes in `byGroup` whose `isChanged` is set. The plain lane is never among them.
     private var changed: [Lane] = []
-    private var blockedCount: Int = 0
+    /// Whether a long search has made progress that is not stored yet.
+    var hasUnsavedSearch = false
+
+    /// Every lane other than the plain one that has cached messages, so that eviction need not visit all lanes.
+    private var cached: [LaneKey: Lane] = [:]
+    /// Counts the messages in the lanes and in `arrivals`.
     private let usage: CacheUsage
 
     init(_ stored: LaneCursors?, lastMessage: UInt64, usage: CacheUsage) {
@@ -52,7 +66,7 @@ final class LaneSet {
     var all: some Sequence<Lane> { byGroup.values.joined() }
     var isRestored: Bool { restoring == nil }
     var needsDiscoveryRead: Bool { discovered < unobserved }
-    /// The id through which all lanes are discovered.
+    /// The id through which all lanes are discovered; `.max` if that covers all applied messages.
     var frontier: UInt64 { needsDiscoveryRead ? discovered : arrivals.first.map { $0.id - 1 } ?? .max }
     /// No applied message after this id matches the consumer's filter.
     var lastMatch: UInt64 { max(plain.lastMatch, unobserved, lastArrival) }
@@ -81,7 +95,7 @@ final class LaneSet {
     /// Records an applied message that is not plain.
     func recordArrival(_ id: UInt64, in lane: LaneKey, _ message: Message?) {
         lastArrival = id
-        guard arrivals.count < ConsumerDispatcher.stepsPerTurn else { return recordUnobserved(through: id) }
+        guard arrivals.count < DispatcherPart.stepsPerTurn else { return recordUnobserved(through: id) }
         arrivals.append(Arrival(id: id, lane: lane, message: message))
         usage.bytes += message?.cachedBytes ?? 0
     }
@@ -99,7 +113,8 @@ final class LaneSet {
             usage.bytes -= arrival.message?.cachedBytes ?? 0
             guard arrival.id > discovered else { continue }
             let lane: Lane = discover(arrival.lane, first: arrival.id, through: arrival.id)
-            let isNext: Bool = lane.scanned == arrival.id - 1
+            // A lane caches its messages without gaps, so this one must wait on disk if an earlier one does.
+            let isNext = lane.scanned == arrival.id - 1
             if let message = arrival.message, isNext, lane.unread.count < cachedMax {
                 append([message], to: lane, through: arrival.id)
             }
@@ -118,6 +133,7 @@ final class LaneSet {
         let known: Lane? = self[key]
         let lane: Lane = known ?? add(key, after: first - 1, lastMatch: 0)
         if known == nil { markChanged(lane) }
+        // A lane that has read all its known messages has none before `first`, so no read needs to look there.
         if !lane.isBehind { lane.append([], through: max(lane.scanned, first - 1)) }
         lane.lastMatch = last
         offer(lane)

@@ -1,10 +1,21 @@
 import DequeModule
 import Messaging
 
-// Fills the delivery queues: from newly applied messages while a consumer keeps up, and from the log otherwise.
-extension ConsumerDispatcher {
-    /// Offers an applied message to the active consumers. Messages must be observed in order.
-    package func observe(_ payload: [UInt8], id: UInt64) {
+/// Fills the delivery queues: from newly applied messages while a consumer keeps up, and from the log otherwise.
+final class QueueReader: DispatcherPart {
+    /// The maximum number of lanes that share a read.
+    static let spansMax = 256
+
+    private let tracker: OpenTracker
+    private let removals: Removals
+
+    init(_ tracker: OpenTracker, _ removals: Removals) {
+        self.tracker = tracker
+        self.removals = removals
+        super.init(tracker.context)
+    }
+
+    func observe(_ payload: [UInt8], id: UInt64) {
         // Skip a payload that can't be decoded. A later `CandidateRead` reports the error.
         guard let envelope = try? Command.envelope(of: payload) else { return missed(through: id) }
         var decoded: Message?
@@ -29,8 +40,7 @@ extension ConsumerDispatcher {
         }
     }
 
-    /// Reports that messages up to this id were applied without being observed.
-    package func missed(through id: UInt64) {
+    func missed(through id: UInt64) {
         for queue in queues.all {
             queue.lanes.plain.lastMatch = id
             queue.lanes.offer(queue.lanes.plain)
@@ -43,7 +53,8 @@ extension ConsumerDispatcher {
         guard !queue.isReading else { return }
         queue.isReading = true
         let time = trustedNow ?? Timestamp(millisecondsSinceEpoch: 0)
-        reads.append(CandidateRead(consumer: queue.name, filter: queue.filter, selection: selection, time: time))
+        let read = CandidateRead(consumer: queue.name, filter: queue.filter, selection: selection, time: time)
+        context.reads.append(read)
     }
 
     /// Reads the next messages of a lane. The lanes whose turns follow share the read, if they run low.
@@ -61,8 +72,6 @@ extension ConsumerDispatcher {
         if 2 * lanes.count >= min(queue.lanes.turns[priority].count, Self.spansMax) { read(lanes, for: queue) }
     }
 
-    static let spansMax: Int = 256
-
     private func lanesToPrefetch(priority: UInt8, of queue: DeliveryQueue) -> [Lane] {
         let share: Int = queue.lanePrefetch
         return queue.lanes.turns[Int(priority)].prefix(Self.spansMax).filter {
@@ -75,21 +84,18 @@ extension ConsumerDispatcher {
         read(.unread(spans, limit: queue.lanePrefetch), for: queue)
     }
 
-    package func complete(_ read: CandidateRead, with found: Candidates) {
-        if case .schedules(let numbers) = read.selection { return completeRead(of: numbers, with: found.schedules) }
+    func complete(_ read: CandidateRead, with found: Candidates) {
         guard let queue = queues[read.consumer], queue.filter == read.filter else { return }
         queue.isReading = false
         queues.wake(queue)
-        func stored(_ messages: [Message]) -> [Message] {
-            removals.isEmpty ? messages : messages.filter { !isBeingRemoved($0.id) }
-        }
         switch read.selection {
         case .unread(let spans, let limit):
             for (span, result) in zip(spans, found.spans) {
                 // Discard the result if a seek or an ack moved the lane's position during the read.
                 guard let lane = queue.lanes[span.lane], lane.scanned == span.after, span.through <= lane.lastMatch
                 else { continue }
-                queue.lanes.append(stored(result.messages), to: lane, through: min(result.through, span.through))
+                let messages = removals.survivors(of: result.messages)
+                queue.lanes.append(messages, to: lane, through: min(result.through, span.through))
                 let wasSearching = lane.isSearching
                 lane.isSearching = result.through < span.through && !result.isFull(limit: limit)
                 guard wasSearching || lane.isSearching else { continue }
@@ -103,19 +109,14 @@ extension ConsumerDispatcher {
             if found.through < through { queue.lanes.hasUnsavedSearch = true }
         case .schedules: break
         case .ids(let ids):
-            func isWanted(_ id: UInt64) -> Bool { state.open[queue.name]?[id]?.state ?? .leased != .leased }
-            for message in stored(found.messages) where isWanted(message.id) { queue.load(message) }
+            func isWanted(_ id: UInt64) -> Bool { (context.state.open[queue.name]?[id]?.state ?? .leased) != .leased }
+            for message in removals.survivors(of: found.messages) where isWanted(message.id) { queue.load(message) }
             let gone = ids.filter { $0 <= found.through && queue.loaded[$0] == nil && isWanted($0) }
-            if !gone.isEmpty { write(.close(queue.name, gone, isAck: false)) }
+            tracker.close(gone, of: queue.name)
         }
     }
 
-    /// Handles a failed read. Returns the lease requests that were waiting for it.
-    package func fail(_ read: CandidateRead) -> [UInt64] {
-        if case .schedules = read.selection {
-            prefetch.read = .failed
-            return []
-        }
+    func fail(_ read: CandidateRead) -> [UInt64] {
         guard let queue = queues[read.consumer], queue.filter == read.filter else { return [] }
         queue.isReading = false
         queue.wasUsed = true

@@ -1,52 +1,65 @@
 import Messaging
 
-// Runs move tasks. A step leases messages, sends their copies, closes them and counts them in one atomic batch, so a
-// new primary continues exactly where the previous one stopped.
-extension ConsumerDispatcher {
-    private static let movesPerStep: Int = 20
+/// Runs move tasks. A step leases messages, sends their copies, closes them and counts them in one atomic batch, so a
+/// new primary continues exactly where the previous one stopped.
+final class MoveTaskRunner: DispatcherPart {
+    private static let movesPerStep = 20
+
+    private let tracker: OpenTracker
+    private let positions: LanePositions
+    private let selector: LeaseSelector
+    private let leases: Leases
+
+    init(_ tracker: OpenTracker, _ positions: LanePositions, _ selector: LeaseSelector, _ leases: Leases) {
+        self.tracker = tracker
+        self.positions = positions
+        self.selector = selector
+        self.leases = leases
+        super.init(tracker.context)
+    }
 
     func startMove(_ definition: MoveTask.Definition, of consumer: Consumer) throws(ConsumerError) -> MoveTask {
-        guard state.moveTasks.running(for: consumer.name) == nil else {
+        guard context.state.moveTasks.running(for: consumer.name) == nil else {
             throw .invalid(field: "source", rule: "already has a running move task; wait for it, or cancel it")
         }
-        try requireStateSpace()
-        let task = MoveTask(id: environment.stamp(), definition: definition, lastID: log.lastMessage)
-        write(.moveTask(consumer.name, task))
-        _ = activate(consumer)
+        try context.requireStateSpace()
+        let task = MoveTask(id: context.environment.stamp(), definition: definition, lastID: context.log.lastMessage)
+        context.write(.moveTask(consumer.name, task))
+        _ = context.activate(consumer)
         return task
     }
 
     func cancelMove(_ id: HybridTimestamp, of name: ExactText) throws(ConsumerError) -> MoveTask {
-        guard var task = state.moveTasks.running(for: name), task.id == id else { throw .noSuchMessage }
+        guard var task = context.state.moveTasks.running(for: name), task.id == id else { throw .noSuchMessage }
         task.status = .cancelled
-        write(.moveTask(name, task))
+        context.write(.moveTask(name, task))
         return task
     }
 
     /// Wakes the tasks that wait for their rate or for disk space, or that an earlier primary started.
-    func resumeMoveTasks() {
-        for (name, tasks) in state.moveTasks.byConsumer where tasks.first?.status == .running {
-            if let consumer = state[name] { _ = activate(consumer) }
+    override func sweep() {
+        for (name, tasks) in context.state.moveTasks.byConsumer where tasks.first?.status == .running {
+            if let consumer = context.state[name] { _ = context.activate(consumer) }
         }
     }
 
-    func advance(_ running: MoveTask, of consumer: inout Consumer, _ queue: DeliveryQueue) {
+    func step(_ running: MoveTask, of consumer: inout Consumer, _ queue: DeliveryQueue) {
         guard !consumer.settings.paused else { return }
         if queue.moveRate.second != now.packedSecond { queue.moveRate = (now.packedSecond, 0) }
         let count: Int = min(Self.movesPerStep, (running.definition.rate ?? .max) - queue.moveRate.count)
-        guard count > 0, environment.hasSpace(batch.byteCount + CandidateRead.bytesMax, false) else { return }
-        guard !batch.isFull else { return queues.wake(queue) }
+        guard count > 0, context.hasSpace(for: CandidateRead.bytesMax) else { return }
+        guard !context.batch.isFull else { return queues.wake(queue) }
         queue.prefetch = max(queue.prefetch, 10 * Self.movesPerStep)
         let waiter = DeliveryQueue.Waiter(max: count, horizon: running.lastID, lastID: running.lastID)
-        guard let plan = select(for: waiter, state.withCounts(consumer), queue) else { return }
+        guard let plan = selector.select(for: waiter, context.withCounts(consumer), queue) else { return }
         var task: MoveTask = running
         let laneCount: Int = queue.lanes.count
         if !plan.messages.isEmpty { move(plan.messages, of: consumer, in: &task) }
-        savePosition(of: &consumer, queue, leased: plan.lastNew)
+        positions.savePosition(of: &consumer, queue, leased: plan.lastNew)
         // Finished lanes may have made space to discover more.
         if plan.messages.isEmpty, queue.lanes.count >= laneCount { task.status = .completed }
         queue.moveRate.count += task.moved - running.moved
-        if task != running { write(.moveTask(consumer.name, task)) }
+        if task != running { context.write(.moveTask(consumer.name, task)) }
         queues.wake(queue)
     }
 
@@ -59,16 +72,19 @@ extension ConsumerDispatcher {
             copies.append(copy)
             bytes += copy.count
         }
-        if environment.exceedsQuota(batch.movedCopies + copies) { (copies, task.status) = ([], .destinationFull) }
-        batch.send(copies)
-        batch.movedCopies += copies
+        if context.environment.exceedsQuota(context.batch.movedCopies + copies) {
+            copies = []
+            task.status = .destinationFull
+        }
+        context.batch.send(copies)
+        context.batch.movedCopies += copies
         task.moved += copies.count
 
         let name: ExactText = consumer.name
-        _ = lease(messages, to: consumer, for: nil)
-        let others: [OpenMessage] = messages.dropFirst(copies.count).compactMap { state.open[name]?[$0.id] }
-        if !copies.isEmpty { write(.close(name, messages.prefix(copies.count).map(\.id), isAck: true)) }
-        if !others.isEmpty { write(.open(name, others.map { released($0, of: name) })) }
+        _ = leases.lease(messages, to: consumer, for: nil)
+        let others = messages.dropFirst(copies.count).compactMap { context.state.open[name]?[$0.id] }
+        tracker.close(messages.prefix(copies.count).map(\.id), of: name, isAck: true)
+        leases.release(others, of: name)
     }
 
     /// Fails the task and returns nil if the message has no destination.
@@ -77,7 +93,7 @@ extension ConsumerDispatcher {
             task.status = .originUnknown
             return nil
         }
-        guard recipient.hasPrefix(task.definition.prefix), let destination = state[recipient] else {
+        guard recipient.hasPrefix(task.definition.prefix), let destination = context.state[recipient] else {
             task.status = .destinationMissing
             return nil
         }

@@ -1,0 +1,86 @@
+import DequeModule
+import Messaging
+
+/// What the parts of a `ConsumerDispatcher` share: the pending state, the batch being built, and the time and the log
+/// as of this turn.
+final class DispatchContext {
+    /// If the time goes back by more than this, the clock is considered to have been set.
+    static let clockTolerance = Duration.seconds(1)
+
+    let environment: ConsumerDispatcher.Environment
+    /// The applied state, with the changes of all proposed batches and of `batch`.
+    var state: ConsumerState
+    var batch = PendingBatch()
+    /// The reads that the owner has yet to start.
+    var reads: Deque<CandidateRead> = []
+    let queues = DeliveryQueues()
+
+    /// The time for leases and retries. An error in it is harmless: a message is only delivered earlier or later.
+    var now = Timestamp(millisecondsSinceEpoch: 0)
+    /// The time for expiry and schedules, whose effects can't be undone. Nil while the clocks are being compared.
+    var trustedNow: Timestamp?
+    /// The later time if two clocks disagree; otherwise `now`.
+    var latestNow = Timestamp(millisecondsSinceEpoch: 0)
+    var log = LogExtent()
+    /// The last entry of the log, including uncommitted ones.
+    var lastIndex: UInt64 = 0
+    var erasure = ErasureWatch()
+    var writesFourthFormat = false
+
+    init(_ state: ConsumerState, environment: ConsumerDispatcher.Environment) {
+        self.state = state
+        self.environment = environment
+    }
+
+    /// Adds a change to the batch, and applies it to the state.
+    ///
+    /// Open messages must change through `OpenTracker`, and schedules through `Scheduler`, because both keep an index.
+    func write(_ change: ConsumerChange) {
+        state.apply(change, at: 0)
+        batch.add(change)
+    }
+
+    /// Makes the next census begin an erasure that covers this batch. A census does so for every `unschedule`, also in
+    /// released versions, and an empty one changes nothing else.
+    func requestErasure() {
+        guard erasure.isEnabled, !batch.requestsErasure else { return }
+        batch.requestsErasure = true
+        write(.unschedule([]))
+    }
+
+    func activate(_ consumer: Consumer) -> DeliveryQueue {
+        queues.activate(consumer, lanes: state.lanes, lastMessage: log.lastMessage)
+    }
+
+    func hasExpired(_ expires: Timestamp?) -> Bool {
+        guard let expires, let trustedNow else { return false }
+        return expires <= trustedNow
+    }
+
+    /// Whether the disks have space for the batch and this many more bytes.
+    func hasSpace(for bytes: Int, usingReserve: Bool = false) -> Bool {
+        environment.hasSpace(batch.byteCount + bytes, usingReserve)
+    }
+
+    func requireStateSpace(_ bytes: Int = 0) throws(ConsumerError) {
+        guard state.encodedSize + batch.byteCount + bytes < ConsumerLimits.stateBytesMax else { throw .stateFull }
+    }
+
+    // MARK: Lookups for each job
+
+    subscript(name: ExactText) -> Consumer? { Self.inPlace(&state) { $0[name] } }
+
+    func withCounts(_ consumer: Consumer) -> Consumer { Self.inPlace(&state) { $0.withCounts(consumer) } }
+
+    func frontier(of consumer: Consumer) -> UInt64 { Self.inPlace(&state) { $0.frontier(of: consumer) } }
+
+    func unreadAfter(_ consumer: Consumer) -> UInt64 { Self.inPlace(&state) { $0.unreadAfter(consumer) } }
+
+    /// Calling a method on `state` directly makes the compiler copy all of its tables, which costs 3% of a job.
+    @inline(never)
+    private static func inPlace<Value>(_ state: inout ConsumerState, _ read: (borrowing ConsumerState) -> Value)
+        -> Value
+    {
+        read(state)
+    }
+}

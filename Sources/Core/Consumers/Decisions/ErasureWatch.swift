@@ -1,0 +1,46 @@
+import Messaging
+
+/// Follows the cluster's erasures.
+///
+/// An erasure covers only the records before its start, and keeps the state of that moment. Users' text that leaves the
+/// state later needs another erasure.
+struct ErasureWatch {
+    /// The index of the directive that began the latest erasure; nil before the first turn.
+    private var index: UInt64?
+    private(set) var isEnabled = false
+    private(set) var isRunning = false
+    /// Whether an erasure has begun or ended since the last check of the cursors began.
+    var needsCheck = false
+    /// The messages from before the running erasure whose group or reason is in its state or in a later record. Nil if
+    /// they are unknown or too many.
+    private var changed: IDSet?
+
+    private static let changedMax = 1_000_000
+
+    mutating func follow(_ contents: LogContents) {
+        let latest = contents.compaction.erasureIndex
+        isEnabled = contents.compaction.options.eraseWithin != nil
+        let runs = isEnabled && contents.isErasing
+        guard latest != index || runs != isRunning else { return }
+        // A new dispatcher does not know what has changed before it started.
+        changed = index == nil ? nil : IDSet()
+        needsCheck = isEnabled && latest > 0
+        index = latest
+        isRunning = runs
+    }
+
+    mutating func recordChanges(of messages: [OpenMessage]) {
+        for message in messages where message.id < index ?? 0 {
+            if message.reason != nil || !message.lane.group.text.isEmpty { changed?.insert(message.id) }
+        }
+        if changed?.count ?? 0 > Self.changedMax { changed = nil }
+    }
+
+    /// Whether the running erasure may leave the group or reason of a message that this carry removes.
+    func leavesText(of removal: Removal) -> Bool {
+        guard isRunning else { return false }
+        guard let changed else { return true }
+        let inRange = changed.ids(after: removal.ids.lowerBound - 1).prefix { $0 <= removal.ids.upperBound }
+        return inRange.contains(where: removal.contains)
+    }
+}

@@ -1,0 +1,161 @@
+import DequeModule
+import Messaging
+
+/// The progress of a search for cursors whose lanes have lost all their unread messages.
+struct CursorCheck {
+    /// The last lane that was checked.
+    var after: LaneKey?
+}
+
+/// Keeps a queue's lanes in step with the log and with the stored cursors.
+final class LanePositions: DispatcherPart {
+    /// How far the stored position of an idle consumer may fall behind, if the index can't check its filter.
+    private static let unsavedIDsMax: UInt64 = 1000
+
+    private let reader: QueueReader
+
+    init(_ reader: QueueReader) {
+        self.reader = reader
+        super.init(reader.context)
+    }
+
+    /// Brings the lanes up to the consumer's position. Returns false if that takes another turn.
+    func restoreLanes(of consumer: Consumer, _ queue: DeliveryQueue) -> Bool {
+        guard queue.lanes.restore(limit: Self.stepsPerTurn) else {
+            queues.wake(queue)
+            return false
+        }
+        let floor: UInt64 = unreadFloor(of: consumer)
+        // Before the fourth format, every message is plain.
+        queue.lanes.discover([], through: context.writesFourthFormat ? floor : max(floor, queue.lanes.unobserved))
+        refresh(queue.lanes.plain, floor: floor)
+        return true
+    }
+
+    /// The consumer has no unread message up to this id.
+    func unreadFloor(of consumer: Consumer) -> UInt64 { max(context.unreadAfter(consumer), context.log.emptyThrough) }
+
+    /// Removes the first cached messages, if the consumer no longer needs them.
+    func refresh(_ lane: Lane, floor: UInt64) {
+        lane.skip(through: floor)
+        while let first = lane.unread.first, isUnavailable(first) { lane.removeFirst() }
+    }
+
+    func isUnavailable(_ message: Message) -> Bool {
+        context.hasExpired(message.expires) || context.state.deleted.contains(message.id)
+    }
+
+    /// The lane that has the first unread message, or that must be read to find it.
+    func earliest(_ lanes: some Sequence<Lane>, _ floor: UInt64) -> Lane? {
+        for lane in lanes { refresh(lane, floor: floor) }
+        return lanes.lazy.filter { !$0.isFinished }.min { ($0.position, $0.key) < ($1.position, $1.key) }
+    }
+
+    /// Discovers the lanes of new messages. Returns whether it waits for a read to find more.
+    func discoverLanes(of queue: DeliveryQueue) -> Bool {
+        let lanes: LaneSet = queue.lanes
+        guard lanes.frontier != .max, lanes.count < context.environment.lanesMax else { return false }
+        guard context.state.hasSpaceForLanes(of: queue.name) else { return false }
+        lanes.discoverArrivals(cachedMax: queue.lanePrefetch)
+        guard lanes.needsDiscoveryRead else { return false }
+        reader.read(.lanes(after: lanes.discovered, through: lanes.unobserved), for: queue)
+        return true
+    }
+
+    /// Stores the position of the lanes that have changed.
+    ///
+    /// - Parameter leased: the greatest id that was just leased for the first time, or 0.
+    func savePosition(of consumer: inout Consumer, _ queue: DeliveryQueue, leased: UInt64 = 0) {
+        let name: ExactText = consumer.name
+        let lanes: LaneSet = queue.lanes
+        let hasOnlyPlainLane: Bool = lanes.count == 0 && context.state.lanes[name] == nil
+        if !hasOnlyPlainLane {
+            lanes.discover([], through: leased)
+            saveCursors(of: &consumer, queue, savesFrontier: leased > 0)
+        } else if leased > 0 {
+            context.write(.advance(name, to: leased, gap: isPassedByRetention(consumer)))
+            consumer.after = leased
+        }
+    }
+
+    /// Stores how far the consumer has passed messages that don't match, so that no primary reads them again.
+    func saveSearch(of consumer: inout Consumer, _ queue: DeliveryQueue) {
+        let lanes = queue.lanes
+        guard queue.hasWorkers, lanes.hasUnsavedSearch || queue.filter.mayNeedScan else { return }
+        let end = min(lanes.frontier, context.log.lastMessage)
+        let saved = max(context.frontier(of: consumer), context.unreadAfter(consumer))
+        let hasPassedMany = lanes.plain.isFinished && end >= saved + Self.unsavedIDsMax
+        guard lanes.hasUnsavedSearch || hasPassedMany else { return }
+        lanes.hasUnsavedSearch = false
+        if context.writesFourthFormat {
+            lanes.discover([], through: end)
+            saveCursors(of: &consumer, queue, savesFrontier: end > saved)
+        } else if lanes.plain.position > saved {
+            savePosition(of: &consumer, queue, leased: lanes.plain.position)
+        }
+    }
+
+    /// - Parameter savesFrontier: whether to write a change even if no cursor has moved.
+    private func saveCursors(of consumer: inout Consumer, _ queue: DeliveryQueue, savesFrontier: Bool) {
+        let name = consumer.name
+        let lanes = queue.lanes
+        let frontier: UInt64 = lanes.discovered
+        let plain: Lane = lanes.plain
+        let plainAfter: UInt64 = plain.isFinished || plain.position >= frontier ? LaneCursor.finished : plain.position
+        let cursors: [LaneCursor] = (lanes.takeChanges() + [LaneCursor(lane: .plain, after: plainAfter)]).filter {
+            $0.after != (context.state.lanes[name]?.byLane[$0.lane] ?? LaneCursor.finished)
+        }
+        guard savesFrontier || !cursors.isEmpty else { return }
+        context.write(.advanceLanes(name, frontier: frontier, cursors, gap: isPassedByRetention(consumer)))
+        consumer.after = max(consumer.after, context.state.lanes[name]?.position ?? frontier)
+    }
+
+    func isPassedByRetention(_ consumer: Consumer) -> Bool {
+        context.unreadAfter(consumer) < context.log.lastRemoved(for: consumer.settings)
+    }
+
+    // MARK: Erasing the names of groups
+
+    /// Makes the next `savePosition` remove the cursor of a lane that has ended without a lease.
+    func retire(_ lane: Lane, of queue: DeliveryQueue) {
+        queue.lanes.markChanged(lane)
+        let mayMissErasure = context.erasure.isRunning || context.erasure.needsCheck || queue.cursorCheck != nil
+        guard mayMissErasure, !lane.key.group.text.isEmpty else { return }
+        if context.state.lanes[queue.name]?.byLane[lane.key] != nil { context.requestErasure() }
+    }
+
+    /// Starts a check of all cursors when an erasure begins or ends, because no worker may come to remove them.
+    override func sweep() {
+        guard context.erasure.needsCheck else { return }
+        context.erasure.needsCheck = false
+        for (name, _) in context.state.lanes {
+            if let consumer = context.state[name] { context.activate(consumer).cursorCheck = CursorCheck() }
+        }
+    }
+
+    /// Checks the next cursors, or starts the read that this requires.
+    func checkCursors(of consumer: inout Consumer, _ queue: DeliveryQueue) {
+        let cursors = context.state.lanes[consumer.name]?.byLane ?? SortedMap()
+        let keys = cursors.elements(after: queue.cursorCheck?.after).prefix(QueueReader.spansMax).map { $0.key }
+        guard !keys.isEmpty else {
+            queue.cursorCheck = nil
+            return
+        }
+        let floor = unreadFloor(of: consumer)
+        var unknown: [Lane] = []
+        for key in keys {
+            if let lane = queue.lanes[key], !key.group.text.isEmpty {
+                refresh(lane, floor: floor)
+                if lane.isFinished { retire(lane, of: queue) } else if lane.unread.isEmpty { unknown.append(lane) }
+            }
+            if unknown.isEmpty { queue.cursorCheck?.after = key }
+        }
+        savePosition(of: &consumer, queue)
+        if unknown.isEmpty { queues.wake(queue) } else { reader.read(unknown, for: queue) }
+    }
+}
+
+extension MessageFilter {
+    /// Whether a read may have to check each message, because the index has no list for a condition.
+    fileprivate var mayNeedScan: Bool { !match.isEmpty || recipientPrefix != nil }
+}

@@ -1,0 +1,113 @@
+import Messaging
+
+/// Grants leases, and decides the requests of the workers that hold them.
+final class Leases: DispatcherPart {
+    private let tracker: OpenTracker
+    private let attempts: Attempts
+    private let selector: LeaseSelector
+
+    init(_ tracker: OpenTracker, _ attempts: Attempts, _ selector: LeaseSelector) {
+        self.tracker = tracker
+        self.attempts = attempts
+        self.selector = selector
+        super.init(tracker.context)
+    }
+
+    func lease(_ messages: [Message], to consumer: Consumer, for duration: Duration?) -> [LeasedMessage] {
+        let name = consumer.name
+        let frontier = context.frontier(of: consumer)
+        let stamp = context.environment.stamp()
+        let until = now.adding(duration ?? consumer.settings.lease)
+        let opened = messages.map { message in
+            let previous = message.id > frontier ? nil : context.state.open[name]?[message.id]
+            return OpenMessage(
+                id: message.id,
+                state: .leased,
+                attempt: (previous?.attempt ?? 0) + 1,
+                stamp: stamp,
+                since: now,
+                until: until,
+                expires: message.expires,
+                reason: previous?.reason,
+                lane: message.lane
+            )
+        }
+        tracker.update(opened, of: name)
+        return zip(opened, messages).map {
+            LeasedMessage(lease: Lease(id: $0.id, stamp: stamp), attempt: $0.attempt, until: until, message: $1)
+        }
+    }
+
+    func acknowledge(_ leases: [Lease], of consumer: Consumer, closedThrough: UInt64) throws(ConsumerError) {
+        // A batch that has timed out is delivered again as a whole, so its leases are over.
+        let messages = try holders(of: leases, consumer, closedThrough: closedThrough) {
+            $0.state == .leased || consumer.settings.maxBatchPerGroup == nil
+        }
+        tracker.close(messages.map(\.id), of: consumer.name, isAck: true)
+    }
+
+    func nack(_ leases: [Lease], of consumer: Consumer, reason: String?, delay: Duration?, isDead: Bool)
+        throws(ConsumerError)
+    {
+        let messages = try holders(of: leases, consumer).compactMap {
+            attempts.rejected($0, of: consumer, reason: reason, delay: delay, isDead: isDead)
+        }
+        tracker.update(messages, of: consumer.name)
+    }
+
+    /// Returns those of the messages that are leased to their queue, without counting an attempt.
+    func release(_ messages: [OpenMessage], of name: ExactText, reason: String? = nil, delay: Duration? = nil) {
+        let leased = messages.filter { $0.state == .leased }
+        tracker.update(leased.map { attempts.released($0, of: name, reason: reason, delay: delay) }, of: name)
+    }
+
+    func extend(_ leases: [Lease], of consumer: Consumer, by duration: Duration?) throws(ConsumerError)
+        -> ConsumerResult
+    {
+        let until = now.adding(duration ?? consumer.settings.lease)
+        // A worker can renew a timed-out lease only while the consumer and the group are below their limits.
+        var slots = consumer.settings.maxLeased - consumer.counts.leased
+        var resumed: [ExactText: Int] = [:]
+        let messages = try holders(of: leases, consumer) { message in
+            guard attempts.isResumable(message), consumer.settings.maxBatchPerGroup == nil else {
+                return message.state == .leased
+            }
+            let group: ExactText = message.lane.group
+            defer { resumed[group, default: 0] += 1 }
+            slots -= 1
+            return slots >= 0 && !selector.isBlocked(group, of: consumer, before: 0, planned: resumed[group] ?? 0)
+        }
+        let extended = messages.map { attempts.counted($0).entering(.leased, at: now, until: until) }
+        tracker.update(extended, of: consumer.name)
+        return .extended(until: until)
+    }
+
+    /// The distinct open messages that these leases refer to. Throws if any lease is no longer valid.
+    ///
+    /// - Parameter closedThrough: the lease of a closed message up to this id is skipped instead of lost. By default,
+    ///   that covers what retention has removed, so that the handler of such a message can finish.
+    func holders(
+        of leases: [Lease],
+        _ consumer: Consumer,
+        closedThrough: UInt64? = nil,
+        where isUsable: (OpenMessage) -> Bool = { _ in true }
+    ) throws(ConsumerError) -> [OpenMessage] {
+        let open = context.state.open[consumer.name]
+        let lastRemoved = context.log.contents.lastRemoved(matching: consumer.settings.filter)
+        let removed = max(context.log.emptyThrough, lastRemoved)
+        let closedThrough = closedThrough ?? min(context.frontier(of: consumer), removed)
+        var messages: [OpenMessage] = []
+        var lost: [Lease] = []
+        var seen: Set<Lease> = []
+        for lease in leases where leases.count == 1 || seen.insert(lease).inserted {
+            if let message = open?[lease.id] {
+                let isValid = message.stamp == lease.stamp && isUsable(message)
+                if isValid { messages.append(message) } else { lost.append(lease) }
+            } else if lease.id > closedThrough || context.state.moved[consumer.name]?.contains(lease.id) == true {
+                lost.append(lease)
+            }
+        }
+        guard lost.isEmpty else { throw .leaseLost(lost) }
+        return messages
+    }
+}

@@ -1,0 +1,99 @@
+import Messaging
+
+/// Ends leases, retry delays and expired open messages when they are due. First it indexes the state, in steps.
+///
+/// Safety depends on lease stamps and on the trusted time, not on this node's clock.
+final class OpenTimers: DispatcherPart {
+    private struct IndexingCursor {
+        /// The last fully indexed consumer.
+        var consumer: ExactText?
+        /// The last indexed message of a partly indexed consumer.
+        var partial: (consumer: ExactText, id: UInt64)?
+        var schedule: UInt64?
+    }
+
+    /// Nil once the indexes of the tracker and the scheduler cover the whole state.
+    private var indexing: IndexingCursor? = IndexingCursor()
+
+    private let tracker: OpenTracker
+    private let attempts: Attempts
+    private let scheduler: Scheduler
+
+    init(_ tracker: OpenTracker, _ attempts: Attempts, _ scheduler: Scheduler) {
+        self.tracker = tracker
+        self.attempts = attempts
+        self.scheduler = scheduler
+        super.init(tracker.context)
+    }
+
+    override var hasWork: Bool { indexing != nil }
+
+    override var timeUntilDue: Duration? {
+        let untilExpiry = tracker.index.expiries.timeUntilFirst(from: trustedNow)
+        return lesser(untilExpiry, tracker.index.deadlines.timeUntilFirst(from: now))
+    }
+
+    override func advance() {
+        for _ in 0..<Self.stepsPerTurn {
+            guard !context.batch.isFull else { return }
+            if let expiry = tracker.index.expiries.popFirst(through: trustedNow) {
+                tracker.close(expired: expiry)
+                continue
+            }
+            guard let deadline = tracker.index.deadlines.popFirst(through: now) else { return }
+            let name = deadline.consumer
+            guard let message = context.state.open[name]?[deadline.id] else { continue }
+            guard message.state == .leased, let consumer = context.state[name] else {
+                // The retry's delay is over, so the index now lists it as ready.
+                tracker.addToIndex([message], of: name)
+                continue
+            }
+            let next = attempts.timedOut(message, of: consumer)
+            if let next { tracker.update([next], of: name) } else { tracker.close([message.id], of: name) }
+        }
+    }
+
+    func restartIndexing() { indexing = IndexingCursor() }
+
+    /// Indexes the next part of the state, and returns whether all of it is indexed.
+    func continueIndexing() -> Bool {
+        guard var cursor = indexing else { return true }
+        var budget = Self.stepsPerTurn
+        for (name, open) in context.state.open.elements(after: cursor.consumer) {
+            let after = cursor.partial?.consumer == name ? cursor.partial?.id : nil
+            let messages = open.detailed.elements(after: after).prefix(budget).map { $0.value }
+            tracker.addToIndex(messages, of: name)
+            adopt(messages, of: name)
+            if !open.packed.isEmpty { tracker.indexPacked(of: name) }
+            budget -= max(messages.count, 1)
+            cursor.partial = messages.last.map { (name, $0.id) }
+            guard budget > 0 else { break }
+            cursor.consumer = name
+        }
+        for (number, schedule) in context.state.schedules.inline.elements(after: cursor.schedule).prefix(budget) {
+            scheduler.indexSchedule(schedule, number: number)
+            cursor.schedule = number
+            budget -= 1
+        }
+        indexing = budget > 0 ? nil : cursor
+        return indexing == nil
+    }
+
+    /// Repairs open messages that were left by an earlier primary, or written before a clock change.
+    private func adopt(_ messages: [OpenMessage], of name: ExactText) {
+        let isPushed = context.state.monitored[name] != nil && context.state[name]?.settings.push != nil
+        let changed = messages.compactMap { message -> OpenMessage? in
+            let isLeased = message.state == .leased
+            // The earlier primary was the worker for these push leases, so they will never be acknowledged.
+            if isPushed, isLeased, message.stamp <= context.environment.lastInheritedStamp {
+                return attempts.released(message, of: name)
+            }
+            // Restart timers that began in the future. A clock that was a day ahead would block a message for a day.
+            let beganInFuture = message.since > now.adding(DispatchContext.clockTolerance)
+            guard message.state != .dead, beganInFuture else { return nil }
+            let until = now.adding(message.until.duration(since: message.since))
+            return message.entering(message.state, at: isLeased ? attempts.outages.end ?? now : now, until: until)
+        }
+        tracker.update(changed, of: name)
+    }
+}

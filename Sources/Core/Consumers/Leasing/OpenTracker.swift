@@ -1,0 +1,112 @@
+import Messaging
+
+/// Writes every change to open messages, and keeps the index and the queues in step with it.
+///
+/// It also packs older dead letters, so that they need little memory and do not hold back their queue. The index does
+/// not list packed messages individually. It has one entry per consumer, for their earliest expiry.
+final class OpenTracker: DispatcherPart {
+    /// Stands for all packed messages of a consumer in `OpenIndex.expiries`. No message has this id.
+    private static let packedID: UInt64 = 0
+
+    var index = OpenIndex()
+    /// The consumers that may have dead letters to pack.
+    private var packable = SortedMap<ExactText, Void>()
+
+    /// Opens the messages, or replaces those that are open.
+    func update(_ messages: [OpenMessage], of name: ExactText) {
+        guard !messages.isEmpty else { return }
+        unindex(messages.map(\.id), of: name)
+        addToIndex(messages, of: name)
+        context.write(.open(name, messages))
+    }
+
+    func close(_ ids: [UInt64], of name: ExactText, isAck: Bool = false) {
+        guard !ids.isEmpty else { return }
+        unindex(ids, of: name)
+        context.write(.close(name, ids, isAck: isAck))
+    }
+
+    /// Writes a change that closes all messages up to `last`.
+    func close(through last: UInt64, of name: ExactText, by change: ConsumerChange) {
+        unindex(context.state.open[name]?.detailed.prefix { $0.key <= last }.map { $0.key } ?? [], of: name)
+        context.write(change)
+    }
+
+    /// Closes the expired messages that this entry of `OpenIndex.expiries` stands for.
+    func close(expired entry: Deadline) {
+        let name = entry.consumer
+        guard entry.id == Self.packedID else { return close([entry.id], of: name) }
+        let ids = trustedNow.flatMap { context.state.open[name]?.packed.expired(by: $0, limit: Self.stepsPerTurn) }
+        close(ids ?? [], of: name)
+        indexPacked(of: name)
+    }
+
+    func addToIndex(_ messages: [OpenMessage], of name: ExactText) {
+        index.insert(messages, of: name, now: now)
+        queues.wake(queues[name])
+        if messages.contains(where: { $0.state == .dead }), let consumer = context.state[name] {
+            noticeDeadLetters(of: consumer)
+        }
+    }
+
+    func unindex(_ ids: [UInt64], of name: ExactText) {
+        let queue = queues[name]
+        let open = context.state.open[name]?.detailed
+        let messages = ids.compactMap { open?[$0] }
+        index.remove(messages, of: name)
+        if context.erasure.isRunning { context.erasure.recordChanges(of: messages) }
+        for message in messages { queue?.lanes.unblock(message.lane.group) }
+        for id in ids { queue?.unload(id) }
+        queues.wake(queue)
+    }
+
+    // MARK: Dead letters
+
+    override var hasWork: Bool { !packable.isEmpty && context.writesFourthFormat }
+
+    func hasDeadLetters(_ name: ExactText) -> Bool {
+        index.dead[name] != nil || context.state.open[name]?.packed.dead.isEmpty == false
+    }
+
+    /// Arranges to move or pack the consumer's dead letters.
+    func noticeDeadLetters(of consumer: Consumer) {
+        guard hasDeadLetters(consumer.name) else { return }
+        if consumer.settings.deadTo != nil {
+            _ = context.activate(consumer)
+        } else if hasExcessDetails(consumer.name) {
+            packable.set(consumer.name, ())
+        }
+    }
+
+    /// Whether too many dead letters are unpacked. It allows 10% over the limit, to avoid a sort for each new one.
+    private func hasExcessDetails(_ name: ExactText) -> Bool {
+        (index.dead[name]?.count ?? 0) > context.environment.detailedDeadLetters * 11 / 10
+    }
+
+    /// Packs the oldest dead letters of one consumer.
+    override func advance() {
+        guard context.writesFourthFormat, let name = packable.first?.key else { return }
+        // Don't pack if the consumer has `deadTo`, because the moved copies need the failure reasons.
+        guard hasExcessDetails(name), let dead = index.dead[name], context.state[name]?.settings.deadTo == nil else {
+            packable.remove(name)
+            return
+        }
+        let kept = context.environment.detailedDeadLetters
+        let ids = Array(dead.ids().prefix(kept + Self.stepsPerTurn))
+        let candidates = ids.compactMap { context.state.open[name]?[$0] }
+        let oldest = candidates.sorted { ($0.until, $0.id) < ($1.until, $1.id) }.dropLast(kept)
+        pack(oldest.map(\.id).sorted(), of: name)
+        indexPacked(of: name)
+    }
+
+    func pack(_ ids: [UInt64], of name: ExactText) {
+        unindex(ids, of: name)
+        context.write(.pack(name, ids))
+    }
+
+    func indexPacked(of name: ExactText) {
+        if let consumer = context.state[name] { noticeDeadLetters(of: consumer) }
+        guard let expiry = context.state.open[name]?.packed.firstExpiry else { return }
+        index.expiries.set(Deadline(expiry, Self.packedID, name), ())
+    }
+}

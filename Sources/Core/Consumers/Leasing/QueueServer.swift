@@ -1,0 +1,116 @@
+import DequeModule
+import Messaging
+
+/// Serves the queues that were woken: matches their waiting lease requests with messages, and gives a turn to the parts
+/// that work on one queue at a time.
+final class QueueServer: DispatcherPart {
+    private var emptyLeases: [UInt64] = []
+
+    private let reader: QueueReader
+    private let positions: LanePositions
+    private let selector: LeaseSelector
+    private let leases: Leases
+    private let deadLetters: DeadLetters
+    private let holds: RetentionHolds
+    private let mover: MoveTaskRunner
+
+    init(
+        _ reader: QueueReader,
+        _ positions: LanePositions,
+        _ selector: LeaseSelector,
+        _ leases: Leases,
+        _ deadLetters: DeadLetters,
+        _ holds: RetentionHolds,
+        _ mover: MoveTaskRunner
+    ) {
+        self.reader = reader
+        self.positions = positions
+        self.selector = selector
+        self.leases = leases
+        self.deadLetters = deadLetters
+        self.holds = holds
+        self.mover = mover
+        super.init(reader.context)
+    }
+
+    /// Makes a lease request wait in its consumer's queue.
+    func enqueue(_ call: UInt64, for consumer: Consumer, max: Int, duration: Duration?, mayWait: Bool) {
+        let queue = context.activate(consumer)
+        queue.hasWorkers = true
+        queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: context.log.lastMessage))
+        queue.prefetch = min(queue.prefetch + 2 * max, 2 * ConsumerLimits.batchMax)
+        queue.groupBatch = min(max, consumer.settings.maxBatchPerGroup ?? 1)
+        if !mayWait { queue.overdue.append(call) }
+    }
+
+    func endWait(of call: UInt64, on name: ExactText) {
+        guard let queue = queues[name], queue.waiters[call] != nil else { return }
+        queue.overdue.append(call)
+        queues.wake(queue)
+    }
+
+    func takeEmptyLeases() -> [UInt64] {
+        defer { emptyLeases = [] }
+        return emptyLeases
+    }
+
+    override var hasWork: Bool { queues.hasPending }
+
+    override func advance() {
+        for _ in 0..<Self.stepsPerTurn {
+            guard !context.batch.isFull, let queue = queues.nextPending() else { break }
+            serve(queue)
+        }
+    }
+
+    private func serve(_ queue: DeliveryQueue) {
+        guard var consumer = context[queue.name] else { return }
+        deadLetters.serve(queue, of: consumer)
+        guard positions.restoreLanes(of: consumer, queue) else { return }
+        positions.saveSearch(of: &consumer, queue)
+        if queue.checksHold { holds.releaseHold(of: &consumer, queue) }
+        if let task = context.state.moveTasks.running(for: queue.name) { mover.step(task, of: &consumer, queue) }
+        let hadWaiters = !queue.waiters.isEmpty
+        while let (call, waiter) = queue.waiters.first {
+            guard !context.batch.isFull else { return queues.wake(queue) }
+            let plan: LeasePlan? = selector.select(for: waiter, context.withCounts(consumer), queue)
+            guard let plan, !plan.messages.isEmpty else {
+                let laneCount: Int = queue.lanes.count
+                positions.savePosition(of: &consumer, queue)
+                guard plan != nil else { return }
+                // Finished lanes have made space to discover more.
+                if queue.lanes.count < laneCount, queue.lanes.frontier != .max { continue }
+                break
+            }
+            queue.waiters.remove(call)
+            let leased = leases.lease(plan.messages, to: consumer, for: waiter.duration)
+            positions.savePosition(of: &consumer, queue, leased: plan.lastNew)
+            context.batch.replies.append((call, .success(.leased(leased))))
+        }
+        emptyLeases += queue.overdue.filter { queue.waiters.remove($0) != nil }
+        queue.overdue = []
+        if queue.cursorCheck != nil { positions.checkCursors(of: &consumer, queue) }
+        if queues.isCacheFull, queue.byteCount > 0, !queue.isReading {
+            queue.clearCache()
+        } else if hadWaiters {
+            reader.prefetchUnread(for: queue)
+        }
+    }
+
+    /// Drops idle queues, and retries blocked work.
+    override func sweep() {
+        // Keep a queue that has cursors or retries. Otherwise the same ones would go first for each slow worker.
+        queues.remove { queue in
+            let hasRetries = queue.hasLeasedRetries && context.state.open[queue.name] != nil
+            return queue.isUnused && !hasRetries && context.state.lanes[queue.name] == nil
+        }
+        for queue in queues.all {
+            if queue.isUnused, queue.byteCount > 0 { queue.clearCache() }
+            queue.wasUsed = false
+            // A failed read or a full disk may have blocked maintenance, and a full state may have blocked leasing.
+            let hasMaintenance = deadLetters.exist(in: queue) || queue.cursorCheck != nil
+            let couldLease = !queue.lanes.isIdle && !queue.waiters.isEmpty
+            if hasMaintenance || couldLease { queues.wake(queue) }
+        }
+    }
+}

@@ -1,0 +1,168 @@
+import DequeModule
+package import Messaging
+
+/// Retries dead letters, moves them to `deadTo`, and returns them from there.
+final class DeadLetters: DispatcherPart {
+    /// The progress of a redrive of all dead messages. It takes several turns, so that it does not delay heartbeats.
+    private struct Redrive {
+        var call: UInt64
+        var consumer: ExactText
+        var discard: Bool
+        var after: UInt64 = 0
+        var count = 0
+    }
+
+    private var redrives: Deque<Redrive> = []
+    /// `ConsumerState.retentionHold` at its first use in this turn. Finding it visits every `keep` consumer.
+    private var retentionHoldOfTurn: UInt64?
+    private(set) var copiedBytes = CopiedBytes()
+
+    private let tracker: OpenTracker
+    private let reader: QueueReader
+    private let removals: Removals
+
+    init(_ tracker: OpenTracker, _ reader: QueueReader, _ removals: Removals) {
+        self.tracker = tracker
+        self.reader = reader
+        self.removals = removals
+        super.init(tracker.context)
+    }
+
+    func beginTurn() { retentionHoldOfTurn = nil }
+
+    private func deadIDs(of name: ExactText, after: UInt64 = 0, limit: Int) -> [UInt64] {
+        let detailed = Array((tracker.index.dead[name] ?? IDSet()).ids(after: after).prefix(limit))
+        let packed = context.state.open[name]?.packed.ids(.dead, after: after, limit: limit) ?? []
+        return Array((detailed + packed).sorted().prefix(limit))
+    }
+
+    func redriveAll(of name: ExactText, discard: Bool, for call: UInt64) {
+        redrives.append(Redrive(call: call, consumer: name, discard: discard))
+    }
+
+    override var hasWork: Bool { !redrives.isEmpty }
+
+    override func advance() {
+        guard var next = redrives.popFirst() else { return }
+        let ids = deadIDs(of: next.consumer, after: next.after, limit: Self.stepsPerTurn)
+        next.count += redrive(ids, of: next.consumer, discard: next.discard)
+        if ids.count == Self.stepsPerTurn, let last = ids.last {
+            next.after = last
+            redrives.append(next)
+        } else {
+            context.batch.replies.append((next.call, .success(.count(next.count))))
+        }
+    }
+
+    /// Makes messages available now, and resets the attempts of dead ones. Returns how many were dead or waiting.
+    func redrive(_ ids: [UInt64], of name: ExactText, discard: Bool) -> Int {
+        let retried = ids.compactMap { id -> OpenMessage? in
+            guard var message = context.state.open[name]?[id], message.state != .leased else { return nil }
+            // Discard only dead messages. An operator's list may be out of date, and include a job that will be
+            // retried.
+            guard message.state == .dead || !discard else { return nil }
+            if message.state == .dead {
+                message.attempt = 0
+                message.stamp = .zero
+                message.reason = nil
+            }
+            return message.entering(.waiting, at: now, until: now)
+        }
+        let packed = retried.map(\.id).filter { context.state.open[name]?.detailed[$0] == nil }
+        if discard { tracker.close(retried.map(\.id), of: name) } else { tracker.update(retried, of: name) }
+        if !discard, !packed.isEmpty { tracker.pack(packed, of: name) }
+        return retried.count
+    }
+
+    /// Moves the queue's dead letters to `deadTo`. With `movesDeadOnLease`, only a lease request starts that.
+    func serve(_ queue: DeliveryQueue, of consumer: Consumer) {
+        let isLeasing = queue.isMovingDead || !queue.waiters.isEmpty
+        guard let recipient = consumer.settings.deadTo, isLeasing || !consumer.settings.movesDeadOnLease else { return }
+        moveDead(of: queue, to: recipient)
+        queue.isMovingDead = exist(in: queue)
+    }
+
+    func exist(in queue: DeliveryQueue) -> Bool { tracker.hasDeadLetters(queue.name) }
+
+    /// Moves dead messages to `recipient`: closes each one and sends a copy of it, in one atomic batch.
+    private func moveDead(of queue: DeliveryQueue, to recipient: ExactText) {
+        guard exist(in: queue) else { return }
+        queue.wasUsed = true
+        let ids = deadIDs(of: queue.name, limit: 100)
+        // Use the dead-letter queue's own retention period, which is usually longer than its source's.
+        let target = context.state[recipient]?.settings
+        let retention = Expiry.after(target?.retentionPeriod ?? .zero)
+        // As in SQS, the period starts again in a FIFO queue.
+        let restart = target?.retentionPeriod != nil && target?.ordered == true ? now : nil
+        var moved: [UInt64] = []
+        // Whether the message blocks retention. Only moving such a message may use the reserved disk space.
+        func holdsRetention(_ id: UInt64) -> Bool {
+            guard context.state.keeping[queue.name] != nil, let open = context.state.open[queue.name] else {
+                return false
+            }
+            retentionHoldOfTurn = retentionHoldOfTurn ?? context.state.retentionHold?.after
+            let isFirstOpen = open.ids(limit: moved.count + 1).last == id
+            return isFirstOpen && retentionHoldOfTurn.map { $0 + 1 } == open.firstID
+        }
+        for id in ids {
+            guard !context.batch.isFull else {
+                queues.wake(queue)
+                break
+            }
+            guard let message = queue.loaded[id], let open = context.state.open[queue.name]?[id] else {
+                reader.read(.ids(ids.filter { $0 >= id && queue.loaded[$0] == nil }), for: queue)
+                break
+            }
+            let bytes = message.cachedBytes
+            let fits = context.hasSpace(for: bytes)
+            guard fits || (holdsRetention(id) && context.hasSpace(for: bytes, usingReserve: true)) else { break }
+            var copy = Draft(copying: message)
+            copy.recipient = recipient.text
+            copy.expires = message.expires.map { .at(max($0, retention.moment(since: restart ?? message.timestamp))) }
+            if context.writesFourthFormat {
+                copy.dead = DeadLetter(
+                    consumer: queue.name.text,
+                    id: id,
+                    recipient: message.recipient,
+                    attempts: open.attempt,
+                    reason: open.visibleReason
+                )
+            }
+            context.batch.send([Command.unstampedPayload(of: copy)])
+            moved.append(id)
+            copiedBytes.add(bytes, of: queue.name)
+        }
+        guard !moved.isEmpty else { return }
+        tracker.close(moved, of: queue.name)
+        if context.writesFourthFormat { context.write(.moved(queue.name, moved)) }
+    }
+
+    /// Returns moved dead letters to their recipient, atomically deleting each copy. Returns the number deleted.
+    func redriveMoved(_ copies: [Message], readAt: UInt64, of consumer: Consumer, discard: Bool) throws(ConsumerError)
+        -> Int
+    {
+        guard !copies.contains(where: { removals.wasCarried($0.id, after: readAt) }) else { throw .outdatedRead }
+        guard context.writesFourthFormat else {
+            throw .invalid(field: "moved", rule: "requires data format 4; upgrade every node")
+        }
+        guard context.state.hasSpaceForDeletion else { throw .stateFull }
+        var count = 0
+        for copy in copies where consumer.hasMoved(copy) && removals.isStored(copy.id) {
+            removals.delete(copy.id)
+            count += 1
+            guard !discard, let origin = copy.dead else { continue }
+            var draft = Draft(copying: copy)
+            draft.recipient = origin.recipient
+            context.batch.send([Command.unstampedPayload(of: draft)])
+        }
+        return count
+    }
+}
+
+extension Consumer {
+    /// Whether the message is a dead letter that this consumer moved to `deadTo`.
+    package func hasMoved(_ message: Message) -> Bool {
+        guard let origin = message.dead else { return false }
+        return ExactText(origin.consumer) == name && settings.filter.includes(recipient: origin.recipient)
+    }
+}

@@ -1,0 +1,79 @@
+import DequeModule
+import Messaging
+
+/// Closes the messages that leave the log by retention, compaction or deletion. Once a carry is proposed, the
+/// dispatcher leases none of the messages that the carry omits.
+final class Removals: DispatcherPart {
+    /// Retention has removed the messages up to this id, so none of them is open any more.
+    private var forgotten: UInt64 = 0
+    /// The carries that a read in progress may not have seen, oldest first, each with its log index.
+    private var carries: Deque<(index: UInt64, removal: Removal)> = []
+
+    private let tracker: OpenTracker
+
+    init(_ tracker: OpenTracker) {
+        self.tracker = tracker
+        super.init(tracker.context)
+    }
+
+    override var hasWork: Bool { forgotten < context.log.emptyThrough }
+
+    /// Closes messages that retention has removed, in case a record that was in flight at the time reopened them.
+    override func advance() {
+        guard hasWork else { return }
+        let removed = context.log.emptyThrough
+        for name in context.state.consumers(withOpenThrough: removed) {
+            while let open = context.state.open[name], (open.firstID ?? .max) <= removed {
+                guard !context.batch.isFull else { return }
+                tracker.close(open.ids(limit: Self.stepsPerTurn).filter { $0 <= removed }, of: name)
+            }
+            if let consumer = context.state[name] { context.write(.advance(name, to: consumer.after, gap: true)) }
+        }
+        forgotten = removed
+        context.state.forget(through: removed)
+    }
+
+    func remove(_ removal: Removal, at index: UInt64) {
+        for (name, ids) in context.state.openIDs(in: removal) { tracker.unindex(ids, of: name) }
+        if context.erasure.leavesText(of: removal) { context.requestErasure() }
+        for queue in queues.all { queue.evict(removal) }
+        context.state.remove(removal)
+        carries.append((index, removal))
+    }
+
+    func readsHaveSeen(_ index: UInt64) {
+        while let first = carries.first, first.index <= index { carries.removeFirst() }
+    }
+
+    private func isBeingRemoved(_ id: UInt64) -> Bool { carries.contains { $0.removal.contains(id) } }
+
+    /// The messages from a read, without those that a carry has removed since.
+    func survivors(of messages: [Message]) -> [Message] {
+        carries.isEmpty ? messages : messages.filter { !isBeingRemoved($0.id) }
+    }
+
+    /// Whether a carry after `index` may have omitted the message. If so, the state no longer records its deletion.
+    func wasCarried(_ id: UInt64, after index: UInt64) -> Bool {
+        let contents = context.log.contents
+        guard id <= contents.floor, let last = contents.compaction.lastCarry else { return false }
+        return (contents.directory.block(containing: id)?.index ?? last.index) > index
+    }
+
+    func isStored(_ id: UInt64) -> Bool {
+        context.log.contents.mayHold(id) && !context.state.deleted.contains(id) && !isBeingRemoved(id)
+    }
+
+    /// Decides a client's request to delete a message.
+    func deleteMessage(_ id: UInt64) throws(ConsumerError) {
+        guard id <= context.lastIndex else { throw .noSuchMessage }
+        guard isStored(id) else { return }
+        guard context.state.hasSpaceForDeletion else { throw .stateFull }
+        delete(id)
+    }
+
+    func delete(_ id: UInt64) {
+        context.write(.deleteMessage(id))
+        let holders = context.state.open.compactMap { $0.value[id] == nil ? nil : $0.key }
+        for name in holders { tracker.close([id], of: name) }
+    }
+}

@@ -1,0 +1,93 @@
+import DequeModule
+import Messaging
+
+/// Advances the retention hold of each `keep` consumer to just before its first unread message.
+///
+/// A hold is an id in `ConsumerState.keeping`. The consumer has no unread message up to it, so retention may remove
+/// those messages, and the consumer skips them. A hold that is too low only protects more. One that is too high loses
+/// messages.
+///
+/// Idle consumers share one change, so that the record's size is constant: `releaseHolds` advances every hold that
+/// equals `sharedHold`. A consumer joins them when its own hold reaches the last message.
+final class RetentionHolds: DispatcherPart {
+    /// Whether a sweep has asked the next turn to advance the holds.
+    private var isDue = false
+    /// The last message when the holds were last advanced. Nil before the fourth format, which adds `releaseHolds`.
+    private var sharedHold: UInt64?
+
+    private let reader: QueueReader
+    private let positions: LanePositions
+
+    init(_ reader: QueueReader, _ positions: LanePositions) {
+        self.reader = reader
+        self.positions = positions
+        super.init(reader.context)
+    }
+
+    override var hasWork: Bool { isDue }
+
+    override func sweep() { isDue = context.log.keepHoldsLog && context.state.hasKeepingConsumer }
+
+    override func advance() {
+        guard isDue else { return }
+        isDue = false
+        let last = context.log.lastMessage
+        var isSharedHoldUsed = false
+        for (name, hold) in context.state.keeping {
+            // Keep the queue cached. Without it, only a read could show that the consumer has no messages.
+            queues[name]?.wasUsed = true
+            guard hold < last, var consumer = context.state[name] else { continue }
+            let queue = context.activate(consumer)
+            let isRestored = positions.restoreLanes(of: consumer, queue)
+            // The shared change can't record a gap, so a consumer that has missed messages needs its own.
+            let staysOnSharedHold = hold == sharedHold && queue.lanes.isIdle && !hasMissedMessages(consumer, queue)
+            if staysOnSharedHold {
+                isSharedHoldUsed = true
+                continue
+            }
+            queue.checksHold = true
+            if isRestored { releaseHold(of: &consumer, queue) }
+            // If this hold still equals the shared one, the change below would move it past the consumer's messages.
+            guard let shared = sharedHold, shared < last, context.state.keeping[name] == shared else { continue }
+            context.write(.releaseHold(name, through: shared - 1))
+        }
+        if isSharedHoldUsed, let shared = sharedHold { context.write(.releaseHolds(from: shared, through: last)) }
+        if context.writesFourthFormat, last > 0 { sharedHold = last }
+    }
+
+    /// Advances one consumer's hold. If that requires a read, `queue.checksHold` stays set for the turn after it.
+    func releaseHold(of consumer: inout Consumer, _ queue: DeliveryQueue) {
+        let floor = positions.unreadFloor(of: consumer)
+        var first = positions.earliest(queue.lanes.all, floor)
+        forgetFinishedLanes(of: &consumer, queue)
+        let mayHaveEarlierLane = queue.lanes.frontier < (first?.position ?? .max)
+        if mayHaveEarlierLane {
+            let awaitsRead = positions.discoverLanes(of: queue)
+            guard !awaitsRead else { return }
+            first = positions.earliest(queue.lanes.all, floor)
+        }
+        // Without a cached message, the lane's position is only a lower bound of its first unread one.
+        if let first, first.unread.isEmpty { return reader.readUnread(of: first, for: queue) }
+        queue.checksHold = false
+        let hold = min(first?.position ?? context.log.lastMessage, queue.lanes.frontier)
+        guard hold > context.unreadAfter(consumer) else { return }
+        // A gap is derived from the hold, so store the gap before the hold moves past the removed messages.
+        if hasMissedMessages(consumer, queue) { context.write(.advance(consumer.name, to: consumer.after, gap: true)) }
+        context.write(.releaseHold(consumer.name, through: hold))
+    }
+
+    /// Keeps the lanes of expired messages from accumulating in a consumer without workers.
+    private func forgetFinishedLanes(of consumer: inout Consumer, _ queue: DeliveryQueue) {
+        guard queue.lanes.count > 0 else { return }
+        // Don't move the position of a consumer that has not leased. Its client may be about to pass it as `from`.
+        guard context.state.lanes[consumer.name] != nil else { return queue.lanes.removeFinished() }
+        let finished = queue.lanes.all.filter(\.isFinished).sorted { $0.key < $1.key }
+        for lane in finished { positions.retire(lane, of: queue) }
+        positions.savePosition(of: &consumer, queue)
+    }
+
+    /// Whether retention may have removed a matching message that the consumer has not read.
+    private func hasMissedMessages(_ consumer: Consumer, _ queue: DeliveryQueue) -> Bool {
+        positions.isPassedByRetention(consumer) && queue.lanes.lastMatch > context.state.unreadAfter(consumer)
+    }
+}
