@@ -85,7 +85,10 @@ package struct MessageFields: Equatable {
     /// Reads the next value as a message, without building a document. An invalid value is still consumed completely;
     /// `withDraft` reports the error.
     package mutating func read(from json: inout JSONScanner) throws(JSONSyntaxError) {
-        guard json.isAt("{") else { return invalid = .notAnObject(kind: try json.value().kind) }
+        guard json.isAt("{") else {
+            invalid = .notAnObject(kind: try json.value().kind)
+            return
+        }
         source = json.bytes
         try json.members { json throws(JSONSyntaxError) in
             if json.take(source: #""sender":"#) {

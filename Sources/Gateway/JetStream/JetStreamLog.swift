@@ -93,7 +93,7 @@ package final class JetStreamLog: ExternalEngine {
             "NATS 2.9 runs on \(oldServers.joined(separator: ", ")). Its replicas can diverge, and it can't sync each "
             + "write. Upgrade to 2.10.27 or newer."
         return (oldServers.isEmpty ? [] : [old])
-            + infos.filter { $0.state.numDeleted ?? 0 > 0 }.map {
+            + infos.filter { ($0.state.numDeleted ?? 0) > 0 }.map {
                 "Messages were deleted from the middle of \($0.config.name). Readers skip them without a gap report."
             }
     }

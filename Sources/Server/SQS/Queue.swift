@@ -106,7 +106,7 @@ struct Queue: Equatable, Sendable {
     /// A nil value removes the tag.
     mutating func setTags(_ changes: [String: String?]) throws(SQSError) {
         for (key, value) in changes {
-            guard (1...128).contains(key.unicodeScalars.count), value?.unicodeScalars.count ?? 0 <= 256,
+            guard (1...128).contains(key.unicodeScalars.count), (value?.unicodeScalars.count ?? 0) <= 256,
                 !key.hasPrefix(Self.labelPrefix), !key.hasPrefix("aws:")
             else {
                 throw SQSError(

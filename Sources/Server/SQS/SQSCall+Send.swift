@@ -101,7 +101,7 @@ private struct OutgoingMessage: Sendable {
         guard queue.isFIFO || deduplicationID == nil else {
             throw SQSError(.invalidParameterValue, "MessageDeduplicationId is valid only for FIFO queues.")
         }
-        guard !queue.isFIFO || delay ?? 0 == 0 else {
+        guard !queue.isFIFO || (delay ?? 0) == 0 else {
             throw SQSError(.invalidParameterValue, "In a FIFO queue, set DelaySeconds on the queue, not on a message.")
         }
         var parts = MessageParts(body: body)

@@ -23,7 +23,7 @@ extension Receive {
                 unacknowledged = messages.last?.id
             } catch let error as TandemError where follow && [.unavailable, .outcomeUnknown].contains(error.code) {
                 try await Task.sleep(for: .milliseconds(200))
-            } catch let error as TandemError where left < limit ?? .max {
+            } catch let error as TandemError where left < (limit ?? .max) {
                 let advice = "Run the command again to continue. It may repeat the last messages."
                 throw CommandFailure(status: .uncertain, message: "\(error.message)\n\(advice)")
             }

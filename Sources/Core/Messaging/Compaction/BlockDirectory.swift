@@ -86,7 +86,7 @@ package struct BlockDirectory: Hashable, Sendable {
         var decoded: [Block] = []
         for _ in 0..<(try reader.number(bytes: 4)) {
             let block = Block(index: try reader.index(), summary: try Block.Summary(from: &reader))
-            guard block.index > 0, block.ids.lowerBound > decoded.last?.ids.upperBound ?? 0 else {
+            guard block.index > 0, block.ids.lowerBound > (decoded.last?.ids.upperBound ?? 0) else {
                 throw ByteCodingError("the block at \(block.index) is out of order")
             }
             decoded.append(block)

@@ -136,7 +136,7 @@ extension Carry {
     }
 
     private func requireNext(_ id: UInt64, after previous: UInt64?) throws(ByteCodingError) {
-        guard ids.contains(id), id > previous ?? 0 else { throw ByteCodingError("carried id \(id) is out of order") }
+        guard ids.contains(id), id > (previous ?? 0) else { throw ByteCodingError("carried id \(id) is out of order") }
     }
 }
 

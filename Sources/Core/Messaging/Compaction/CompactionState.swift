@@ -81,7 +81,7 @@ package struct CompactionState: Hashable, Sendable {
     }
 
     private mutating func raiseGap(of rule: ExactText, to id: UInt64) {
-        guard id > gaps[rule] ?? 0 else { return }
+        guard id > (gaps[rule] ?? 0) else { return }
         gaps[rule] = id
         latestGap = max(latestGap, id)
     }

@@ -65,7 +65,10 @@ package struct RetentionRules: Hashable, Sendable {
         let change: Int = isPresent ? 1 : -1
         if rule.isQuota { quotaCount += change }
         if rule.limitsSize { sizeLimitCount += change }
-        guard rule.isPrefix else { return byRecipient[bytes] = isPresent ? rule.name : nil }
+        guard rule.isPrefix else {
+            byRecipient[bytes] = isPresent ? rule.name : nil
+            return
+        }
         byPrefix[bytes] = isPresent ? rule.name : nil
         while prefixCounts.count <= bytes.count { prefixCounts.append(0) }
         prefixCounts[bytes.count] += change

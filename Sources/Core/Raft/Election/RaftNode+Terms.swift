@@ -13,7 +13,7 @@ extension RaftNode {
     var mayCampaign: Bool {
         // A node that is joining another epoch must not campaign among the voters of its old epoch.
         guard !hasStopped, !isJoining else { return false }
-        guard corruptThrough ?? .zero <= commit else { return false }
+        guard (corruptThrough ?? .zero) <= commit else { return false }
         func isVoter(_ membership: Membership) -> Bool {
             membership.recognizes(identity) && membership[identity.id]?.kind == .voter
         }

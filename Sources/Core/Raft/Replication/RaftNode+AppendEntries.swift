@@ -138,7 +138,7 @@ extension RaftNode {
             }
             if let chain, !entry.follows(chain) { return false }
             if entry.kind == .membership, decodedMembership(entry) == nil { return false }
-            if !mayCompare, log.contains(entry.id), log.chain(at: entry.index) ?? entry.chain != entry.chain {
+            if !mayCompare, log.contains(entry.id), (log.chain(at: entry.index) ?? entry.chain) != entry.chain {
                 return false
             }
             before = entry.id

@@ -117,7 +117,7 @@ extension RaftNode {
     private func lowerMark(for peer: Progress, of peers: [Progress]) -> HistoryMark? {
         guard let different = peer.history.different else { return nil }
         let others = peers.filter { $0.id != peer.id && $0.isVoter }.compactMap(\.history.agreedThrough)
-        return others.filter { $0 < different.entry.index && $0 > peer.history.equalThrough ?? .zero }.max()
+        return others.filter { $0 < different.entry.index && $0 > (peer.history.equalThrough ?? .zero) }.max()
             .flatMap { mark(at: $0) }
     }
 
@@ -130,7 +130,7 @@ extension RaftNode {
     ///
     /// - Parameter peer: the node being judged. Its earlier agreement does not count.
     func verdict(at index: LogIndex, against peer: NodeID, of peers: [Progress]) -> HistoryVerdict {
-        let others = peers.count { $0.id != peer && $0.isVoter && $0.history.agreedThrough ?? .zero >= index }
+        let others = peers.count { $0.id != peer && $0.isVoter && ($0.history.agreedThrough ?? .zero) >= index }
         let agreeing = others + (isVoter ? 1 : 0)
         if agreeing >= quorum { return .majority }
         return membership.voters.count - agreeing < quorum ? .nobody : .open

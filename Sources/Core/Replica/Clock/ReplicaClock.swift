@@ -79,7 +79,8 @@ package struct ReplicaClock {
         let time = milliseconds(at: now, wall: wall)
         guard let aging, aging.most >= Self.plausible else {
             self.aging = Aging(most: time, at: now, newest: latest.timestamp.millisecondsSinceEpoch)
-            return age = time
+            age = time
+            return
         }
         let passed = UInt64(now.since(aging.at) / .milliseconds(1))
         var most = aging.most + passed

@@ -21,7 +21,7 @@ package struct LogWriter {
     /// Starts a new segment where an erasure begins. Segments are deleted whole, so the entries to erase must not share
     /// a segment with later ones.
     static let erasureBreaks = SegmentBreaks(directives: Directive.beginsErasure) { snapshot in
-        (try? Broker(base: snapshot.state))?.compaction.erasureIndex ?? 0 > 0
+        ((try? Broker(base: snapshot.state))?.compaction.erasureIndex ?? 0) > 0
     }
 
     package init(directory: DataDirectory) { self.directory = directory }

@@ -81,7 +81,7 @@ package struct ReplicatedState: Equatable, Sendable {
     /// The state to start from: the checkpoint if it is usable, otherwise the snapshot.
     init(directory: DataDirectory) throws(ByteCodingError) {
         if let checkpoint = directory.recovered.checkpoint,
-            checkpoint.entry.index >= directory.base?.entry.index ?? .zero,
+            checkpoint.entry.index >= (directory.base?.entry.index ?? .zero),
             let state = try? Self(checkpoint: checkpoint.state),
             state.broker.appliedIndex == checkpoint.entry.index.rawValue
         {

@@ -68,7 +68,7 @@ package struct PeerRoute: Hashable, Sendable {
 
     /// - Returns: whether `url` was the peer's last working address.
     package mutating func failed(at url: String, _ reason: String, now: Instant) -> Bool {
-        let wasThere = url == answeredAt ?? listed
+        let wasThere = url == (answeredAt ?? listed)
         // Prefer the listed address's error, which is more informative.
         if url == listed || failure == nil { failure = Failure(url: url, reason: reason) }
         if url == listed {

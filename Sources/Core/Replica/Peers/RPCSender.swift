@@ -168,7 +168,10 @@ package final class RPCSender: ReplicaComponent {
     /// Fails the replica if peers keep reporting a duplicate process. After an ordinary restart, such reports soon
     /// stop.
     private func recordDuplicateProcess(_ peer: NodeID) {
-        guard let since = duplicateSince else { return duplicateSince = now }
+        guard let since = duplicateSince else {
+            duplicateSince = now
+            return
+        }
         guard now >= since + settings.tuning.duplicateProcessMax, context.failure == nil else { return }
         context.fail(
             "node \(context.identity.id) is already running elsewhere, with the same data or a copy of it, according "

@@ -26,7 +26,8 @@ package final class Reachability {
     func recordUnanswered(_ peer: NodeID, now: Instant) {
         // Start a new run of failures if the last one is old, as it is after this node was a follower.
         guard let known = silence[peer], now.since(known.last) < Self.silenceMax else {
-            return silence[peer] = (now, now)
+            silence[peer] = (now, now)
+            return
         }
         silence[peer] = (known.since, now)
     }
@@ -68,7 +69,7 @@ package final class Reachability {
 
     /// Whether the peer last reported too little disk space for this many bytes.
     func lacksSpace(_ peer: NodeID, for bytes: Int) -> Bool {
-        diskFull[peer] == true || bytes > roomBytes[peer] ?? .max
+        diskFull[peer] == true || bytes > (roomBytes[peer] ?? .max)
     }
 
     /// Whether the peer was recently in contact, and has disk space for this many bytes.

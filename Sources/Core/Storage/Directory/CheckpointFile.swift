@@ -58,7 +58,7 @@ extension CheckpointFile {
     ) throws(StorageError) -> Checkpoint? {
         let bytes = try disk.derivedContents(of: path)
         guard let file = bytes.flatMap({ CheckpointFile($0) }), file.cluster == identity.cluster,
-            file.incarnation == identity.incarnation, file.base == base?.entry ?? .zero
+            file.incarnation == identity.incarnation, file.base == (base?.entry ?? .zero)
         else { return nil }
         return file.checkpoint
     }

@@ -45,7 +45,7 @@ extension DataDirectory {
             let kind = try log.kindIfKnown(of: index)
             if kind == nil || kind == .directive { loss.mayHaveDirective = knowsDirectives }
             if kind == nil || kind == .record { loss.mayHaveRecord = knowsRecords }
-            if kind == nil || kind == .membership, index > newest?.index ?? .zero { mayHaveMembership = true }
+            if kind == nil || kind == .membership, index > (newest?.index ?? .zero) { mayHaveMembership = true }
         }
         // If a membership entry may be lost, list every known member, because the current membership is unknown.
         let members = mayHaveMembership ? try everyKnownMember() : try lastMembers(newest?.coding)

@@ -94,7 +94,7 @@ struct HardStateFile: Sendable {
             let bytes = try file.read(at: offset, count: copyBytes)
             guard let record = try decode(bytes, incarnation) else { continue }
             isCopied = record == newest?.0
-            if record.sequence > newest?.0.sequence ?? 0 { newest = (record, offset) }
+            if record.sequence > (newest?.0.sequence ?? 0) { newest = (record, offset) }
         }
         guard let (record, offset) = newest else { throw .damaged(path, at: 0, "neither copy of the vote can be read") }
         // Sync the newer slot before the older one is overwritten. After a failed sync in the previous process, it may
@@ -191,7 +191,7 @@ struct HardStateFile: Sendable {
 
     private static func encode(_ record: Record, _ incarnation: Incarnation) -> [UInt8] {
         let name = record.hardState.vote.map { [UInt8]($0.rawValue.utf8) }
-        precondition(name?.count ?? 0 <= nameBytesMax, "node name too long: \(name?.count ?? 0) bytes")
+        precondition((name?.count ?? 0) <= nameBytesMax, "node name too long: \(name?.count ?? 0) bytes")
         var bytes = magic
         bytes.append(littleEndian: version)
         bytes.append(littleEndian: name.map { UInt32($0.count) } ?? .max)

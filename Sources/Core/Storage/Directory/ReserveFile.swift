@@ -11,7 +11,7 @@ struct ReserveFile: Sendable {
     /// - Parameter needed: the size to reserve, if it exceeds the configured size.
     func remake(for needed: Int = 0) throws(StorageError) {
         let wanted = bytes == 0 ? 0 : max(bytes, needed)
-        guard try disk.size(Self.path) ?? 0 < wanted, try disk.freeBytes() >= 2 * wanted else { return }
+        guard (try disk.size(Self.path) ?? 0) < wanted, try disk.freeBytes() >= 2 * wanted else { return }
         do throws(StorageError) {
             try disk.replace(Self.path, with: [UInt8](repeating: 0, count: wanted))
         } catch {
@@ -32,7 +32,7 @@ struct ReserveFile: Sendable {
     }
 
     /// Whether the file exists and has its full size.
-    var isMade: Bool { (try? disk.size(Self.path)) ?? 0 >= bytes }
+    var isMade: Bool { ((try? disk.size(Self.path)) ?? 0) >= bytes }
 
     /// Deletes the file to free its space.
     func release() throws(StorageError) {

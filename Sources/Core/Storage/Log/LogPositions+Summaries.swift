@@ -10,7 +10,7 @@ extension LogPositions {
         let before = segment.cut?.id.index ?? segment.start.id.index
         guard before >= summary.base.index, (tip.id, tip.chain) == (summary.last, summary.lastChain) else { return nil }
         let held = before < tip.id.index ? before.next...tip.id.index : nil
-        guard held?.count ?? 0 == segment.offsets.count, held.map({ unreadable.first(in: $0) == nil }) ?? true else {
+        guard (held?.count ?? 0) == segment.offsets.count, held.map({ unreadable.first(in: $0) == nil }) ?? true else {
             return nil
         }
         return SegmentSummary(

@@ -120,8 +120,9 @@ struct ConsumerConfiguration: Codable, Sendable {
     fileprivate func unsafeSetting(for mailbox: Mailbox) -> String? {
         let rules: [(isMet: Bool, setting: String)] = [
             (filterSubject == mailbox.subject, "filter_subject"), (ackPolicy == "explicit", "ack_policy"),
-            (maxDeliver ?? -1 <= 0, "max_deliver"), (backoff == nil, "backoff"), (headersOnly != true, "headers_only"),
-            (inactiveThreshold ?? 0 == 0, "inactive_threshold"),
+            ((maxDeliver ?? -1) <= 0, "max_deliver"), (backoff == nil, "backoff"),
+            (headersOnly != true, "headers_only"),
+            ((inactiveThreshold ?? 0) == 0, "inactive_threshold"),
         ]
         return rules.first { !$0.isMet }?.setting
     }

@@ -147,7 +147,7 @@ final class QueueBroker: Sendable {
         guard let stored else {
             // A new leader reports an unapplied message as missing. Only a deleted one may go without a copy.
             let state: StreamInfo.State? = log.streams[partition.number].knownInfo?.state
-            if delivery.sequence <= state?.deletedThrough ?? 0 { return } else { throw unreadable }
+            if delivery.sequence <= (state?.deletedThrough ?? 0) { return } else { throw unreadable }
         }
         // A client can make up a lease, so check that the message is one of this consumer's.
         guard let message = stored.message(in: partition), queue.settings.filter.matches(message) else {

@@ -114,7 +114,7 @@ final class QueueDirectory: Sendable {
                     reply.error == nil && (reply.missing ?? []).isEmpty ? reply : nil
                 }
                 infos += page.consumers ?? []
-                guard page.consumers?.isEmpty == false, infos.count < page.total ?? 0 else { break }
+                guard page.consumers?.isEmpty == false, infos.count < (page.total ?? 0) else { break }
             }
             return infos.compactMap { Queue($0, partitions: log.streams.count) }
         }

@@ -67,7 +67,7 @@ final class LargeReplyLimit: Sendable {
         var expired: [Waiter] = []
         update { state in
             let now = MonotonicInstant.now
-            while state.waiters.first?.deadline ?? now < now { expired.append(state.waiters.removeFirst()) }
+            while (state.waiters.first?.deadline ?? now) < now { expired.append(state.waiters.removeFirst()) }
             // If little data arrives, the permit holders are waiting for a stuck server, so reclaim their permits.
             if reclaims, state.bytesSinceSweep < Self.busyBytes {
                 (state.used, state.generation) = (0, state.generation + 1)

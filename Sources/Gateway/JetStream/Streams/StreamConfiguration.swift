@@ -44,7 +44,8 @@ struct StreamConfiguration: Codable, Sendable {
             (storage == "file", "file storage"),
             (retention == "limits", "the retention policy limits"), (numReplicas >= 3, "at least 3 replicas"),
             (allowDirect == true, "allow_direct (NATS 2.9 or newer)"), (noAck != true, "acknowledgements"),
-            (maxMsgsPerSubject ?? 0 <= 0, "no max_msgs_per_subject"), (allowRollupHdrs != true, "no allow_rollup_hdrs"),
+            ((maxMsgsPerSubject ?? 0) <= 0, "no max_msgs_per_subject"),
+            (allowRollupHdrs != true, "no allow_rollup_hdrs"),
             (discard != "new", "discard: old, because discard: new makes its replicas diverge"),
             (subjectTransform == nil, "no subject_transform"),
         ]

@@ -121,7 +121,8 @@ final class StreamReader: Sendable {
                 guard let original = try? result.get() else { return }
                 state.withLock { state in
                     guard original.stamp == copy.stamp else {
-                        return state.divergence = Divergence(leader: state.divergence?.leader ?? info.leader)
+                        state.divergence = Divergence(leader: state.divergence?.leader ?? info.leader)
+                        return
                     }
                     state.divergence?.agreements += 1
                     if state.divergence?.agreements == Self.agreementsMin { state.divergence = nil }
@@ -219,7 +220,7 @@ final class StreamReader: Sendable {
         client.request("$JS.API.STREAM.\(operation).\(partition.stream)", body, until: .now + Self.replyTimeout) {
             if case .failure(.overloaded) = $0 { return completion(.failure(.overloaded)) }
             let reply: [UInt8]? = try? $0.get().data
-            guard reply?.count ?? 0 >= LargeReplyLimit.largeBytes else { return finish(reply) }
+            guard (reply?.count ?? 0) >= LargeReplyLimit.largeBytes else { return finish(reply) }
             // Shed the reads that would time out anyway, so that their callers get 503 and later ones succeed.
             let latestStart: MonotonicInstant = deadline + Self.replyTimeout / 2
             Self.largeReplyQueue.async { .now < latestStart ? finish(reply) : completion(.failure(.overloaded)) }

@@ -11,7 +11,7 @@ extension ConnectionLoop {
         if admission.keepsBody { return true }
         connection.intake = RequestIntake(announcedBytes: nil, bodyBytesMax: environment.bodyBytesMax, keepsBody: false)
         // Read a small body first, to keep the connection reusable. Otherwise, refuse immediately.
-        let isSmall = !inspected.isChunked && inspected.announcedBytes ?? 0 <= MemoryBudget.exemptBytesMax
+        let isSmall = !inspected.isChunked && (inspected.announcedBytes ?? 0) <= MemoryBudget.exemptBytesMax
         if case .refuse(let response) = admission, !isSmall || head.headers.value(.expect) != nil {
             sendFinalResponse(response, to: connection)
         }

@@ -66,7 +66,7 @@ extension ConnectionLoop {
             connection.head = head
             if inspected.announcedBytes == nil, !inspected.isChunked, needsLength(head) { throw .lengthRequired }
             // Reject a health check with a body, which could hold a slot reserved for peers by sending slowly.
-            if connection.isServedOnce, inspected.isChunked || inspected.announcedBytes ?? 0 > 0 {
+            if connection.isServedOnce, inspected.isChunked || (inspected.announcedBytes ?? 0) > 0 {
                 throw .tooManyConnections
             }
             guard admitsBody(of: head, inspected, on: connection) else { return true }

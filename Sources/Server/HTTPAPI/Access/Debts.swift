@@ -24,7 +24,7 @@ final class Debts: Sendable {
     private let debts = Mutex<[Kind: Debt]>([:])
 
     func add(_ debt: Debt) {
-        debts.withLock { if $0[debt.kind]?.end ?? .zero < debt.end { $0[debt.kind] = debt } }
+        debts.withLock { if ($0[debt.kind]?.end ?? .zero) < debt.end { $0[debt.kind] = debt } }
     }
 
     func open(at now: Duration) -> [Debt] { debts.withLock { $0.values.filter { $0.end > now } } }

@@ -111,7 +111,10 @@ struct RateLimiter {
                 retryAfter: Int(((wait + debt) / .seconds(1)).rounded(.up))
             )
         }
-        if let index { return fullAt.values[index] = now + used + unpaid }
+        if let index {
+            fullAt.values[index] = now + used + unpaid
+            return
+        }
         fullAt[owner] = now + used + unpaid
         prune(now: now)
     }

@@ -91,7 +91,7 @@ extension MediaType {
         var best: (name: String, quality: Double)?
         for name in names {
             let quality = quality(of: name, accepting: accept)
-            if quality > best?.quality ?? 0 { best = (name, quality) }
+            if quality > (best?.quality ?? 0) { best = (name, quality) }
         }
         guard let best else {
             throw Problem(

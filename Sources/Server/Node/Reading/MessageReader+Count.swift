@@ -68,7 +68,7 @@ extension MessageReader {
         if after < min(snapshot.floor, last.rawValue) {
             let ids: ClosedRange<UInt64> = after + 1...min(snapshot.floor, last.rawValue)
             let stop = try visitCarried(ids, query, in: snapshot, bytesMax: carriedBytesMax) { item in
-                if try Command.expiry(of: item.payload) ?? .latest > now, !isDeleted(item.id) { count += 1 }
+                if (try Command.expiry(of: item.payload) ?? .latest) > now, !isDeleted(item.id) { count += 1 }
                 return count < limit
             }
             if let stop { return stopping(at: stop) }

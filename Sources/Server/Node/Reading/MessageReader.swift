@@ -190,7 +190,7 @@ package final class MessageReader: Sendable {
                 let hasIndexFailed = page.remaining.map { $0.upperBound <= indexed } ?? false
                 if hasIndexFailed { try scanLogBackwards(downTo: floor, into: &page) }
             }
-            if page.remaining?.upperBound ?? .max <= floor { _ = try readCarried(snapshot, into: &page) }
+            if (page.remaining?.upperBound ?? .max) <= floor { _ = try readCarried(snapshot, into: &page) }
         }
     }
 

@@ -127,5 +127,5 @@ package struct ReplicaStatus: Sendable {
     package var isRestored: Bool { health.isIntact || appliedIndex > 0 }
 
     /// Whether this node has been without a primary for so long that the others may have continued without it.
-    package var isCutOff: Bool { role != .leader && sinceLeaderContactMilliseconds ?? .max > 3000 }
+    package var isCutOff: Bool { role != .leader && (sinceLeaderContactMilliseconds ?? .max) > 3000 }
 }

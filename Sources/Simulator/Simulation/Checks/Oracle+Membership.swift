@@ -113,7 +113,8 @@ extension Oracle {
     /// Checks that the committed membership at this index reflects an update that was reported as complete.
     func reached(_ update: MemberUpdate, at index: LogIndex, by replica: SimulatedReplica) {
         let isPresent = committed.membership(at: index)?.members.contains {
-            $0.incarnation == update.incarnation && $0.kind == update.kind ?? $0.kind && $0.url == update.url ?? $0.url
+            $0.incarnation == update.incarnation && $0.kind == (update.kind ?? $0.kind)
+                && $0.url == (update.url ?? $0.url)
         }
         if isPresent == update.isRemoval {
             violation(.operatorMisled, "\(replica.machine.id) wrongly reports \(update) as complete at \(index)")

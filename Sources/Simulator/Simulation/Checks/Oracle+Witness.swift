@@ -111,7 +111,10 @@ extension Oracle {
     /// backup.
     func watchPair(of replica: SimulatedReplica) {
         let number = replica.machine.number
-        guard let pair = pair(ledBy: replica) else { return pairs[number] = nil }
+        guard let pair = pair(ledBy: replica) else {
+            pairs[number] = nil
+            return
+        }
         var watch =
             pairs[number].flatMap { $0.term == pair.status.term ? $0 : nil }
             ?? PairTracker(term: pair.status.term, start: pair.status.last.index, began: replica.now)

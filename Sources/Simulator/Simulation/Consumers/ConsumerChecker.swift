@@ -154,7 +154,7 @@ struct ConsumerChecker {
         case .moved: requireFourthFormat(change)
         case .moveTask(let name, let task):
             requireFourthFormat(change)
-            require(task.moved == moveCounts[name] ?? 0, .notStoredOnce, "\(name) miscounts in \(task)")
+            require(task.moved == (moveCounts[name] ?? 0), .notStoredOnce, "\(name) miscounts in \(task)")
             moveCounts[name] = task.status == .running ? task.moved : nil
         case .schedule(let schedule, let isLogged):
             if isLogged { requireFourthFormat(change) }
@@ -190,7 +190,7 @@ struct ConsumerChecker {
         guard var consumer = consumers[name] else { return require(false, .leaseNotAllowed, "\(name) is missing") }
         for cursor in moved { consumer.cursors[cursor.lane] = cursor.after == LaneCursor.finished ? nil : cursor.after }
         for message in undelivered(by: consumer, through: frontier)
-        where message.id <= consumer.cursors[message.lane] ?? frontier {
+        where message.id <= (consumer.cursors[message.lane] ?? frontier) {
             requireGone(message.id, "\(name) skips \(message.id) in its lane")
         }
         consumer.after = max(consumer.after, consumer.cursors.values.min() ?? frontier)
@@ -387,7 +387,7 @@ struct ConsumerChecker {
         case (.consumer(let name, _, _), .failure(.positionDiffers(let after))):
             isTrue =
                 consumers[name]?.after == after
-                ? index >= reply.knownBefore : positionEnds[after] ?? 0 > reply.knownBefore
+                ? index >= reply.knownBefore : (positionEnds[after] ?? 0) > reply.knownBefore
         default: break
         }
         require(isTrue, .workerMisled, "\(reply) contradicts the log")

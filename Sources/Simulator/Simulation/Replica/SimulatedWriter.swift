@@ -47,7 +47,7 @@ final class SimulatedWriter {
             // Check whether the batch became durable, which is possible even if the step failed.
             if let first = batch.first, writer.batch.first?.token != first.token, let replica = machine.replica {
                 // Only a log write proves that the previous batch is complete. Persisting a vote does not.
-                if let before, !machine.disk.isDead, machine.usedBytes.contains(where: { $1 > before[$0] ?? .max }) {
+                if let before, !machine.disk.isDead, machine.usedBytes.contains(where: { $1 > (before[$0] ?? .max) }) {
                     machine.vouched = before
                 }
                 replica.oracle.persisted(batch, by: replica)

@@ -61,7 +61,7 @@ struct CarryChecker {
             $0.id > message.id && (rule == nil || $0.recipient == message.recipient)
         }
         let newerBytes: Int = newer.reduce(0) { $0 + oracle.applied[Int($1.id) - 1].payload.count }
-        let isTooMany: Bool = newer.count >= limits.maxMessages ?? .max
+        let isTooMany: Bool = newer.count >= (limits.maxMessages ?? .max)
         // Accept any removal under the policy's size limit, which also counts records and carried copies.
         let isTooLarge: Bool = limits.maxBytes.map { rule == nil || newerBytes >= $0 } ?? false
         let isTooOld: Bool =

@@ -6,7 +6,7 @@ import Storage
 
 // Checks what nodes still store after retention.
 extension Oracle {
-    func isRemoved(_ id: UInt64, at index: UInt64) -> Bool { removedAt[id] ?? .max <= index }
+    func isRemoved(_ id: UInt64, at index: UInt64) -> Bool { (removedAt[id] ?? .max) <= index }
 
     /// Notes which ids a newly applied entry removes.
     func recordRemovals(by entry: Entry) {
@@ -56,7 +56,7 @@ extension Oracle {
     func checkTrim(of state: ReplicatedState, by replica: SimulatedReplica) {
         let membership: Membership = replica.node.membership
         guard replica.node.role == .leader, membership.members.contains(where: { $0.kind == .witness }),
-            committed.memberships.last?.index.rawValue ?? 0 < state.broker.floor,
+            (committed.memberships.last?.index.rawValue ?? 0) < state.broker.floor,
             let newest = state.broker.directory.blocks.map(\.index).max()
         else { return }
         for backup in membership.voters.filter({ $0.kind == .voter }).compactMap(number) {

@@ -55,7 +55,7 @@ extension World {
         var place = number % total
         for (path, count) in files {
             if place < count {
-                guard machine.disk.bytes(of: path)?.count ?? 0 > place else { return }
+                guard (machine.disk.bytes(of: path)?.count ?? 0) > place else { return }
                 machine.corruptAt = now
                 return flip(machine, path, place, number)
             }

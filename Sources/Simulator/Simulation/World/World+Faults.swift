@@ -59,7 +59,7 @@ extension World {
     /// The leader with the highest term. Ignores copies: a single node's copy leads until it finds the original.
     var leader: Machine? {
         machines.filter { !$0.isForCopies && $0.replica?.node.role == .leader }
-            .max { $0.replica?.node.term ?? .zero < $1.replica?.node.term ?? .zero }
+            .max { ($0.replica?.node.term ?? .zero) < ($1.replica?.node.term ?? .zero) }
     }
 
     func healDisk(of machine: Machine) {

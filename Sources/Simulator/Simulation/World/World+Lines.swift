@@ -56,7 +56,7 @@ extension World {
         if let index = log.summary.membershipIndexes.last {
             epoch = try log.entry(at: index).decodedMembership?.epoch
         }
-        guard let line = lines.first(where: { $0.epoch == epoch ?? .initial }), line !== former else { return }
+        guard let line = lines.first(where: { $0.epoch == (epoch ?? .initial) }), line !== former else { return }
         machine.ownOracle = line
     }
 

@@ -78,7 +78,10 @@ extension World {
         if hasFlips { for machine in machines { machine.scrubber?.scan(every: knobs.scrub) } }
         guard suffices(chosen) else {
             // No operator force-promoted a node.
-            if acceptsLoss { return isOver = true }
+            if acceptsLoss {
+                isOver = true
+                return
+            }
             return oracle.violation(.noProgress, "too few disks are left")
         }
         core = chosen
@@ -97,7 +100,10 @@ extension World {
             for number in core { start(machines[number]) }
         }
         // The witness may have a longer log than the remaining voter. Then only a forced promotion can restore service.
-        if !isElectable(core), scenario.topology.hasWitness, machines.contains(where: \.isLost) { return isOver = true }
+        if !isElectable(core), scenario.topology.hasWitness, machines.contains(where: \.isLost) {
+            isOver = true
+            return
+        }
         var client = SimulatedClient(number: clients.count, random: seeds.random(.client, clients.count))
         client.target = core[0]
         clients.append(client)
@@ -130,7 +136,7 @@ extension World {
         let membership = log.membership
         let change = log.memberships.last?.index ?? .zero
         guard let former = log.formerMembership, former.quorum == former.voters.count,
-            former.epoch == membership.epoch, change > machines[candidate].replica?.node.commit ?? .zero
+            former.epoch == membership.epoch, change > (machines[candidate].replica?.node.commit ?? .zero)
         else { return true }
         let asked = former.voters.filter { membership.recognizes($0.identity) }
         return asked.compactMap(oracle.number).allSatisfy(core.contains)
@@ -178,7 +184,10 @@ extension World {
         guard let probe else { return }
         let isHealthy = probe.isAcknowledged && hasConverged(probe) && workers.isDrained
         if isHealthy, isTermStable() {
-            guard let (rule, explanation) = retentionBacklog else { return isOver = true }
+            guard let (rule, explanation) = retentionBacklog else {
+                isOver = true
+                return
+            }
             guard now <= probe.began + recoveryTimeout * 2 else { return oracle.violation(rule, explanation) }
             schedule(.inspect, in: .milliseconds(100))
         } else if now > probe.began + (isHealthy ? recoveryTimeout * 2 : recoveryTimeout) {
@@ -211,7 +220,7 @@ extension World {
         }
         return clients.allSatisfy { $0.operation == nil }
             && !members.contains { returning.contains(machines[$0].id) }
-            && machines.allSatisfy { $0.replica?.openTransfers ?? 0 == 0 }
+            && machines.allSatisfy { ($0.replica?.openTransfers ?? 0) == 0 }
             && members.allSatisfy { number in
                 let machine = machines[number]
                 guard let replica = machine.replica, let scrubber = machine.scrubber else { return false }

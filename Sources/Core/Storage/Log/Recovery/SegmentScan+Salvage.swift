@@ -24,7 +24,7 @@ extension SegmentScan {
         }
         let stop = position
         while position + RecordHeader.byteCount <= bytes.count {
-            if let mark = CommitMark.decode(bytes, at: position, key: key), mark.sequence > committed?.batch ?? 0 {
+            if let mark = CommitMark.decode(bytes, at: position, key: key), mark.sequence > (committed?.batch ?? 0) {
                 hasSkippedCorruption = true
                 jump(to: mark.last, mark.chain, identity)
                 return true

@@ -103,7 +103,7 @@ struct SegmentScan {
         guard let working, position > SegmentHeader.byteCount else { return false }
         guard mark.last == working.id, mark.chain == working.chain else { return false }
         return hasSkippedCorruption
-            ? mark.sequence > committed?.batch ?? 0 : mark.sequence == working.batch + 1 && mark.batchStart == end
+            ? mark.sequence > (committed?.batch ?? 0) : mark.sequence == working.batch + 1 && mark.batchStart == end
     }
 
     private mutating func readRecord() -> Bool {

@@ -103,7 +103,10 @@ package struct MessageBody: Sendable {
         _ limits: Limits
     ) throws(JSONSyntaxError) {
         count += 1
-        guard problems.isEmpty else { return _ = try json.value() }
+        guard problems.isEmpty else {
+            _ = try json.value()
+            return
+        }
         var fields = MessageFields()
         try fields.read(from: &json)
         do throws(Problem) { try add(fields, limits) } catch { problems.append(error) }
