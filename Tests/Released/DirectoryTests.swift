@@ -62,7 +62,8 @@ final class DirectoryTests: XCTestCase {
     func testEveryArchiveHasATest() throws {
         let archives = try FileManager.default.contentsOfDirectory(atPath: ReleasedArchive.folder.path)
             .filter { $0.hasSuffix(".tar.xz") }
-        let tests = try ["DirectoryTests.swift", "QueueDirectoryTests.swift"].map {
+        let files = ["DirectoryTests.swift", "QueueDirectoryTests.swift", "CompactedDirectoryTests.swift"]
+        let tests = try files.map {
             let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent($0)
             return try String(contentsOf: file, encoding: .utf8)
         }
