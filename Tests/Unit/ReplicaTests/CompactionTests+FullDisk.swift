@@ -51,6 +51,8 @@ extension CompactionTests {
             let leases = try lease(4, from: "jobs")
             XCTAssertEqual(leases.count, 4, "round \(round)")
             XCTAssertEqual(try perform(.consumer("jobs", .release(leases, reason: reason))), .done, "round \(round)")
+            // The periodic check starts the pass that restores the reserve.
+            try run(for: 2)
         }
         XCTAssertEqual(try stored(), jobs)
         try run(for: 10)
