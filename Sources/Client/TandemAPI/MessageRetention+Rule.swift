@@ -58,7 +58,7 @@ extension MessageRetention {
         /// Decodes the body of `/retention/rules/{name}`.
         public init(from decoder: any Decoder) throws {
             let container = try decoder.container(keyedBy: CodingKeys.self)
-            let recipient: String? = try container.decodeIfPresent(String.self, forKey: .recipient)
+            let recipient = try container.decodeIfPresent(String.self, forKey: .recipient)
             let limits = try MessageRetention(from: decoder)
             self.init(
                 name: try container.decode(String.self, forKey: .name),

@@ -62,7 +62,7 @@ extension TandemClient {
     /// ```
     @discardableResult
     public func setHook(_ hook: IncomingHook) async throws(TandemError) -> IncomingHook {
-        var call: Call = Self.call(.put, hook: hook.name)
+        var call = Self.call(.put, hook: hook.name)
         call.body = try Self.encode(hook)
         return try await result(of: call)
     }

@@ -76,7 +76,7 @@ extension TandemClient {
         var call = Call(.delete, "/scheduled", isWrite: true)
         call.query("recipient", recipient)
         call.query("sender", sender)
-        var count: Int = 0
+        var count = 0
         while true {
             call.isIdempotent = true
             let page: Page = try await result(of: call)

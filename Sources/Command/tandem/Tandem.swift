@@ -77,9 +77,9 @@ struct Tandem: AsyncParsableCommand {
             return EnvironmentArguments(unchanged: arguments)
         }
         try requireSubcommand(of: named, in: arguments, words: words)
-        let command: any ParsableCommand.Type = named.configuration.defaultSubcommand ?? named
+        let command = named.configuration.defaultSubcommand ?? named
         let description = try CommandDescription(of: command)
-        let excluded: Set<String> = commandLineOnly(of: command, in: arguments)
+        let excluded = commandLineOnly(of: command, in: arguments)
         do {
             return try EnvironmentArguments(
                 try TextArguments(arguments, words: words, command: description).arguments,
@@ -145,7 +145,7 @@ struct Tandem: AsyncParsableCommand {
     ) throws(CommandFailure) {
         let names = command.configuration.subcommands.map { $0._commandName }
         guard !names.isEmpty, let next = arguments.dropFirst(words).first, !next.hasPrefix("-") else { return }
-        let given: String = arguments.prefix(words + 1).joined(separator: " ")
+        let given = arguments.prefix(words + 1).joined(separator: " ")
         throw CommandFailure(
             status: .usage,
             message: "Unknown subcommand '\(given)'. Use one of: \(names.joined(separator: ", "))."
@@ -155,7 +155,7 @@ struct Tandem: AsyncParsableCommand {
     /// The innermost named command, and how many words name it.
     private static func commandWords(in arguments: [String]) -> (command: any ParsableCommand.Type, count: Int) {
         var command: any ParsableCommand.Type = self
-        var count: Int = 0
+        var count = 0
         for word in arguments {
             guard let inner = command.configuration.subcommands.first(where: { $0._commandName == word }) else { break }
             command = inner

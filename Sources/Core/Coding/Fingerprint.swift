@@ -6,7 +6,7 @@ package struct Fingerprint: Hashable, Sendable {
     package init(of bytes: ArraySlice<UInt8>) {
         var state = State()
         bytes.withUnsafeBytes { bytes in
-            let whole: Int = bytes.count & ~7
+            let whole = bytes.count & ~7
             for offset in stride(from: 0, to: whole, by: 8) {
                 state.absorb(UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self)))
             }

@@ -12,7 +12,7 @@ package struct LatencyHistogram: Hashable, Sendable {
     package init() {}
 
     package mutating func add(_ time: Duration) {
-        let attoseconds: Int128 = time.attoseconds
+        let attoseconds = time.attoseconds
         counts[Self.attosecondLimits.firstIndex { attoseconds <= $0 } ?? Self.limits.count] += 1
         total += time
     }

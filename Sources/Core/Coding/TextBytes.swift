@@ -55,10 +55,10 @@ extension UnsafeBufferPointer<UInt8> {
             let word = UnsafeRawBufferPointer(self).loadUnaligned(fromByteOffset: position, as: UInt64.self)
                 .littleEndian
             // The subtraction sets the top bit of each byte below 0x20. A borrow affects only later bytes.
-            let controls: UInt64 = word &- ones &* 0x20
-            let quotes: UInt64 = (word ^ ones &* 0x22) &- ones
-            let backslashes: UInt64 = (word ^ ones &* 0x5C) &- ones
-            let found: UInt64 = (word | controls | quotes | backslashes) & (ones &* 0x80)
+            let controls = word &- ones &* 0x20
+            let quotes = (word ^ ones &* 0x22) &- ones
+            let backslashes = (word ^ ones &* 0x5C) &- ones
+            let found = (word | controls | quotes | backslashes) & (ones &* 0x80)
             if found != 0 { return position &+ found.trailingZeroBitCount / 8 }
             position &+= 8
         }

@@ -43,7 +43,7 @@ package struct MessageExtras: Equatable, Sendable {
 
     var lane: LaneKey {
         guard let box else { return .plain }
-        let priority: UInt8 = box.fields.priority.map { UInt8(clamping: $0) } ?? LaneKey.usualPriority
+        let priority = box.fields.priority.map { UInt8(clamping: $0) } ?? LaneKey.usualPriority
         return LaneKey(group: ExactText(box.fields.group ?? ""), priority: priority)
     }
 
@@ -132,7 +132,7 @@ extension MessageExtras {
         switch tag {
         case .json: fields.isJSON = true
         case .attributes:
-            let pairs: [(String, String)] = try reader.attributes().map { ($0.name.text, $0.value.text) }
+            let pairs = try reader.attributes().map { ($0.name.text, $0.value.text) }
             fields.attributes = Dictionary(pairs) { $1 }
         case .scheduled: fields.scheduled = try reader.number(bytes: 8)
         case .recurring: fields.recurring = try Occurrence(decoding: &reader)

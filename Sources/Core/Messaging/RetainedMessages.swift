@@ -70,7 +70,7 @@ struct RetainedMessages: Hashable, Sendable {
     func first(after index: UInt64) -> UInt64? { index <= floor ? first : message(skipping: count(through: index)) }
 
     func last(through index: UInt64) -> UInt64? {
-        let count: UInt64 = index > floor ? count(through: index) : 0
+        let count = index > floor ? count(through: index) : 0
         return count > 0 ? message(skipping: count - 1) : nil
     }
 

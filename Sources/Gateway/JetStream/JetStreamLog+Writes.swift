@@ -45,7 +45,7 @@ extension JetStreamLog {
         guard !write.isExpired else { throw write.expiryProblem(at: time) }
         if let reason = unusability { throw Problem(.engineUnavailable, reason) }
         // Encode the key, because NATS would trim the spaces around it.
-        let key: String? = write.key.map { "\($0.scope).\(JWT.base64URL(Array($0.text.utf8)))" }
+        let key = write.key.map { "\($0.scope).\(JWT.base64URL(Array($0.text.utf8)))" }
         let publication = Publication(drafts[0], key: key, partitions: streams.count, begun: write.begun)
         publish(publication) { [self] in
             switch $0 {
@@ -117,8 +117,8 @@ extension JetStreamLog {
     }
 
     private static func keyPending(in stream: StreamReader) -> Problem {
-        let seconds: Int64 = (stream.knownInfo?.config.duplicateWindow ?? 120_000_000_000) / 1_000_000_000
-        let detail: String =
+        let seconds = (stream.knownInfo?.config.duplicateWindow ?? 120_000_000_000) / 1_000_000_000
+        let detail =
             "NATS has an earlier attempt with this Idempotency-Key, but has not stored it. Retry with the same key. If "
             + "that attempt was rejected, NATS blocks the key for \(seconds) seconds (the stream's duplicate_window)."
         return Problem(.timedOut, detail)

@@ -78,7 +78,7 @@ package final class JetStreamLog: ExternalEngine {
             for stream in streams where stream.partition.number == round % streams.count || stream.divergence != nil {
                 stream.compareReplicas()
             }
-            let risks: [String] = streams.compactMap { $0.fault ?? $0.divergence } + warnings
+            let risks = streams.compactMap { $0.fault ?? $0.divergence } + warnings
             for risk in risks where !logged.contains(risk) { logger.warning("\(risk)") }
             DispatchQueue.global().asyncAfter(deadline: .now() + Self.statusInterval) { [self] in
                 refreshStatus(round: round + 1, logged: risks)
@@ -87,9 +87,9 @@ package final class JetStreamLog: ExternalEngine {
     }
 
     private var warnings: [String] {
-        let infos: [StreamInfo] = streams.compactMap(\.knownInfo)
-        let oldServers: [String] = Set(infos.filter(\.isFromOldServer).map(\.leader)).sorted()
-        let old: String =
+        let infos = streams.compactMap(\.knownInfo)
+        let oldServers = Set(infos.filter(\.isFromOldServer).map(\.leader)).sorted()
+        let old =
             "NATS 2.9 runs on \(oldServers.joined(separator: ", ")). Its replicas can diverge, and it can't sync each "
             + "write. Upgrade to 2.10.27 or newer."
         return (oldServers.isEmpty ? [] : [old])
@@ -118,10 +118,10 @@ package final class JetStreamLog: ExternalEngine {
         }
         // `/readyz` needs no token, so these texts contain no addresses.
         let unreachable = "NATS is unreachable. Check the servers and --nats."
-        let unusable: String =
+        let unusable =
             streams.lazy.compactMap(\.fault).first ?? "No stream has a leader. Check the NATS servers."
-        let isServing: Bool = partitions.contains(where: \.available)
-        let unreadiness: String? = isConnected ? unusability ?? (isServing ? nil : unusable) : unreachable
+        let isServing = partitions.contains(where: \.available)
+        let unreadiness = isConnected ? unusability ?? (isServing ? nil : unusable) : unreachable
         return EngineStatus(
             isConnected: isConnected,
             unreadiness: unreadiness,

@@ -15,7 +15,7 @@ package struct PushProxy: Sendable {
         // Require the port, because libcurl's default for a proxy is 1080.
         guard UInt16(base.text.split(separator: ":").last ?? "") != nil else { return nil }
         // Encode the credentials again, because libcurl quotes a URL that it can't parse.
-        let user: String = parts.user.map { "\($0.name.percentEncoded()):\($0.password.percentEncoded())@" } ?? ""
+        let user = parts.user.map { "\($0.name.percentEncoded()):\($0.password.percentEncoded())@" } ?? ""
         url = "\(parts.url[..<scheme.upperBound])\(user)\(parts.url[scheme.upperBound...])"
     }
 }

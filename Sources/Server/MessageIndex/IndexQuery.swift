@@ -52,7 +52,7 @@ package struct IndexQuery {
         // A condition is met by the ids of any of its cursors.
         var conditions: [Range<Int>] = []
         func require(_ names: [ExactText], in table: IndexTable) throws -> Bool {
-            let first: Int = cursors.count
+            let first = cursors.count
             for name in names {
                 try reader.select(.party, text: name.text) { row in
                     cursors.append(PartyCursor(table: table, party: row.number(0)))
@@ -66,7 +66,7 @@ package struct IndexQuery {
         if let recipients, try !require(recipients, in: .received) { return }
         if let sender, try !require([sender], in: .sent) { return }
         guard !cursors.isEmpty else { return try scan(reader, into: &result) }
-        let share: Int = (limit - result.ids.count) / cursors.count
+        let share = (limit - result.ids.count) / cursors.count
         let last = keys.upperBound
         var candidate = keys.lowerBound
         search: while candidate <= last, result.ids.count < limit {
@@ -140,16 +140,16 @@ private struct PartyCursor {
 
     /// Loads the first row that reaches `key`, and a few more if it has fewer than `count` messages.
     mutating func load(from key: Int64, count: Int, for query: IndexQuery, in reader: IndexReader) throws {
-        let newestFirst: Bool = query.newestFirst
-        let after: Int64 = newestFirst ? Int64(query.after) : key - 1
-        let through: Int64 = newestFirst ? -key : Int64(query.through)
+        let newestFirst = query.newestFirst
+        let after = newestFirst ? Int64(query.after) : key - 1
+        let through = newestFirst ? -key : Int64(query.through)
         var loaded: [Int64] = []
-        var rowCount: Int = 0
+        var rowCount = 0
         var end: Int64?
-        let statement: IndexReader.Statement = table.statement(newestFirst: newestFirst)
+        let statement = table.statement(newestFirst: newestFirst)
         try reader.select(statement, [party, after, through, query.now, query.onlyPlain ? 1 : 0]) { columns in
             let row = IndexRow(columns)
-            let last: Int64 = newestFirst ? -row.first : row.last
+            let last = newestFirst ? -row.first : row.last
             guard last >= key else { return true }
             loaded.reserveCapacity(max(row.postings.count, min(count, IndexRow.idsMax)))
             if newestFirst {

@@ -49,7 +49,7 @@ final class IndexReader {
         func number(_ column: Int32) -> Int64 { sqlite3_column_int64(statement, column) }
 
         func bytes(_ column: Int32) -> UnsafeRawBufferPointer {
-            let start: UnsafeRawPointer? = sqlite3_column_blob(statement, column)
+            let start = sqlite3_column_blob(statement, column)
             return UnsafeRawBufferPointer(start: start, count: Int(sqlite3_column_bytes(statement, column)))
         }
     }
@@ -71,7 +71,7 @@ final class IndexReader {
 
     /// Passes rows to `visit` until it returns false.
     func select(_ kind: Statement, _ arguments: [Int64], visit: (Columns) throws -> Bool) throws {
-        let statement: OpaquePointer? = try prepared(kind)
+        let statement = try prepared(kind)
         for (position, argument) in arguments.enumerated() {
             try check(sqlite3_bind_int64(statement, Int32(position + 1), argument))
         }
@@ -79,7 +79,7 @@ final class IndexReader {
     }
 
     func select(_ kind: Statement, text: String, visit: (Columns) throws -> Bool) throws {
-        let statement: OpaquePointer? = try prepared(kind)
+        let statement = try prepared(kind)
         try text.withCString { start in
             try check(sqlite3_bind_text(statement, 1, start, Int32(text.utf8.count), nil))
             try run(statement, visit)
@@ -98,7 +98,7 @@ final class IndexReader {
         // Resetting releases the read lock, for which a checkpoint waits.
         defer { sqlite3_reset(statement) }
         while true {
-            let code: Int32 = sqlite3_step(statement)
+            let code = sqlite3_step(statement)
             if code == SQLITE_DONE { return }
             if code != SQLITE_ROW { try check(code) }
             guard try visit(Columns(statement: statement)) else { return }
@@ -128,7 +128,7 @@ final class IndexReaders: Sendable {
 
     func read(_ body: (IndexReader) throws -> Void) throws {
         for slot in slots {
-            let hasRun: Bool? = try slot.reader.withLockIfAvailable { reader in
+            let hasRun = try slot.reader.withLockIfAvailable { reader in
                 try body(open(&reader))
                 return true
             }

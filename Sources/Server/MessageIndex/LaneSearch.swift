@@ -41,7 +41,7 @@ extension LaneSummary {
             let recipient = ExactText(try reader.text(lengthBytes: 2))
             let group = ExactText(try reader.text(lengthBytes: 2))
             let lane = LaneKey(group: group, priority: UInt8(try reader.number(bytes: 1)))
-            let first: UInt64 = try reader.number(bytes: 8)
+            let first = try reader.number(bytes: 8)
             let item = Item(recipient: recipient, lane: lane, first: first, last: try reader.number(bytes: 8))
             items.append(item)
             last = max(last, item.last)

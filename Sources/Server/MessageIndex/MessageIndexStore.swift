@@ -275,7 +275,7 @@ package final class MessageIndexStore: Sendable {
             return (state.parts, state.recent.names)
         }
         // Names that start with a control character are internal.
-        let first: ExactText = prefix.text.isEmpty ? " " : prefix
+        let first = prefix.text.isEmpty ? " " : prefix
         var names: Set<ExactText> = []
         for name in recentNames where name.hasPrefix(prefix) && name >= first {
             names.insert(name)
@@ -296,7 +296,7 @@ package final class MessageIndexStore: Sendable {
             return (state.parts, state.recent.start.index, state.recent.laneSummaries)
         }
         for part in parts {
-            let last: UInt64 = min(end, start.rawValue, part.position.index.rawValue)
+            let last = min(end, start.rawValue, part.position.index.rawValue)
             guard search.checked < last else { continue }
             try read(part) { try part.findLanes(&search, through: last) }
             if search.isFull { return }

@@ -95,20 +95,20 @@ struct RecentMessages: Sendable {
 
     /// Adds the next message to the list of a name.
     private mutating func link(_ name: ExactText, as role: Role) -> Link {
-        let place: Int32 = table.insert(name)
-        let next: Int = messages.count
+        let place = table.insert(name)
+        let next = messages.count
         if Int(place) == lists.count { lists.append((List(), List())) }
         if role == .sender { return lists[Int(place)].sent.append(next, name: place) }
         return lists[Int(place)].received.append(next, name: place)
     }
 
     private mutating func summarize(_ record: IndexedMessage, in lane: LaneKey, key: Int64) {
-        let isFull: Bool = itemPositions.count == LaneSummary.itemsMax && itemPositions[key] == nil
+        let isFull = itemPositions.count == LaneSummary.itemsMax && itemPositions[key] == nil
         if laneSummaries.isEmpty || isFull {
             laneSummaries.append(LaneSummary())
             itemPositions.removeAll(keepingCapacity: true)
         }
-        let current: Int = laneSummaries.count - 1
+        let current = laneSummaries.count - 1
         laneSummaries[current].last = record.id
         if let known = itemPositions[key] {
             laneSummaries[current].items[known].last = record.id
@@ -120,13 +120,13 @@ struct RecentMessages: Sendable {
     }
 
     func ids(_ query: IndexQuery) -> [UInt64] {
-        let range: Range<Int> = countOfMessages(through: query.after)..<countOfMessages(through: query.through)
+        let range = countOfMessages(through: query.after)..<countOfMessages(through: query.through)
         guard !range.isEmpty else { return [] }
         var conditions: [Condition] = []
         if let recipients = query.recipients { conditions.append(condition(.recipient, recipients)) }
         if let sender = query.sender { conditions.append(condition(.sender, [sender])) }
         if let lane = query.laneName { conditions.append(condition(.lane, [lane])) }
-        let onlyPlain: Bool = query.onlyPlain
+        let onlyPlain = query.onlyPlain
         func isWanted(_ message: Message) -> Bool {
             guard message.expires > query.now, !(onlyPlain && message.lane.isSet) else { return false }
             guard query.recipients != nil || message.sender.isSet else { return false }
@@ -136,7 +136,7 @@ struct RecentMessages: Sendable {
         // Lists lead only backwards, so scan the range instead if matches are frequent in it.
         guard let rarest = conditions.min(by: { $0.count < $1.count }), rarest.count < range.count / 8 else {
             for step in 0..<range.count {
-                let message: Message = messages[
+                let message = messages[
                     query.newestFirst ? range.upperBound - 1 - step : range.lowerBound + step
                 ]
                 if isWanted(message) { ids.append(message.id) }
@@ -145,7 +145,7 @@ struct RecentMessages: Sendable {
             return ids
         }
         for name in rarest.names {
-            let earlier: Int = ids.count
+            let earlier = ids.count
             var next = Int(list(of: name, as: rarest.role).newest)
             while next >= range.lowerBound, !query.newestFirst || ids.count - earlier < query.limit {
                 if next < range.upperBound, isWanted(messages[next]) { ids.append(messages[next].id) }
@@ -161,14 +161,14 @@ struct RecentMessages: Sendable {
     }
 
     private func condition(_ role: Role, _ names: [ExactText]) -> Condition {
-        let places: Set<Int32> = Set(names.compactMap { table.place(of: $0) })
+        let places = Set(names.compactMap { table.place(of: $0) })
         return Condition(role: role, names: places, count: places.reduce(0) { $0 + Int(list(of: $1, as: role).count) })
     }
 
     private func countOfMessages(through id: UInt64) -> Int {
         var (low, high): (Int, Int) = (0, messages.count)
         while low < high {
-            let middle: Int = (low + high) / 2
+            let middle = (low + high) / 2
             if messages[middle].id <= id { low = middle + 1 } else { high = middle }
         }
         return low

@@ -41,7 +41,7 @@ package struct PageBuilder: Sendable {
     ///
     /// - Returns: whether it matches.
     package mutating func offer(_ payload: [UInt8], id: UInt64) throws -> Bool {
-        let needsOnlyNames: Bool =
+        let needsOnlyNames =
             query.allowsEncoded && query.lane == nil && query.filter.since == nil && query.filter.match.isEmpty
         let contentBytes: Int
         var message: Message?
@@ -102,7 +102,7 @@ package struct PageBuilder: Sendable {
             return result
         }
         // Report the gap only after all retained messages within it are read, or the client would skip them.
-        let gapEnd: UInt64 = hasSurvivors ? min(lastRemoved, query.through) : lastRemoved
+        let gapEnd = hasSurvivors ? min(lastRemoved, query.through) : lastRemoved
         guard remaining == nil || scannedThrough >= gapEnd else {
             result.precedesGap = true
             return result

@@ -97,7 +97,7 @@ extension Routes {
 
     private static func schedules(_ node: NodeContext) -> [Route] {
         let (schedules, recurring) = (ScheduleHandler(node: node), RecurringHandler(node: node))
-        let filter: [String] = ["recipient", "sender", "after"]
+        let filter = ["recipient", "sender", "after"]
         return [
             Route(.get, "/scheduled", needs: .receive, query: filter + ["limit", "preview"], schedules.list),
             Route(.delete, "/scheduled", needs: .send, query: filter + ["copies"], schedules.cancelMatching),

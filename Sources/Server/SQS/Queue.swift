@@ -94,7 +94,7 @@ struct Queue: Equatable, Sendable {
     ///   - number: the schedule number of a delayed message, and otherwise its id.
     ///   - digest: tells apart the messages that have the same number before and after a restore.
     func messageID(_ number: UInt64, digest: [UInt8]) -> String {
-        let cluster: UInt64 = self[label: "Cluster"].flatMap { UInt64($0, radix: 16) } ?? 0
+        let cluster = self[label: "Cluster"].flatMap { UInt64($0, radix: 16) } ?? 0
         return String(uuid: cluster ^ UInt64(digest: digest), number)
     }
 

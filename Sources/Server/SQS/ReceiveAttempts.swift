@@ -25,7 +25,7 @@ final class ReceiveAttempts: Sendable {
     func remember(_ deliveries: [LeasedMessage], as key: Key) {
         let leases: Leases = deliveries.map { ($0.lease, $0.attempt) }
         generations.withLock { state in
-            let isOld: Bool = state.newer.start + ConsumerLimits.deduplicationWindow < .now
+            let isOld = state.newer.start + ConsumerLimits.deduplicationWindow < .now
             if isOld || state.newer.entries.count >= Self.generationMax { state = (Generation(), state.newer) }
             state.newer.entries[key] = (leases, .now)
         }

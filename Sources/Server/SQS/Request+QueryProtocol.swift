@@ -9,12 +9,12 @@ extension Request {
     var usesQueryProtocol: Bool {
         guard Queue.isEndpoint(path: path) else { return false }
         if query.contains(where: { $0.0 == "Action" }) { return true }
-        let isForm: Bool = header(.contentType)?.hasPrefix("application/x-www-form-urlencoded") == true
+        let isForm = header(.contentType)?.hasPrefix("application/x-www-form-urlencoded") == true
         return method == .post && isForm && header(.authorization) == nil && (body.isEmpty || formHas("Action="))
     }
 
     var protocolError: SQSError {
-        let isSNS: Bool =
+        let isSNS =
             header(.authorization)?.contains("/sns/aws4_request") == true || formHas("Version=\(Self.snsVersion)")
             || query.contains { $0 == ("Version", Self.snsVersion) }
         return SQSError(

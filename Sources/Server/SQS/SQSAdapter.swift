@@ -26,7 +26,7 @@ package final class SQSAdapter: ConsumerAdapter {
 
     package func recognizes(_ head: Request) -> Bool {
         if head.isForwarded { return head.method == .post && head.header(.adapterOperation) != nil }
-        let isSigned: Bool = head.header(.authorization)?.hasPrefix(SignatureV4.algorithm) == true
+        let isSigned = head.header(.authorization)?.hasPrefix(SignatureV4.algorithm) == true
         return (head.method == .post && (isSigned || head.header(.amzTarget) != nil)) || head.usesQueryProtocol
     }
 
@@ -71,7 +71,7 @@ package final class SQSAdapter: ConsumerAdapter {
     }
 
     package func messageCount(of request: Request) -> Int {
-        let operation: String? = request.header(.adapterOperation)
+        let operation = request.header(.adapterOperation)
         guard operation == "SendMessageBatch" else { return operation == "SendMessage" ? 1 : 0 }
         // Count an invalid body as one message. The handler reports the error.
         return (try? Batch(request, fields: SQSCall.sendFields, isBatch: true).entries.count) ?? 1
@@ -102,7 +102,7 @@ package final class SQSAdapter: ConsumerAdapter {
         if case .object(let members)? = try? JSONScanner.document(request.body, membersMax: 16) {
             fields = try? JSONFields(request, members.map { $0.name })
         }
-        let queue: String? =
+        let queue =
             switch field {
             case "QueueUrl": try? fields?.queueName().text
             case "SourceArn": try? fields?.queueName(inARN: field).text

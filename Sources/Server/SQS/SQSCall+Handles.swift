@@ -28,7 +28,7 @@ extension SQSCall {
     func changeVisibility(isBatch: Bool) throws {
         let batch = try Batch(call.request, fields: ["ReceiptHandle", "VisibilityTimeout"], isBatch: isBatch)
         let results = batch.parse { fields -> Settlement in
-            let seconds: Int? = try fields.number("VisibilityTimeout", in: Queue.visibilityRange)
+            let seconds = try fields.number("VisibilityTimeout", in: Queue.visibilityRange)
             // The timeout is optional in a batch entry, where some SDKs omit a zero.
             guard seconds != nil || isBatch else { throw SQSError.missing("VisibilityTimeout") }
             return Settlement(handle: try fields.lease(of: batch.queue), timeout: seconds ?? 0)
@@ -55,7 +55,7 @@ extension SQSCall {
         render: @escaping @Sendable (Failures) -> Response
     ) throws {
         guard let first = remaining.first else { return call.respond { render(failures) } }
-        let leases: [Lease] = remaining.filter { $0.timeout == first.timeout }.map(\.lease)
+        let leases = remaining.filter { $0.timeout == first.timeout }.map(\.lease)
         let operation: ConsumerOperation =
             switch first.timeout {
             case nil: .ack(leases)
@@ -70,7 +70,7 @@ extension SQSCall {
                 let handles = remaining.filter { lost.contains($0.lease) }.map(\.handle)
                 let open = try await call.openMessages(for: handles, of: name)
                 var failures: Failures = failures
-                let retries: [Settlement] = remaining.compactMap { entry in
+                let retries = remaining.compactMap { entry in
                     guard lost.contains(entry.lease) else { return entry }
                     // In a standard queue, an earlier handle works too, or a slow job would repeat for ever.
                     if let message = open[entry.handle], entry.replacement == nil, !name.text.isFIFOName {

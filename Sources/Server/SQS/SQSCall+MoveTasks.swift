@@ -10,10 +10,10 @@ import Security
 extension SQSCall {
     func startMoveTask() async throws -> Response {
         let fields = try fields("SourceArn", "DestinationArn", "MaxNumberOfMessagesPerSecond")
-        let name: ExactText = try fields.queueName(inARN: "SourceArn")
-        let hasDestination: Bool = try fields.string("DestinationArn")?.isEmpty == false
-        let destination: ExactText? = hasDestination ? try fields.queueName(inARN: "DestinationArn") : nil
-        let rate: Int? = try fields.number("MaxNumberOfMessagesPerSecond", in: 1...500)
+        let name = try fields.queueName(inARN: "SourceArn")
+        let hasDestination = try fields.string("DestinationArn")?.isEmpty == false
+        let destination = hasDestination ? try fields.queueName(inARN: "DestinationArn") : nil
+        let rate = try fields.number("MaxNumberOfMessagesPerSecond", in: 1...500)
         // The messages may return to any queue that the caller can use.
         try requireOwnership(of: name)
         if let destination { try call.caller.requireRedirect(to: destination) }
@@ -49,8 +49,8 @@ extension SQSCall {
 
     func listMoveTasks() async throws -> Response {
         let fields = try fields("SourceArn", "MaxResults")
-        let name: ExactText = try fields.queueName(inARN: "SourceArn")
-        let limit: Int = try fields.number("MaxResults", in: 1...ConsumerLimits.rememberedMoveTasks) ?? 1
+        let name = try fields.queueName(inARN: "SourceArn")
+        let limit = try fields.number("MaxResults", in: 1...ConsumerLimits.rememberedMoveTasks) ?? 1
         try call.caller.require(.receive(name))
         let snapshot = try await call.snapshot()
         _ = try consumer(name, in: snapshot)

@@ -16,7 +16,7 @@ extension SQSCall {
         }
         let (attributes, tags) = (try fields.dictionary("Attributes") ?? [:], try fields.dictionary("tags") ?? [:])
         if name.text.isFIFOName, attributes["FifoQueue"] == nil { throw Queue.wrongType }
-        let cluster: UInt64 = call.clusterPrefix
+        let cluster = call.clusterPrefix
         let create: @Sendable (ConsumerSettings?) throws -> ConsumerSettings = { current in
             let existing = visibleQueue(name, current)
             if existing == nil { try requireOwnership(of: name) }
@@ -105,8 +105,8 @@ extension SQSCall {
         relatedTo target: ExactText? = nil,
         where matches: (Queue) -> Bool
     ) async throws -> Response {
-        let tokenPrefix: String = "after:"
-        let token: String = try fields.string("NextToken") ?? ""
+        let tokenPrefix = "after:"
+        let token = try fields.string("NextToken") ?? ""
         guard token.isEmpty || token.hasPrefix(tokenPrefix) else {
             throw SQSError(.invalidParameterValue, "NextToken is not from the previous page of this list.")
         }
@@ -133,7 +133,7 @@ extension SQSCall {
         var attributes = try queue(name, consumer.settings).attributes(created: consumer.created.timestamp)
         let (visible, delayed) = ("ApproximateNumberOfMessages", "ApproximateNumberOfMessagesDelayed")
         attributes["ApproximateNumberOfMessagesNotVisible"] = "\(consumer.counts.leased)"
-        let known: [String] = ["All", visible, delayed] + Queue.optionalAttributes + attributes.keys
+        let known = ["All", visible, delayed] + Queue.optionalAttributes + attributes.keys
         if let unknown = wanted.first(where: { !known.contains($0) }) {
             throw SQSError(.invalidAttributeName, "The attribute \(unknown.excerpt) is unknown.")
         }

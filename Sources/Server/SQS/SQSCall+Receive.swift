@@ -24,8 +24,8 @@ extension SQSCall {
         let count = try fields.number("MaxNumberOfMessages", in: 1...Queue.receiveMax) ?? 1
         let visibility = try fields.number("VisibilityTimeout", in: Queue.visibilityRange).map { Duration.seconds($0) }
         let requestedWait = try fields.number("WaitTimeSeconds", in: Queue.Setting.wait.range)
-        let attemptID: String? = name.text.isFIFOName ? try fields.token("ReceiveRequestAttemptId") : nil
-        let attempt: ReceiveAttempts.Key? = attemptID.map { ReceiveAttempts.Key(queue: name, id: $0) }
+        let attemptID = name.text.isFIFOName ? try fields.token("ReceiveRequestAttemptId") : nil
+        let attempt = attemptID.map { ReceiveAttempts.Key(queue: name, id: $0) }
         try call.caller.require(.receive(name))
         call.settings(of: name) { settings in
             let queue = try queue(name, settings)
@@ -59,11 +59,11 @@ private struct AttributeSelection: Sendable {
     }
 
     func write(_ delivery: LeasedMessage, from queue: Queue, to json: inout [UInt8]) {
-        let message: Message = delivery.message
+        let message = delivery.message
         let parts = MessageParts(message)
-        let digest: [UInt8] = parts.body.md5
-        let deduplicationID: String? = parts.deduplicationID(in: queue)
-        let number: UInt64 = message.dead?.id ?? message.scheduled ?? message.id
+        let digest = parts.body.md5
+        let deduplicationID = parts.deduplicationID(in: queue)
+        let number = message.dead?.id ?? message.scheduled ?? message.id
         let id = queue.messageID(number, digest: deduplicationID?.md5 ?? digest)
         json.add("MessageId", id)
         json.add("ReceiptHandle", "\(queue.name.text):\(delivery.lease.description)")

@@ -43,7 +43,7 @@ extension SQSCall {
         guard queue.isFIFO else { return try call.store(messages.map(\.draft), then: next) }
         let keyed: [(key: UInt128, draft: Draft)] = messages.map { message in
             // Neither id can contain a space.
-            let scope: String = queue.deduplicatesByGroup ? message.draft.group ?? "" : ""
+            let scope = queue.deduplicatesByGroup ? message.draft.group ?? "" : ""
             return (UInt128(digest: "\(scope) \(message.deduplicationID ?? "")".sha256), message.draft)
         }
         try call.storeOnce(keyed, for: queue.name, then: next)
@@ -93,9 +93,9 @@ private struct OutgoingMessage: Sendable {
     }
 
     func prepared(for queue: Queue, bytesMax: Int) throws(SQSError) -> PreparedMessage {
-        let sizeMax: Int = min(queue[.size], bytesMax)
+        let sizeMax = min(queue[.size], bytesMax)
         guard size <= sizeMax else {
-            let limit: String = sizeMax == queue[.size] ? "MaximumMessageSize" : "the nodes' --max-message"
+            let limit = sizeMax == queue[.size] ? "MaximumMessageSize" : "the nodes' --max-message"
             throw SQSError(.invalidParameterValue, "The message exceeds \(limit), \(sizeMax) bytes.")
         }
         guard queue.isFIFO || deduplicationID == nil else {
@@ -108,7 +108,7 @@ private struct OutgoingMessage: Sendable {
         for attribute in attributes { parts.attributes[attribute.name] = attribute.stored }
         parts.attributes[MessageParts.trace] = trace
         parts.attributes[MessageParts.deduplicationID] = deduplicationID
-        var draft: Draft = parts.draft(to: queue.name)
+        var draft = parts.draft(to: queue.name)
         draft.expires = .after(.seconds(queue[.retention]))
         if let group { draft.group = group }
         if !queue.isFIFO, case let delay = delay ?? queue[.delay], delay > 0 { draft.deliver = .after(.seconds(delay)) }
@@ -127,7 +127,7 @@ private struct PreparedMessage: Sendable {
     let deduplicationID: String?
 
     func writeResult(id: UInt64, in queue: Queue, to json: inout [UInt8]) {
-        let digest: [UInt8] = message.body.md5
+        let digest = message.body.md5
         json.add("MessageId", queue.messageID(id, digest: deduplicationID?.md5 ?? digest))
         json.add("MD5OfMessageBody", Crypto.hex(digest))
         json.add("MD5OfMessageAttributes", MessageAttribute.md5(of: message.attributes))

@@ -13,7 +13,7 @@ extension Credentials {
             let detail = "This node's secret differs from that of \(peers). Copy the same secret file to every node."
             problems.append((name: .secretDiffers, detail: detail))
         }
-        let unavailable: String = providers.compactMap(\.problem).joined(separator: " ")
+        let unavailable = providers.compactMap(\.problem).joined(separator: " ")
         if !unavailable.isEmpty { problems.append((name: .providerUnavailable, detail: unavailable)) }
         return problems
     }

@@ -69,7 +69,7 @@ package struct ProviderOptions: ParsableArguments {
     }
 
     private func settings() throws -> [ProviderSettings] {
-        let grants: [Grant] = try grant.map { text in
+        let grants = try grant.map { text in
             do { return try Grant(parsing: text) } catch { throw ValidationError("--grant '\(text)': \(error).") }
         }
         try validateNames(granted: grants.map(\.provider))
@@ -92,7 +92,7 @@ package struct ProviderOptions: ParsableArguments {
     }
 
     private func validateNames(granted: [String]) throws {
-        let names: [String] = issuer.map(\.name)
+        let names = issuer.map(\.name)
         let options: [(flag: String, names: [String])] = [
             ("--issuer", names), ("--issuer-keys", issuerKeys.map(\.name)), ("--issuer-ca", issuerCa.map(\.name)),
         ]

@@ -11,10 +11,10 @@ package struct QuotaSetting: OptionValue, Sendable {
     package init(parsing argument: String) throws {
         let parts: [Substring] = argument.split(separator: "=", maxSplits: 1)
         guard parts.count == 2, let quota = Quota.allCases.first(where: { $0.name == parts[0] }) else {
-            let names: String = Quota.allCases.map(\.name).joined(separator: ", ")
+            let names = Quota.allCases.map(\.name).joined(separator: ", ")
             throw ValidationError("Use NAME=AMOUNT, as in stored=1GiB. The names are \(names).")
         }
-        let number: Int? = quota == .stored ? try ByteCount(parsing: String(parts[1])).bytes : Int(parts[1])
+        let number = quota == .stored ? try ByteCount(parsing: String(parts[1])).bytes : Int(parts[1])
         guard let number, number >= 0 else { throw ValidationError("Use a whole number, as in \(quota.name)=500000.") }
         self.quota = quota
         amount = number

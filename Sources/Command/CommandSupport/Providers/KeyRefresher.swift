@@ -29,7 +29,7 @@ package final class KeyRefresher: Sendable {
     {
         credentials.providers.map { provider in
             let refresher = KeyRefresher(provider, options: options)
-            let isFile: Bool = if case .file = provider.settings.source { true } else { false }
+            let isFile = if case .file = provider.settings.source { true } else { false }
             refresher.start(savingTo: isFile ? nil : directory.map { "\($0)/issuer-\(provider.settings.name).keys" })
             return refresher
         }
@@ -63,10 +63,10 @@ package final class KeyRefresher: Sendable {
         }
         thread.start { [self] in
             var installed: [UInt8]?
-            let pause: Duration = min(interval, Self.retryInterval)
+            let pause = min(interval, Self.retryInterval)
             while true {
                 provider.onUnknownKey { [wake] in wake.signal() }
-                let isCurrent: Bool = refresh(&installed, savingTo: path)
+                let isCurrent = refresh(&installed, savingTo: path)
                 if stopping.wait(atMost: pause) { return }
                 _ = wake.wait(atMost: isCurrent ? interval - pause : .zero)
                 if stopping.wait(atMost: .zero) { return }
@@ -79,7 +79,7 @@ package final class KeyRefresher: Sendable {
     /// - Parameter installed: the key set that is both in use and saved.
     private func refresh(_ installed: inout [UInt8]?, savingTo path: String?) -> Bool {
         do throws(SecurityError) {
-            let keySet: [UInt8] = try readKeySet()
+            let keySet = try readKeySet()
             if keySet != installed {
                 try provider.install(keySet: keySet)
                 installed = nil

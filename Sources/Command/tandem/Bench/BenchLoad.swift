@@ -82,7 +82,7 @@ struct BenchLoad: Sendable {
 
     /// Nil if no primary is known. The status call also renews a rejected token.
     private func prepare(_ body: [UInt8], of number: Int) async -> HTTPClientRequest? {
-        let url: String? = gateways.isEmpty ? try? await finder.status().leader?.url : gateways[number % gateways.count]
+        let url = gateways.isEmpty ? try? await finder.status().leader?.url : gateways[number % gateways.count]
         guard let url else { return nil }
         var headers: HTTPFields = [.contentType: "application/json"]
         if let token = try? await finder.token(for: url, before: .now + timeout) {

@@ -89,7 +89,7 @@ extension ConsumerCommand {
         /// may have its own `TANDEM_DELAY` or `TANDEM_LABEL`, and the `TANDEM_PUSH_` variables need `--push`.
         static func commandLineOnly(in arguments: [String]) -> Swift.Set<String> {
             let hasPush = arguments.contains { $0 == "--push" || $0.hasPrefix("--push=") }
-            let pushOptions: [String] = ["push-secret", "push-header", "push-body", "push-rate"]
+            let pushOptions = ["push-secret", "push-header", "push-body", "push-rate"]
             return Swift.Set(
                 ["to", "to-prefix", "match", "from", "delay", "label", "push"] + (hasPush ? [] : pushOptions)
             )
@@ -150,8 +150,8 @@ extension ConsumerCommand {
             var webhook = TandemConsumer.Push(url: url, secrets: pushSecret.isEmpty ? nil : pushSecret)
             webhook.body = pushBody ?? current?.body
             webhook.rate = pushRate == 0 ? nil : pushRate ?? current?.rate
-            let headers: [(String, String)] = pushHeader.filter { !$0.isEmpty }.map { line in
-                let name: Substring = line.prefix { $0 != ":" }
+            let headers = pushHeader.filter { !$0.isEmpty }.map { line in
+                let name = line.prefix { $0 != ":" }
                 return (String(name), String(line[name.endIndex...].dropFirst().drop { $0 == " " }))
             }
             if !pushHeader.isEmpty { webhook.headers = Dictionary(headers) { "\($0), \($1)" } }
@@ -175,7 +175,7 @@ extension ConsumerCommand {
                 settings.push = push.isEmpty ? nil : webhook(at: push, changing: settings.push)
             }
             if let deadTo { settings.deadTo = deadTo.isEmpty ? nil : deadTo }
-            let filter: ReadFilter = selection.filter
+            let filter = selection.filter
             if let names = filter.recipients, names.count == 1 { settings.recipient = names[0] }
             if let names = filter.recipients, names.count > 1 { settings.recipients = names }
             if let prefix = filter.recipientPrefix { settings.recipientPrefix = prefix }

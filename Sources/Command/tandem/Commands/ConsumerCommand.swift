@@ -47,21 +47,21 @@ struct ConsumerCommand: AsyncParsableCommand {
     }
 
     static func recipients(of settings: TandemConsumer.Settings) -> String {
-        let prefix: String? = settings.recipientPrefix.map { "(prefix) \($0)" }
+        let prefix = settings.recipientPrefix.map { "(prefix) \($0)" }
         return settings.recipient ?? settings.recipients?.joined(separator: ", ") ?? prefix ?? "(any)"
     }
 
     typealias Rows = KeyValuePairs<String, (any CustomStringConvertible)?>
 
     private static func summary(of attempt: TandemConsumer.PushAttempt) -> String {
-        let result: String = attempt.reason ?? "HTTP \(attempt.status ?? 0)"
+        let result = attempt.reason ?? "HTTP \(attempt.status ?? 0)"
         return "\(attempt.time) \(result), after \(attempt.durationMilliseconds) ms"
             + (attempt.response.map { ": \($0)" } ?? "")
     }
 
     static func text(of status: TandemConsumer.Status) -> String {
         let settings = status.settings
-        let match: String? = settings.match?.sorted { $0.key < $1.key }
+        let match = settings.match?.sorted { $0.key < $1.key }
             .flatMap { name, values in values.map { "\(name)=\($0)" } }.joined(separator: " ")
         let state: Rows = [
             "name": status.name, "to": recipients(of: settings), "from": settings.sender ?? "(any)", "match": match,
@@ -186,8 +186,8 @@ extension ConsumerCommand {
 
         func run() async throws {
             try await target.withConsumer { consumer in
-                let selected: [UInt64]? = ids.isEmpty ? nil : ids
-                let count: Int =
+                let selected = ids.isEmpty ? nil : ids
+                let count =
                     moved
                     ? try await consumer.redriveMoved(ids: selected, discard: discard)
                     : try await consumer.redrive(ids: selected, discard: discard)

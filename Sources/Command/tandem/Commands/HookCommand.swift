@@ -29,9 +29,9 @@ struct HookCommand: AsyncParsableCommand {
         let header: [String] = [
             "NAME", "PROVIDER", "RECIPIENT", "ACCEPTED", "DUPLICATES", "REJECTED", "LAST REJECTION",
         ]
-        let rows: [[String]] = hooks.map { hook in
-            let counts: [String] = [hook.accepted, hook.duplicates, hook.rejected].map { "\($0 ?? 0)" }
-            let rejection: String = hook.lastRejection.map { "\($0.time) \($0.reason)" } ?? "-"
+        let rows = hooks.map { hook in
+            let counts = [hook.accepted, hook.duplicates, hook.rejected].map { "\($0 ?? 0)" }
+            let rejection = hook.lastRejection.map { "\($0.time) \($0.reason)" } ?? "-"
             return ([hook.name, hook.provider, hook.recipient] + counts + [rejection]).map { PlainText.line($0) }
         }
         return StatusTable.aligned([header] + rows)
@@ -47,7 +47,7 @@ struct HookCommand: AsyncParsableCommand {
 
         func run() async throws {
             try await cluster.withClient { client in
-                let all: [IncomingHook] = try await client.hooks().reduce(into: []) { $0.append($1) }
+                let all = try await client.hooks().reduce(into: []) { $0.append($1) }
                 guard json else { return try StandardOutput.print(table(of: all)) }
                 for hook in all { try StandardOutput.print(try JSONLine.text(of: hook)) }
             }
@@ -121,7 +121,7 @@ struct HookCommand: AsyncParsableCommand {
         func validate() throws { _ = try settings() }
 
         func run() async throws {
-            let hook: IncomingHook = try settings()
+            let hook = try settings()
             try await target.cluster.withClient(look: look) { client in
                 try StandardOutput.print(table(of: [try await client.setHook(hook)]))
             }
@@ -129,7 +129,7 @@ struct HookCommand: AsyncParsableCommand {
 
         private func settings() throws -> IncomingHook {
             guard let provider, let to else { throw ValidationError("--provider and --to are required.") }
-            let secrets: [String]? = hookSecret.isEmpty ? nil : hookSecret
+            let secrets = hookSecret.isEmpty ? nil : hookSecret
             var hook = IncomingHook(name: target.name, provider: provider, recipient: to, secrets: secrets)
             hook.sender = from
             hook.headers = header

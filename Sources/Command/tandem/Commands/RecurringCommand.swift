@@ -37,9 +37,9 @@ struct RecurringCommand: AsyncParsableCommand {
     }
 
     static func table(of all: [RecurringMessage]) -> String {
-        let header: [String] = ["NAME", "TIMETABLE", "ZONE", "RECIPIENT", "STATE", "LAST", "NEXT"]
-        let rows: [[String]] = all.map { recurring in
-            let timetable: [String?] =
+        let header = ["NAME", "TIMETABLE", "ZONE", "RECIPIENT", "STATE", "LAST", "NEXT"]
+        let rows = all.map { recurring in
+            let timetable =
                 switch recurring.timetable {
                 case .cron(let expression, let zone): [expression, zone]
                 case .every(let interval): ["every \(interval.shortForm)", nil]
@@ -63,7 +63,7 @@ struct RecurringCommand: AsyncParsableCommand {
 
         func run() async throws {
             try await cluster.withClient { client in
-                let all: [RecurringMessage] = try await client.recurringMessages().reduce(into: []) { $0.append($1) }
+                let all = try await client.recurringMessages().reduce(into: []) { $0.append($1) }
                 guard json else { return try StandardOutput.print(table(of: all)) }
                 for recurring in all { try StandardOutput.print(try JSONLine.text(of: recurring)) }
             }

@@ -27,7 +27,7 @@ extension Retention {
         }
 
         private static func row(for rule: MessageRetention.Rule) -> [String] {
-            let scope: [String] =
+            let scope =
                 switch rule.scope {
                 case .recipient(let name): ["exact", PlainText.line(name)]
                 case .prefix(let prefix): ["prefix", prefix.isEmpty ? "(any)" : PlainText.line(prefix)]
@@ -57,7 +57,7 @@ extension Retention.Rule {
 
         func run() async throws {
             try await cluster.withClient { client in
-                let rules: [MessageRetention.Rule] = try await all(of: client)
+                let rules = try await all(of: client)
                 guard json else { return try StandardOutput.print(table(of: rules)) }
                 for rule in rules { try StandardOutput.print(try JSONLine.text(of: rule)) }
             }
@@ -199,7 +199,7 @@ extension Retention.Rule {
 
         func run() async throws {
             try await cluster.withClient(look: look) { client in
-                var rules: [MessageRetention.Rule] = try await chosenRules(of: client)
+                var rules = try await chosenRules(of: client)
                 for index in rules.indices where rules[index].paused {
                     rules[index] = try await client.setRetentionRule(rules[index].name, paused: false)
                 }

@@ -16,7 +16,7 @@ struct Retention: AsyncParsableCommand {
         let most = [retention.maxMessages.map { "\($0)" }, retention.maxBytes.map(text(ofLimit:))]
             .compactMap { $0.map { ", up to \($0)" } }
         let age = retention.maxAge.map { " for \($0.text)" } ?? (most.isEmpty ? " indefinitely" : "")
-        var lines: [String] = ["messages are retained" + age + most.joined()]
+        var lines = ["messages are retained" + age + most.joined()]
         if case .within(let time) = retention.erasure { lines.append("removed content is erased within \(time.text)") }
         if retention.whenFull == .refuse { lines.append("a full recipient refuses its senders") }
         if retention.keep == .log { lines.append("a consumer with keep holds the whole log") }
@@ -89,7 +89,7 @@ extension Retention {
             do {
                 return try await Rule.all(of: client)
             } catch let error as TandemError {
-                let isOlderRelease: Bool = ["no-such-path", "not-supported-yet"].contains(error.problem?.name)
+                let isOlderRelease = ["no-such-path", "not-supported-yet"].contains(error.problem?.name)
                 if !isOlderRelease { StandardError.write("The rules are not shown: \(error.message)") }
                 return []
             }
@@ -144,7 +144,7 @@ extension Retention {
         private var keepsLimits: Bool { limits.isEmpty && !unlimited }
 
         func validate() throws {
-            let hasOption: Bool = eraseWithin != nil || whenFull != nil || keep != nil
+            let hasOption = eraseWithin != nil || whenFull != nil || keep != nil
             if unlimited, !limits.isEmpty {
                 throw ValidationError("Specify either limits (--max-age, --max-messages, --max-bytes) or --unlimited.")
             }
@@ -196,14 +196,14 @@ extension Retention {
 
         func run() async throws {
             try await cluster.withClient { client in
-                let usage: RetentionUsage = try await client.retentionUsage(limit: limit)
+                let usage = try await client.retentionUsage(limit: limit)
                 try StandardOutput.print(json ? try JSONLine.text(of: usage) : Self.text(of: usage))
             }
         }
 
         static func text(of usage: RetentionUsage) -> String {
             func size(_ bytes: Int) -> String { StatusTable.bytes(UInt64(clamping: bytes)) }
-            var rows: [[String]] = [["RECIPIENT", "MESSAGES", "SIZE", "UNHANDLED", "UNHANDLED-SIZE", "RULE"]]
+            var rows = [["RECIPIENT", "MESSAGES", "SIZE", "UNHANDLED", "UNHANDLED-SIZE", "RULE"]]
             for item in usage.recipients {
                 rows.append([
                     PlainText.line(item.recipient), "\(item.messages)", size(item.bytes), "\(item.unhandledMessages)",
@@ -230,7 +230,7 @@ extension RawRepresentable where Self: CaseIterable, RawValue == String {
 
 extension MessageRetention.Erasure {
     fileprivate init(parsing argument: String) throws {
-        let least: Duration = Messaging.RetentionOptions.eraseWithinMin
+        let least = Messaging.RetentionOptions.eraseWithinMin
         if argument == "off" {
             self = .off
         } else if let time = Duration(shortForm: argument), time >= least {

@@ -42,7 +42,7 @@ struct ScheduledCommand: AsyncParsableCommand {
         }
 
         private func line(for entry: TandemClient.ScheduledMessage) -> String {
-            let text: String = entry.message.map { "\($0.sender) → \($0.recipient): \($0.content)" } ?? ""
+            let text = entry.message.map { "\($0.sender) → \($0.recipient): \($0.content)" } ?? ""
             return "\(entry.id)  \(entry.due)  \(PlainText.line(text))"
         }
     }
@@ -61,7 +61,7 @@ struct ScheduledCommand: AsyncParsableCommand {
         func run() async throws {
             try await cluster.withClient { client in
                 guard let entry = try await client.scheduledMessage(id: id) else {
-                    let message: String = "Message \(id) is not scheduled. It may already be delivered or cancelled."
+                    let message = "Message \(id) is not scheduled. It may already be delivered or cancelled."
                     throw CommandFailure(status: .refused, message: message)
                 }
                 try StandardOutput.print(try JSONLine.text(of: entry))
@@ -81,7 +81,7 @@ struct ScheduledCommand: AsyncParsableCommand {
         var id: UInt64?
 
         func validate() throws {
-            let hasFilter: Bool = filter.from != nil || filter.to != nil
+            let hasFilter = filter.from != nil || filter.to != nil
             if hasFilter == (id != nil) { throw ValidationError("Specify either an id, or --from, --to or both.") }
         }
 
@@ -94,7 +94,7 @@ struct ScheduledCommand: AsyncParsableCommand {
                 } catch {
                     guard error.code == .unavailable else { throw error }
                     // Earlier requests may have succeeded, so the status must not claim that nothing changed.
-                    let advice: String = "Some messages may already be cancelled. Run the command again."
+                    let advice = "Some messages may already be cancelled. Run the command again."
                     throw CommandFailure(status: .uncertain, message: "\(error.message)\n\(advice)")
                 }
                 try StandardOutput.print("Cancelled \(count) scheduled message\(count == 1 ? "" : "s").")

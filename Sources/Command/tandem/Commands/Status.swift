@@ -49,7 +49,7 @@ struct Status: AsyncParsableCommand {
 
     private func text(of reports: [NodeReport]) throws -> String {
         if json { return try JSONLine.text(of: reports) }
-        let areGateways: Bool = reports.contains { $0.gateway != nil } && reports.allSatisfy { $0.status == nil }
+        let areGateways = reports.contains { $0.gateway != nil } && reports.allSatisfy { $0.status == nil }
         return areGateways ? GatewayTable(reports: reports).text : StatusTable(reports).text
     }
 
@@ -61,9 +61,9 @@ struct Status: AsyncParsableCommand {
     }
 
     private static func failure(in reports: [NodeReport]) -> CommandFailure? {
-        let gateways: [GatewayStatus] = reports.compactMap(\.gateway)
+        let gateways = reports.compactMap(\.gateway)
         guard gateways.isEmpty else {
-            let isServed: Bool = gateways.contains { $0.partitions.allSatisfy(\.available) }
+            let isServed = gateways.contains { $0.partitions.allSatisfy(\.available) }
             return isServed ? nil : CommandFailure(status: .tryAgain, message: "some partitions are unavailable")
         }
         if let failure = unreachability(in: reports) { return failure }

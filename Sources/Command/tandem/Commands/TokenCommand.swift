@@ -120,7 +120,7 @@ struct TokenCommand: ParsableCommand {
         }
 
         func run() throws {
-            let key: String = try file.read().signer.tokenKey(issuer: issuer, prefix: prefix.map { ExactText($0) })
+            let key = try file.read().signer.tokenKey(issuer: issuer, prefix: prefix.map { ExactText($0) })
             try StandardOutput.print(key)
         }
     }

@@ -39,13 +39,13 @@ struct UsageCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let resource: SubjectUsage.Resource = by ?? .requests
+        let resource = by ?? .requests
         let survey = ClusterSurvey(
             urls: try cluster.urls(),
             areGuesses: cluster.url.isEmpty,
             configuration: try cluster.credentials.configuration(timeout: cluster.timeout)
         )
-        let reports: [NodeReport] = await survey.reports(within: min(cluster.timeout, .seconds(2)))
+        let reports = await survey.reports(within: min(cluster.timeout, .seconds(2)))
         guard reports.allSatisfy({ $0.gateway == nil }) else {
             throw CommandFailure(status: .refused, message: "a gateway to NATS JetStream does not count usage")
         }
@@ -57,10 +57,10 @@ struct UsageCommand: AsyncParsableCommand {
                     StandardError.write("Skipping \(report.url): \(report.error ?? "no response")")
                     continue
                 }
-                let users: [SubjectUsage] = try await client.usage(of: report.url, by: resource, limit: limit)
+                let users = try await client.usage(of: report.url, by: resource, limit: limit)
                 rows += users.map { Row(node: node, usage: $0) }
             }
-            let largest: [Row] = Array(rows.sorted { $0.usage[resource] > $1.usage[resource] }.prefix(limit))
+            let largest = Array(rows.sorted { $0.usage[resource] > $1.usage[resource] }.prefix(limit))
             try StandardOutput.print(json ? try JSONLine.text(of: largest) : Self.text(of: largest))
         }
     }
@@ -73,11 +73,11 @@ struct UsageCommand: AsyncParsableCommand {
             ]
         ]
         for row in rows {
-            let usage: SubjectUsage = row.usage
-            let names: [String] = [usage.issuer, usage.subject, row.node].map { PlainText.line($0) }
-            let bytes: [Int] = [usage.storedBytes, usage.responseBytes, usage.memoryBytes]
-            let sizes: [String] = bytes.map { StatusTable.bytes(UInt64(clamping: $0)) }
-            let counts: [Int] = [usage.requests, usage.rejections, usage.keys, usage.schedules, usage.deletions]
+            let usage = row.usage
+            let names = [usage.issuer, usage.subject, row.node].map { PlainText.line($0) }
+            let bytes = [usage.storedBytes, usage.responseBytes, usage.memoryBytes]
+            let sizes = bytes.map { StatusTable.bytes(UInt64(clamping: $0)) }
+            let counts = [usage.requests, usage.rejections, usage.keys, usage.schedules, usage.deletions]
             table.append(names + counts.map(\.description) + sizes)
         }
         return StatusTable.aligned(table)

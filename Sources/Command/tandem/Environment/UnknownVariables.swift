@@ -8,7 +8,7 @@ enum UnknownVariables {
     private static let current: [(name: String, meant: String?)] = {
         let names = ProcessInfo.processInfo.environment.keys.filter { $0.hasPrefix("TANDEM_") }
         if names.isEmpty { return [] }
-        let serveOptions: [String] = (try? CommandDescription(of: Serve.self))?.options.map(\.name) ?? []
+        let serveOptions = (try? CommandDescription(of: Serve.self))?.options.map(\.name) ?? []
         return find(in: names, options: Set(serveOptions)).isEmpty ? [] : find(in: names, options: Tandem.options)
     }()
 

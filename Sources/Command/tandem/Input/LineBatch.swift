@@ -52,7 +52,7 @@ struct LineBatch {
     mutating func splits(after error: TandemError) -> Bool {
         let count = next.count
         // A recipient may have space for some of the messages, and other recipients are not affected.
-        let isRecipientFull: Bool = error.code == .unavailable && error.problem?.name == "recipient-full"
+        let isRecipientFull = error.code == .unavailable && error.problem?.name == "recipient-full"
         guard count > 1, error.code == .rejected || isRecipientFull else { return false }
         if let position = error.problem?.position, (1...count).contains(position) {
             partSize = max(1, position - 1)

@@ -67,7 +67,7 @@ struct ClusterSurvey {
             // No retries: the report shows whether the node responds right now.
             return NodeReport(url: url, status: try await client.status(of: url))
         } catch {
-            let mayBeGateway: Bool = error.code == .rejected && error.problem == nil
+            let mayBeGateway = error.code == .rejected && error.problem == nil
             if mayBeGateway, let gateway: GatewayStatus = try? await client.gatewayStatus(of: url) {
                 return NodeReport(url: url, gateway: gateway)
             }

@@ -5,8 +5,8 @@ struct GatewayTable {
     let reports: [NodeReport]
 
     var text: String {
-        let gateways: [[String]] = [["NATS", "PARTITIONS", "VERSION", "UP", "GATEWAY"]] + reports.map(Self.row)
-        let partitions: [[String]] = [["STREAM", "LEADER", "MESSAGES", "DISK", "REPLICAS"]] + partitions.map(Self.row)
+        let gateways = [["NATS", "PARTITIONS", "VERSION", "UP", "GATEWAY"]] + reports.map(Self.row)
+        let partitions = [["STREAM", "LEADER", "MESSAGES", "DISK", "REPLICAS"]] + partitions.map(Self.row)
         return ([StatusTable.aligned(gateways), "", StatusTable.aligned(partitions)] + problems).joined(separator: "\n")
     }
 
@@ -17,9 +17,9 @@ struct GatewayTable {
     }
 
     private var problems: [String] {
-        let lines: [String] = reports.flatMap { report in
-            let problems: [String] = report.gateway?.problems ?? report.error.map { [$0] } ?? []
-            let warnings: [String] = (report.gateway?.warnings ?? []).map { "warning: \($0)" }
+        let lines = reports.flatMap { report in
+            let problems = report.gateway?.problems ?? report.error.map { [$0] } ?? []
+            let warnings = (report.gateway?.warnings ?? []).map { "warning: \($0)" }
             return (problems + warnings).map { "\(report.url): \($0)" }
         }
         return lines.isEmpty ? [] : [""] + lines
@@ -38,7 +38,7 @@ struct GatewayTable {
 
     private static func row(_ partition: GatewayStatus.Partition) -> [String] {
         guard partition.available else { return [partition.stream, "unavailable", "-", "-", "-"] }
-        let replicas: [String] = (partition.replicas ?? []).map {
+        let replicas = (partition.replicas ?? []).map {
             partition.lagging?.contains($0) == true ? "\($0) (behind)" : $0
         }
         return [

@@ -56,7 +56,7 @@ struct StatusTable {
 
     private var problems: [String] {
         reports.flatMap { report in
-            let entries: [ClusterStatus.Problem] = (report.status?.problems ?? []) + (report.status?.notices ?? [])
+            let entries = (report.status?.problems ?? []) + (report.status?.notices ?? [])
             return entries.map { "\(report.status?.node.id ?? "?"): \($0.name): \($0.detail)" }
                 + (report.error.map { ["\(report.url): \($0)"] } ?? [])
         }

@@ -102,7 +102,7 @@ struct JobProcess {
         let variables = environment.merging(zip(Self.variables, values)) { $1 }.map { "\($0)=\($1)" }
         let child = Child()
         let errors = try ErrorRelay()
-        let exit: Exit = try await withTaskCancellationHandler {
+        let exit = try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
                 // One thread starts the command and waits for it, because the command is killed when that thread ends.
                 WorkerThread(name: "job").start {

@@ -59,9 +59,9 @@ package struct Candidates: Sendable {
     /// Performs a read of unread messages.
     package init(spans: [CandidateRead.Span], read: (CandidateRead.Span) throws -> Candidates) rethrows {
         self.init([], through: 0)
-        var bytes: Int = 0
+        var bytes = 0
         for span in spans where bytes < CandidateRead.bytesMax {
-            let found: Candidates = try read(span)
+            let found = try read(span)
             self.spans.append(found)
             bytes = found.messages.reduce(bytes) { $0 + $1.cachedBytes }
         }

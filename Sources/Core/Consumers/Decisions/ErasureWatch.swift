@@ -30,10 +30,10 @@ struct ErasureWatch {
     }
 
     mutating func recordChanges(of messages: [OpenMessage]) {
-        for message in messages where message.id < index ?? 0 {
+        for message in messages where message.id < (index ?? 0) {
             if message.reason != nil || !message.lane.group.text.isEmpty { changed?.insert(message.id) }
         }
-        if changed?.count ?? 0 > Self.changedMax { changed = nil }
+        if (changed?.count ?? 0) > Self.changedMax { changed = nil }
     }
 
     /// Whether the running erasure may leave the group or reason of a message that this carry removes.

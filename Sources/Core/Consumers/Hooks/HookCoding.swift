@@ -75,7 +75,7 @@ extension ByteReader {
     }
 
     private mutating func limit() throws(ByteCodingError) -> Int? {
-        let number: UInt64 = try id()
+        let number = try id()
         return number == 0 ? nil : Int(clamping: number)
     }
 
@@ -86,7 +86,7 @@ extension ByteReader {
         case .standard: return .standard
         case .hmac:
             var hmac = try Hook.HMAC(signatureHeader: name().text, prefix: name().text, isBase64: flag())
-            let idHeader: String = try name().text
+            let idHeader = try name().text
             if !idHeader.isEmpty { hmac.idHeader = idHeader }
             return .hmac(hmac)
         }

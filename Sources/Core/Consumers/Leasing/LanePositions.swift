@@ -25,7 +25,7 @@ final class LanePositions: DispatcherPart {
             queues.wake(queue)
             return false
         }
-        let floor: UInt64 = unreadFloor(of: consumer)
+        let floor = unreadFloor(of: consumer)
         // Before the fourth format, every message is plain.
         queue.lanes.discover([], through: context.writesFourthFormat ? floor : max(floor, queue.lanes.unobserved))
         refresh(queue.lanes.plain, floor: floor)
@@ -53,7 +53,7 @@ final class LanePositions: DispatcherPart {
 
     /// Discovers the lanes of new messages. Returns whether it waits for a read to find more.
     func discoverLanes(of queue: DeliveryQueue) -> Bool {
-        let lanes: LaneSet = queue.lanes
+        let lanes = queue.lanes
         guard lanes.frontier != .max, lanes.count < context.environment.lanesMax else { return false }
         guard context.state.hasSpaceForLanes(of: queue.name) else { return false }
         lanes.discoverArrivals(cachedMax: queue.lanePrefetch)
@@ -66,9 +66,9 @@ final class LanePositions: DispatcherPart {
     ///
     /// - Parameter leased: the greatest id that was just leased for the first time, or 0.
     func savePosition(of consumer: inout Consumer, _ queue: DeliveryQueue, leased: UInt64 = 0) {
-        let name: ExactText = consumer.name
-        let lanes: LaneSet = queue.lanes
-        let hasOnlyPlainLane: Bool = lanes.count == 0 && context.state.lanes[name] == nil
+        let name = consumer.name
+        let lanes = queue.lanes
+        let hasOnlyPlainLane = lanes.count == 0 && context.state.lanes[name] == nil
         if !hasOnlyPlainLane {
             lanes.discover([], through: leased)
             saveCursors(of: &consumer, queue, savesFrontier: leased > 0)
@@ -99,10 +99,10 @@ final class LanePositions: DispatcherPart {
     private func saveCursors(of consumer: inout Consumer, _ queue: DeliveryQueue, savesFrontier: Bool) {
         let name = consumer.name
         let lanes = queue.lanes
-        let frontier: UInt64 = lanes.discovered
-        let plain: Lane = lanes.plain
-        let plainAfter: UInt64 = plain.isFinished || plain.position >= frontier ? LaneCursor.finished : plain.position
-        let cursors: [LaneCursor] = (lanes.takeChanges() + [LaneCursor(lane: .plain, after: plainAfter)]).filter {
+        let frontier = lanes.discovered
+        let plain = lanes.plain
+        let plainAfter = plain.isFinished || plain.position >= frontier ? LaneCursor.finished : plain.position
+        let cursors = (lanes.takeChanges() + [LaneCursor(lane: .plain, after: plainAfter)]).filter {
             $0.after != (context.state.lanes[name]?.byLane[$0.lane] ?? LaneCursor.finished)
         }
         guard savesFrontier || !cursors.isEmpty else { return }

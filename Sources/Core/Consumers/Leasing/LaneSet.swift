@@ -112,7 +112,7 @@ final class LaneSet {
         for arrival in arrivals {
             usage.bytes -= arrival.message?.cachedBytes ?? 0
             guard arrival.id > discovered else { continue }
-            let lane: Lane = discover(arrival.lane, first: arrival.id, through: arrival.id)
+            let lane = discover(arrival.lane, first: arrival.id, through: arrival.id)
             // A lane caches its messages without gaps, so this one must wait on disk if an earlier one does.
             let isNext = lane.scanned == arrival.id - 1
             if let message = arrival.message, isNext, lane.unread.count < cachedMax {
@@ -130,8 +130,8 @@ final class LaneSet {
     }
 
     private func discover(_ key: LaneKey, first: UInt64, through last: UInt64) -> Lane {
-        let known: Lane? = self[key]
-        let lane: Lane = known ?? add(key, after: first - 1, lastMatch: 0)
+        let known = self[key]
+        let lane = known ?? add(key, after: first - 1, lastMatch: 0)
         if known == nil { markChanged(lane) }
         // A lane that has read all its known messages has none before `first`, so no read needs to look there.
         if !lane.isBehind { lane.append([], through: max(lane.scanned, first - 1)) }
@@ -203,7 +203,7 @@ final class LaneSet {
         if lane.place == .blocked { blockedCount -= 1 }
         // The lane may still be in the turns. It must not be reported again, because its key may be reused.
         lane.isChanged = true
-        let others: [Lane] = lanes(of: lane.key.group).filter { $0 !== lane }
+        let others = lanes(of: lane.key.group).filter { $0 !== lane }
         byGroup[lane.key.group] = others.isEmpty ? nil : others
         count -= 1
     }

@@ -32,11 +32,11 @@ final class LeaseSelector: DispatcherPart {
 
     /// Takes the messages for a request from the queue. Returns nil if the request must wait.
     func select(for waiter: DeliveryQueue.Waiter, _ consumer: Consumer, _ queue: DeliveryQueue) -> LeasePlan? {
-        let wanted: Int = min(waiter.max, consumer.settings.maxLeased - consumer.counts.leased)
-        let newAllowed: Int = newMessagesAllowed(for: consumer)
+        let wanted = min(waiter.max, consumer.settings.maxLeased - consumer.counts.leased)
+        let newAllowed = newMessagesAllowed(for: consumer)
         var plan = LeasePlan(for: consumer, wanted: wanted, newAllowed: newAllowed, lastID: waiter.lastID)
         guard !consumer.settings.paused, wanted > 0 else { return plan }
-        let isDiscovering: Bool = positions.discoverLanes(of: queue)
+        let isDiscovering = positions.discoverLanes(of: queue)
         guard !isDiscovering || queue.lanes.discovered >= waiter.horizon else { return nil }
 
         var step: Step = .proceed
@@ -84,7 +84,7 @@ final class LeaseSelector: DispatcherPart {
     }
 
     private func newMessagesAllowed(for consumer: Consumer) -> Int {
-        let open: OpenMessages? = context.state.open[consumer.name]
+        let open = context.state.open[consumer.name]
         guard orderBarrier(of: consumer) == nil, !context.state.isHeldBack(open) else { return 0 }
         // Each retry also takes space in snapshots and checkpoints, which compaction can't reclaim.
         let hasManyRetries = consumer.counts.waiting >= ConsumerLimits.retriesOnFullDisk
@@ -109,10 +109,10 @@ final class LeaseSelector: DispatcherPart {
     ///   - planned: how many messages of the group are about to be leased.
     func isBlocked(_ group: ExactText, of consumer: Consumer, before id: UInt64 = .max, planned: Int = 0) -> Bool {
         guard let limit = consumer.settings.groupLimit else { return false }
-        let activity: GroupActivity = context.state.open[consumer.name]?.activity(of: group) ?? GroupActivity()
+        let activity = context.state.open[consumer.name]?.activity(of: group) ?? GroupActivity()
         guard consumer.settings.ordered else { return activity.leased + planned >= limit }
         // A batch is a prefix of its group: first the retries in id order, then the unread messages.
-        let followsRetry: Bool = activity.waiting.ids().dropFirst(planned).prefix(1).contains { $0 < id }
+        let followsRetry = activity.waiting.ids().dropFirst(planned).prefix(1).contains { $0 < id }
         let precedesLeases = activity.leased > 0 && id < (activity.leasedIDs.first ?? 0)
         let isLocked = activity.leased > 0 && !(precedesLeases && consumer.settings.retriesWithinBatch)
         return isLocked || planned >= batchSize(of: consumer) || followsRetry
@@ -200,7 +200,7 @@ final class LeaseSelector: DispatcherPart {
             return false
         }
         // Count the retries that start a batch, but don't set a lane aside because the plan has filled that batch.
-        let planned: Int = min(plan.count(of: group), batchSize(of: consumer) - 1)
+        let planned = min(plan.count(of: group), batchSize(of: consumer) - 1)
         if consumer.settings.delay != nil, let first = lane.unread.first, let end = endOfDelay(of: first, for: consumer)
         {
             delayedGroups.set(Deadline(end, first.id, consumer.name), group)
@@ -222,9 +222,9 @@ final class LeaseSelector: DispatcherPart {
     /// When a message has waited for the consumer's `delay`; nil if that time has come.
     private func endOfDelay(of message: Message, for consumer: Consumer) -> Timestamp? {
         guard let delay = consumer.settings.delay else { return nil }
-        let end: Timestamp = message.timestamp.adding(delay)
+        let end = message.timestamp.adding(delay)
         // Timestamps never go back. If the clock was ahead or is set back, a group must not wait until it catches up.
-        let isFromTheFuture: Bool = message.timestamp > now.adding(max(delay, DispatchContext.clockTolerance))
+        let isFromTheFuture = message.timestamp > now.adding(max(delay, DispatchContext.clockTolerance))
         return end <= now || isFromTheFuture ? nil : end
     }
 
@@ -241,9 +241,9 @@ final class LeaseSelector: DispatcherPart {
     // MARK: Retries
 
     private func addRetries(_ priority: UInt8, to plan: inout LeasePlan, _ queue: DeliveryQueue) -> Step {
-        let consumer: Consumer = plan.consumer
+        let consumer = plan.consumer
         guard plan.remaining > 0 else { return .stop }
-        let ids: [UInt64] = retries(priority, of: consumer, limit: plan.remaining, skipsLeft: &plan.skipsLeft)
+        let ids = retries(priority, of: consumer, limit: plan.remaining, skipsLeft: &plan.skipsLeft)
         let start = plan.messages.count
         defer { plan.sort(from: start) }
         for id in ids where plan.remaining > 0 && id <= plan.lastID {
@@ -259,7 +259,7 @@ final class LeaseSelector: DispatcherPart {
                 tracker.close([id], of: consumer.name)
                 return .wait
             }
-            let group: ExactText = message.lane.group
+            let group = message.lane.group
             guard !isBlocked(group, of: consumer, before: id, planned: plan.count(of: group)) else {
                 if orderBarrier(of: consumer) == nil { continue } else { break }
             }
@@ -297,20 +297,20 @@ final class LeaseSelector: DispatcherPart {
         // The list of retries begins with those that the plan already has.
         let wanted = plan.messages.count + plan.remaining
         let limit = queue.mayPrefetch ? max(wanted, queue.prefetch) : wanted
-        var skipsLeft: Int = Self.stepsPerTurn
-        let ids: [UInt64] = retries(priority, of: plan.consumer, limit: limit, skipsLeft: &skipsLeft)
+        var skipsLeft = Self.stepsPerTurn
+        let ids = retries(priority, of: plan.consumer, limit: limit, skipsLeft: &skipsLeft)
         reader.read(.ids(ids.filter { queue.loaded[$0] == nil }.sorted()), for: queue)
     }
 
     /// The first waiting messages of one priority whose delay is over. Those of blocked groups are set aside.
     private func retries(_ priority: UInt8, of consumer: Consumer, limit: Int, skipsLeft: inout Int) -> [UInt64] {
         guard let open = context.state.open[consumer.name] else { return [] }
-        let barrier: UInt64 = orderBarrier(of: consumer) ?? .max
+        let barrier = orderBarrier(of: consumer) ?? .max
         var ids: [UInt64] = []
         var blocked: [OpenMessage] = []
         for id in tracker.index.ready(priority, of: consumer.name) where id < barrier {
             guard ids.count < limit, blocked.count < skipsLeft else { break }
-            let message: OpenMessage? = consumer.settings.groupLimit == nil ? nil : open.detailed[id]
+            let message = consumer.settings.groupLimit == nil ? nil : open.detailed[id]
             if let message, isBlocked(message.lane.group, of: consumer, before: id) {
                 blocked.append(message)
             } else if let message, case let size = batchSize(of: consumer), size > 1 {
@@ -325,7 +325,7 @@ final class LeaseSelector: DispatcherPart {
         skipsLeft -= blocked.count
         guard priority == LaneKey.usualPriority, !open.packed.redriven.isEmpty else { return ids }
         // An ordered consumer always gets one, because no other message can be leased to free space.
-        let space: Int = max(context.state.spaceForLeases(open), consumer.settings.ordered ? 1 : 0)
+        let space = max(context.state.spaceForLeases(open), consumer.settings.ordered ? 1 : 0)
         let packed = open.packed.ids(.waiting, limit: min(limit, space))
         guard !consumer.settings.ordered else { return Array((ids + packed).sorted().prefix(limit)) }
         let byDueTime = (ids + packed).map { (due: open[$0]?.until ?? now, id: $0) }.sorted { $0 < $1 }

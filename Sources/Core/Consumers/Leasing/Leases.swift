@@ -72,7 +72,7 @@ final class Leases: DispatcherPart {
             guard attempts.isResumable(message), consumer.settings.maxBatchPerGroup == nil else {
                 return message.state == .leased
             }
-            let group: ExactText = message.lane.group
+            let group = message.lane.group
             defer { resumed[group, default: 0] += 1 }
             slots -= 1
             return slots >= 0 && !selector.isBlocked(group, of: consumer, before: 0, planned: resumed[group] ?? 0)

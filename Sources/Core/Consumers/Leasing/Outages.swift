@@ -22,7 +22,10 @@ struct Outages {
 
     /// Call this in every turn.
     mutating func record(isAvailable: Bool, at now: Timestamp) {
-        guard isAvailable else { return isUnavailable = true }
+        guard isAvailable else {
+            isUnavailable = true
+            return
+        }
         if isUnavailable || now > lastAvailable.adding(gapMax) {
             // End the outage just before now, so that a lease granted in this turn is not part of it.
             let end = Timestamp(millisecondsSinceEpoch: max(now.millisecondsSinceEpoch, 1) - 1)

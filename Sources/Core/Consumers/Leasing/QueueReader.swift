@@ -30,8 +30,8 @@ final class QueueReader: DispatcherPart {
             guard envelope.lane.isPlain else {
                 return queue.lanes.recordArrival(id, in: envelope.lane, queue.mayPrefetch ? message() : nil)
             }
-            let lane: Lane = queue.lanes.plain
-            let isNext: Bool = !lane.isBehind && id > lane.scanned
+            let lane = queue.lanes.plain
+            let isNext = !lane.isBehind && id > lane.scanned
             if isNext, lane.unread.count < queue.prefetch, queue.mayPrefetch, let message = message() {
                 lane.append(CollectionOfOne(message), through: id)
             }
@@ -60,7 +60,7 @@ final class QueueReader: DispatcherPart {
     /// Reads the next messages of a lane. The lanes whose turns follow share the read, if they run low.
     func readUnread(of lane: Lane, for queue: DeliveryQueue) {
         guard !queue.isReading else { return }
-        let others: [Lane] = queue.hasCacheSpace ? lanesToPrefetch(priority: lane.key.priority, of: queue) : []
+        let others = queue.hasCacheSpace ? lanesToPrefetch(priority: lane.key.priority, of: queue) : []
         read([lane] + others.filter { $0 !== lane }, for: queue)
     }
 
@@ -68,12 +68,12 @@ final class QueueReader: DispatcherPart {
     func prefetchUnread(for queue: DeliveryQueue) {
         guard !queue.isReading, queue.mayPrefetch, let priority = queue.lanes.turns.lastIndex(where: { !$0.isEmpty })
         else { return }
-        let lanes: [Lane] = lanesToPrefetch(priority: UInt8(priority), of: queue)
+        let lanes = lanesToPrefetch(priority: UInt8(priority), of: queue)
         if 2 * lanes.count >= min(queue.lanes.turns[priority].count, Self.spansMax) { read(lanes, for: queue) }
     }
 
     private func lanesToPrefetch(priority: UInt8, of queue: DeliveryQueue) -> [Lane] {
-        let share: Int = queue.lanePrefetch
+        let share = queue.lanePrefetch
         return queue.lanes.turns[Int(priority)].prefix(Self.spansMax).filter {
             $0.isBehind && 2 * $0.unread.count < share
         }
@@ -103,7 +103,7 @@ final class QueueReader: DispatcherPart {
                 queue.lanes.hasUnsavedSearch = true
             }
         case .lanes(let after, let through):
-            let isCurrent: Bool = after == queue.lanes.discovered && queue.lanes.isRestored
+            let isCurrent = after == queue.lanes.discovered && queue.lanes.isRestored
             guard isCurrent else { break }
             queue.lanes.discover(found.lanes, through: found.through)
             if found.through < through { queue.lanes.hasUnsavedSearch = true }

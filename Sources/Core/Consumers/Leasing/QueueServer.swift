@@ -73,9 +73,9 @@ final class QueueServer: DispatcherPart {
         let hadWaiters = !queue.waiters.isEmpty
         while let (call, waiter) = queue.waiters.first {
             guard !context.batch.isFull else { return queues.wake(queue) }
-            let plan: LeasePlan? = selector.select(for: waiter, context.withCounts(consumer), queue)
+            let plan = selector.select(for: waiter, context.withCounts(consumer), queue)
             guard let plan, !plan.messages.isEmpty else {
-                let laneCount: Int = queue.lanes.count
+                let laneCount = queue.lanes.count
                 positions.savePosition(of: &consumer, queue)
                 guard plan != nil else { return }
                 // Finished lanes have made space to discover more.

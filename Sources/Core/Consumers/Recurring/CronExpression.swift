@@ -75,7 +75,7 @@ package struct CronExpression: Hashable, Sendable {
         hours = try Self.values(fields[1], of: .hour)
         days = try Self.values(fields[2], of: .day)
         months = try Self.values(fields[3], of: .month)
-        let week: UInt64 = try Self.values(fields[4], of: .weekday)
+        let week = try Self.values(fields[4], of: .weekday)
         weekdays = week | week >> 7
         matchesEitherDay = !fields[2].hasPrefix("*") && !fields[4].hasPrefix("*")
         guard firstLocalTime(from: 0) != nil else {
@@ -115,14 +115,14 @@ package struct CronExpression: Hashable, Sendable {
         var bits: UInt64 = 0
         for item in list.split(separator: ",", omittingEmptySubsequences: false) {
             let parts: [Substring] = item.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
-            let hasStep: Bool = parts.count == 2
+            let hasStep = parts.count == 2
             guard let step = hasStep ? number(parts[1]) : 1, (1...field.range.count).contains(step) else {
                 throw invalid(
                     "has \"\(String(item).excerpt)\" as the \(field.name); a step must be from 1 to "
                         + "\(field.range.count), so use every for a longer interval"
                 )
             }
-            let range: ClosedRange<Int> = try range(parts[0], of: field, hasStep: hasStep)
+            let range = try range(parts[0], of: field, hasStep: hasStep)
             for value in stride(from: range.lowerBound, through: range.upperBound, by: step) { bits |= 1 << value }
         }
         return bits
@@ -133,9 +133,9 @@ package struct CronExpression: Hashable, Sendable {
     {
         guard text != "*" else { return field.range }
         let ends: [Substring] = text.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
-        let first: Int = try value(ends[0], of: field)
+        let first = try value(ends[0], of: field)
         guard ends.count == 2 else { return first...(hasStep ? field.range.upperBound : first) }
-        var last: Int = try value(ends[1], of: field)
+        var last = try value(ends[1], of: field)
         // FRI-SUN ends with the second Sunday.
         if last < first, last == 0, field.range == Field.weekday.range { last = 7 }
         guard first <= last else {
@@ -149,8 +149,8 @@ package struct CronExpression: Hashable, Sendable {
         if let position = field.names.firstIndex(where: { $0.prefix(3) == text.uppercased() }) {
             return field.range.lowerBound + position
         }
-        let names: String = field.names.isEmpty ? "" : ", or a name such as \(field.names[1].prefix(3))"
-        let bounds: String = "\(field.range.lowerBound) to \(field.range.upperBound)"
+        let names = field.names.isEmpty ? "" : ", or a name such as \(field.names[1].prefix(3))"
+        let bounds = "\(field.range.lowerBound) to \(field.range.upperBound)"
         throw invalid("has \"\(String(text).excerpt)\" as the \(field.name); use * or \(bounds)\(names)")
     }
 
@@ -166,18 +166,18 @@ package struct CronExpression: Hashable, Sendable {
     /// A local time that a clock change skips fires at the change, and one that it repeats fires only the first time.
     /// An expression for every hour names no time of day, so it keeps its rhythm through a change instead.
     func next(after time: Int, in zone: ZoneRules) -> Int? {
-        let namesTimeOfDay: Bool = hours.nonzeroBitCount < Field.hour.range.count
-        var earliest: Int = time + 1
+        let namesTimeOfDay = hours.nonzeroBitCount < Field.hour.range.count
+        var earliest = time + 1
         while true {
-            let period: ZoneRules.Period = zone.period(at: earliest)
-            var local: Int = earliest + period.offset
+            let period = zone.period(at: earliest)
+            var local = earliest + period.offset
             if namesTimeOfDay, let start = period.start {
                 // The local time that the clocks had reached before they changed.
-                let reached: Int = start + zone.period(at: start - 1).offset
+                let reached = start + zone.period(at: start - 1).offset
                 local = earliest == start ? reached : max(local, reached)
             }
             guard let match = firstLocalTime(from: max(local, 0)) else { return nil }
-            let candidate: Int = max(match - period.offset, earliest)
+            let candidate = max(match - period.offset, earliest)
             guard let end = period.end, candidate >= end else { return candidate }
             // Skip the periods before a distant match, unless the next change may repeat local times before `local`.
             earliest = end - earliest > Self.shiftMax ? max(end, candidate - Self.shiftMax) : end
@@ -187,7 +187,7 @@ package struct CronExpression: Hashable, Sendable {
     /// The first matching minute that starts at `local` or later.
     private func firstLocalTime(from local: Int) -> Int? {
         var (day, minute) = ((local + 59) / 60).quotientAndRemainder(dividingBy: 24 * 60)
-        let lastDay: Int = day + Self.searchedDays
+        let lastDay = day + Self.searchedDays
         while day <= lastDay {
             let date = CivilDate(daysSinceEpoch: day)
             if !months.has(date.month) {

@@ -22,7 +22,7 @@ struct DaylightSavingRule {
             switch day {
             case .weekday(let month, let week, let weekday):
                 let first = CivilDate(year: year, month: month, day: 1)
-                let counted: Int = first.daysSinceEpoch + (weekday - first.weekday + 7) % 7 + 7 * (week - 1)
+                let counted = first.daysSinceEpoch + (weekday - first.weekday + 7) % 7 + 7 * (week - 1)
                 days = counted < first.startOfNextMonth.daysSinceEpoch ? counted : counted - 7
             case .julian(let number) where number < 60:
                 days = CivilDate(year: year, month: 1, day: number).daysSinceEpoch
@@ -50,13 +50,16 @@ struct DaylightSavingRule {
 
         /// Skips an abbreviation such as `CET` or `<+03>`.
         mutating func skipName() throws(ByteCodingError) {
-            guard take("<") else { return rest = rest.drop { $0 >= UInt8(ascii: "A") } }
+            guard take("<") else {
+                rest = rest.drop { $0 >= UInt8(ascii: "A") }
+                return
+            }
             rest = rest.drop { $0 != UInt8(ascii: ">") }
             try require(">")
         }
 
         mutating func number(in range: ClosedRange<Int>) throws(ByteCodingError) -> Int {
-            let digits: ArraySlice<UInt8> = rest.prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
+            let digits = rest.prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
             rest.removeFirst(digits.count)
             guard let value = Int(String(decoding: digits, as: UTF8.self)), range.contains(value) else {
                 throw Self.invalid
@@ -66,8 +69,8 @@ struct DaylightSavingRule {
 
         /// `[+-]hh[:mm[:ss]]`
         mutating func seconds(hoursMax: Int) throws(ByteCodingError) -> Int {
-            let sign: Int = !take("+") && take("-") ? -1 : 1
-            var total: Int = try 3600 * number(in: 0...hoursMax)
+            let sign = !take("+") && take("-") ? -1 : 1
+            var total = try 3600 * number(in: 0...hoursMax)
             for unit in [60, 1] where take(":") { total += try unit * number(in: 0...59) }
             return sign * total
         }
@@ -79,9 +82,9 @@ struct DaylightSavingRule {
             try require(",")
             let day: Change.Day
             if take("M") {
-                let month: Int = try number(in: 1...12)
+                let month = try number(in: 1...12)
                 try require(".")
-                let week: Int = try number(in: 1...5)
+                let week = try number(in: 1...5)
                 try require(".")
                 day = .weekday(month: month, week: week, weekday: try number(in: 0...6))
             } else {
@@ -112,8 +115,8 @@ struct DaylightSavingRule {
 
     /// The changes from the year before `time` to the year after it, in time order.
     func transitions(around time: Int) -> [ZoneRules.Transition] {
-        let year: Int = CivilDate(daysSinceEpoch: max(time, 0) / 86_400).year
-        let all: [ZoneRules.Transition] = (year - 1...year + 1).flatMap { year in
+        let year = CivilDate(daysSinceEpoch: max(time, 0) / 86_400).year
+        let all = (year - 1...year + 1).flatMap { year in
             [
                 ZoneRules.Transition(time: start.localTime(in: year) - standardOffset, offset: summerOffset),
                 ZoneRules.Transition(time: end.localTime(in: year) - summerOffset, offset: standardOffset),

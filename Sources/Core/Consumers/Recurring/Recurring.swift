@@ -29,7 +29,7 @@ package enum Timetable: Hashable, Sendable {
         switch self {
         case .every(let interval):
             guard time >= anchor else { return anchor }
-            let elapsed: UInt64 = time.duration(since: anchor).wholeMilliseconds
+            let elapsed = time.duration(since: anchor).wholeMilliseconds
             return anchor.adding(interval * (elapsed / interval.wholeMilliseconds + 1))
         case .cron(let expression, _):
             guard let second = expression.next(after: Int(time.millisecondsSinceEpoch / 1000), in: zone) else {
@@ -84,7 +84,7 @@ package struct Recurring: RevocableResource, Hashable {
 
         /// The draft with only its sender and recipient, which is enough to check scopes.
         package var envelope: Draft {
-            let names: (sender: String, recipient: String)? = try? Command.parties(of: payload)
+            let names = try? Command.parties(of: payload)
             return Draft(sender: names?.sender ?? "", recipient: names?.recipient ?? "", content: "")
         }
     }
@@ -128,9 +128,9 @@ package struct Recurring: RevocableResource, Hashable {
         -> [Timestamp]
     {
         guard preview != nil || progress.state.isRunning else { return [] }
-        var times: [Timestamp] = preview == nil ? [progress.next] : []
+        var times = preview == nil ? [progress.next] : []
         guard let zone else { return times }
-        var time: Timestamp = preview ?? max(now, progress.next)
+        var time = preview ?? max(now, progress.next)
         while times.count < count {
             time = definition.timetable.next(after: time, anchor: progress.next, in: zone)
             times.append(time)

@@ -38,7 +38,7 @@ extension Recurring {
 
     /// The cron expression, the zone, the issuer and the subject.
     fileprivate var texts: [String] {
-        let creator: [String] = [definition.creator?.issuer ?? "", definition.creator?.subject.text ?? ""]
+        let creator = [definition.creator?.issuer ?? "", definition.creator?.subject.text ?? ""]
         guard case .cron(let expression, let zone) = definition.timetable else { return ["", ""] + creator }
         return [expression.text, zone] + creator
     }
@@ -61,7 +61,7 @@ extension [UInt8] {
     }
 
     mutating func append(recurring: Recurring) {
-        let definition: Recurring.Definition = recurring.definition
+        let definition = recurring.definition
         let interval: Duration = if case .every(let interval) = definition.timetable { interval } else { .zero }
         append(name: recurring.name)
         append(progress: recurring.progress)

@@ -32,14 +32,14 @@ final class RecurringScheduler: DispatcherPart {
     // MARK: Requests
 
     func decide(_ request: RecurringRequest) throws(ConsumerError) -> ConsumerResult {
-        let previous: Recurring? = context.state.recurring[request.name]
+        let previous = context.state.recurring[request.name]
         try checkPreconditions(of: previous, with: request.authorize)
         guard case .set(let definition, let isPaused, let zone) = request.action else {
             guard previous != nil else { throw .noSuchRecurring }
             update(.remove(request.name))
             return .done
         }
-        var progress: Recurring.Progress = progress(of: definition.timetable, in: zone, replacing: previous)
+        var progress = progress(of: definition.timetable, in: zone, replacing: previous)
         if isPaused { progress.state = .paused }
         let recurring = Recurring(name: request.name, definition: definition, progress: progress)
         guard recurring != previous else { return .recurring(recurring, isNew: false) }
@@ -69,8 +69,8 @@ final class RecurringScheduler: DispatcherPart {
             return previous.progress
         }
         // Start after the last occurrence, which would otherwise be repeated if the clocks were set back.
-        let last: Timestamp? = previous?.progress.last
-        let start: Timestamp = max(context.latestNow, last ?? context.latestNow)
+        let last = previous?.progress.last
+        let start = max(context.latestNow, last ?? context.latestNow)
         return Recurring.Progress(
             state: .active,
             next: timetable.next(after: start, anchor: start, in: zone),
@@ -106,8 +106,8 @@ final class RecurringScheduler: DispatcherPart {
     }
 
     private func storeOccurrence(of recurring: Recurring, at time: Timestamp, after uncounted: inout [[UInt8]]) {
-        let timetable: Timetable = recurring.definition.timetable
-        let due: Timestamp = recurring.progress.next
+        let timetable = recurring.definition.timetable
+        let due = recurring.progress.next
         // A sweep that finds a revocation plans a visit ahead of time, even to a paused message.
         guard due <= time, recurring.progress.state.isRunning else { return plan(recurring.name, for: recurring) }
         let zone: ZoneRules
@@ -116,7 +116,7 @@ final class RecurringScheduler: DispatcherPart {
         case .loading: return plan(recurring.name, at: time.adding(Self.zoneLoadingRetry))
         case .missing: return postpone(recurring, because: .zoneMissing, at: time)
         }
-        var payload: [UInt8] = recurring.definition.payload
+        var payload = recurring.definition.payload
         Command.startExpiry(of: &payload, at: timetable.latest(from: due, through: time, in: zone))
         Command.mark(&payload, as: Occurrence(name: recurring.name.text, due: due))
         guard context.hasSpace(for: payload.count + Self.changeBytesMax) else {
@@ -128,7 +128,7 @@ final class RecurringScheduler: DispatcherPart {
         uncounted.append(payload)
         context.batch.send([payload])
         // Continue after the current time, so that all missed occurrences become this one message.
-        let next: Timestamp = timetable.next(after: time, anchor: due, in: zone)
+        let next = timetable.next(after: time, anchor: due, in: zone)
         update(.advance(recurring.name, Recurring.Progress(state: .active, next: next, last: due)))
     }
 
@@ -142,7 +142,7 @@ final class RecurringScheduler: DispatcherPart {
     }
 
     private func enter(_ newState: Recurring.State, _ recurring: Recurring) {
-        var progress: Recurring.Progress = recurring.progress
+        var progress = recurring.progress
         progress.state = newState
         update(.advance(recurring.name, progress))
     }
@@ -152,7 +152,7 @@ final class RecurringScheduler: DispatcherPart {
     override func sweep() {
         for recurring in revocationSweep.next(in: context.state.recurring) where !recurring.wasRevoked {
             // The retry of an overdue message would be far away if the clocks were set back.
-            let isOverdue: Bool = trustedNow.map { recurring.progress.next <= $0 } ?? false
+            let isOverdue = trustedNow.map { recurring.progress.next <= $0 } ?? false
             if isOverdue { plan(recurring.name, for: recurring) }
             // This includes a paused message, which keeps its creator when it is resumed.
             if hasUnrecordedRevocation(recurring) { plan(recurring.name, at: Timestamp(millisecondsSinceEpoch: 0)) }

@@ -35,8 +35,8 @@ package struct ZoneRules: Sendable {
     private init() {}
 
     func period(at time: Int) -> Period {
-        let position: Int = partitionPoint(transitions.count) { transitions[$0].time > time }
-        let last: Transition? = transitions[..<position].last
+        let position = partitionPoint(transitions.count) { transitions[$0].time > time }
+        let last = transitions[..<position].last
         var period = Period(
             start: last?.time,
             end: transitions[position...].first?.time,
@@ -88,7 +88,7 @@ extension ZoneRules {
         let header = try Header(from: &reader)
         var times: [Int] = []
         for _ in 0..<header.transitions { times.append(Int(Int64(bitPattern: try reader.id().byteSwapped))) }
-        let types: ArraySlice<UInt8> = try reader.take(header.transitions)
+        let types = try reader.take(header.transitions)
         var offsets: [Int] = []
         for _ in 0..<header.types {
             offsets.append(Int(Int32(truncatingIfNeeded: try reader.count())))
@@ -96,13 +96,13 @@ extension ZoneRules {
         }
         _ = try reader.take(header.characters + header.indicators)
 
-        let isValid: Bool =
+        let isValid =
             types.allSatisfy { Int($0) < offsets.count } && offsets.allSatisfy { abs($0) <= Self.offsetMax }
             && times.allSatisfy { (-1 << 60...1 << 60).contains($0) } && zip(times, times.dropFirst()).allSatisfy(<)
         guard isValid, let initial = offsets.first else { throw ByteCodingError("its transitions are invalid") }
         initialOffset = initial
         listedThrough = times.last ?? .min
-        for (time, type) in zip(times, types) where offsets[Int(type)] != transitions.last?.offset ?? initial {
+        for (time, type) in zip(times, types) where offsets[Int(type)] != (transitions.last?.offset ?? initial) {
             transitions.append(Transition(time: time, offset: offsets[Int(type)]))
         }
         rule = try DaylightSavingRule(posix: bytes[reader.position...].filter { $0 != UInt8(ascii: "\n") })

@@ -10,11 +10,11 @@ final class Deduplicator: DispatcherPart {
     {
         var added: [SentKey] = []
         var payloads: [[UInt8]] = []
-        let ids: [UInt64] = messages.map { key, payload in
+        let ids = messages.map { key, payload in
             let stored = context.state.sentKeys.byConsumer[name]?.ids[key]
             if let id = stored ?? added.first(where: { $0.key == key })?.id { return id }
             // A batch starts with its messages, and is proposed in the turn of its requests.
-            let id: UInt64 = context.lastIndex + UInt64(1 + context.batch.messageCount + added.count)
+            let id = context.lastIndex + UInt64(1 + context.batch.messageCount + added.count)
             added.append(SentKey(key: key, id: id, since: trustedNow ?? context.latestNow))
             payloads.append(payload)
             return id
@@ -35,14 +35,14 @@ final class Deduplicator: DispatcherPart {
         guard checksKeys else { return }
         checksKeys = false
         guard let trustedNow else { return }
-        let window: Duration = ConsumerLimits.deduplicationWindow
-        var budget: Int = Self.stepsPerTurn
+        let window = ConsumerLimits.deduplicationWindow
+        var budget = Self.stepsPerTurn
         // Keys from a clock that was far ahead would otherwise drop new messages until that time.
         func isOver(_ sent: SentKey) -> Bool {
             sent.since.adding(window) <= trustedNow || sent.since > trustedNow.adding(window)
         }
-        let ends: [(ExactText, UInt64)] = context.state.sentKeys.byConsumer.compactMap { name, keys in
-            let over: [UInt64] = keys.byID.prefix(budget).prefix { isOver($0.value) }.map { $0.key }
+        let ends = context.state.sentKeys.byConsumer.compactMap { name, keys in
+            let over = keys.byID.prefix(budget).prefix { isOver($0.value) }.map { $0.key }
             budget -= over.count
             return over.last.map { (name, $0) }
         }

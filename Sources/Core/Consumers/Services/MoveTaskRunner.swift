@@ -46,14 +46,14 @@ final class MoveTaskRunner: DispatcherPart {
     func step(_ running: MoveTask, of consumer: inout Consumer, _ queue: DeliveryQueue) {
         guard !consumer.settings.paused else { return }
         if queue.moveRate.second != now.packedSecond { queue.moveRate = (now.packedSecond, 0) }
-        let count: Int = min(Self.movesPerStep, (running.definition.rate ?? .max) - queue.moveRate.count)
+        let count = min(Self.movesPerStep, (running.definition.rate ?? .max) - queue.moveRate.count)
         guard count > 0, context.hasSpace(for: CandidateRead.bytesMax) else { return }
         guard !context.batch.isFull else { return queues.wake(queue) }
         queue.prefetch = max(queue.prefetch, 10 * Self.movesPerStep)
         let waiter = DeliveryQueue.Waiter(max: count, horizon: running.lastID, lastID: running.lastID)
         guard let plan = selector.select(for: waiter, context.withCounts(consumer), queue) else { return }
-        var task: MoveTask = running
-        let laneCount: Int = queue.lanes.count
+        var task = running
+        let laneCount = queue.lanes.count
         if !plan.messages.isEmpty { move(plan.messages, of: consumer, in: &task) }
         positions.savePosition(of: &consumer, queue, leased: plan.lastNew)
         // Finished lanes may have made space to discover more.
@@ -66,7 +66,7 @@ final class MoveTaskRunner: DispatcherPart {
     /// Moves the first messages, until they fill a batch or the task fails. The others stay available.
     private func move(_ messages: [Message], of consumer: Consumer, in task: inout MoveTask) {
         var copies: [[UInt8]] = []
-        var bytes: Int = 0
+        var bytes = 0
         for message in messages where bytes < PendingBatch.fullBytes {
             guard let copy = copy(of: message, for: &task) else { break }
             copies.append(copy)
@@ -80,7 +80,7 @@ final class MoveTaskRunner: DispatcherPart {
         context.batch.movedCopies += copies
         task.moved += copies.count
 
-        let name: ExactText = consumer.name
+        let name = consumer.name
         _ = leases.lease(messages, to: consumer, for: nil)
         let others = messages.dropFirst(copies.count).compactMap { context.state.open[name]?[$0.id] }
         tracker.close(messages.prefix(copies.count).map(\.id), of: name, isAck: true)

@@ -9,7 +9,7 @@ extension ConsumerSnapshot {
     /// - Returns: the cursors with the oldest first. Takes time in proportion to their number.
     package func lanes(of consumer: Consumer) -> (frontier: UInt64, cursors: [LaneCursor]) {
         let floor = state.unreadAfter(consumer)
-        let cursors: [LaneCursor]? = state.lanes[consumer.name]?.byPosition.map {
+        let cursors = state.lanes[consumer.name]?.byPosition.map {
             LaneCursor(lane: $0.key.lane, after: max($0.key.after, floor))
         }
         return (max(state.frontier(of: consumer), floor), cursors ?? [])
@@ -64,7 +64,7 @@ package struct KeepingConsumers {
 
     /// Whether any `keep` consumer receives the message.
     package func receive(_ envelope: Envelope) -> Bool {
-        var isReceived: Bool = false
+        var isReceived = false
         consumers.forEach(matching: envelope) { _ in isReceived = true }
         return isReceived
     }
@@ -74,7 +74,7 @@ package struct KeepingConsumers {
         guard !state.deleted.contains(id) else { return [] }
         var names: [ExactText] = []
         consumers.forEach(matching: envelope) { consumer in
-            let isUnread: Bool = id > state.unreadAfter(consumer, in: envelope.lane)
+            let isUnread = id > state.unreadAfter(consumer, in: envelope.lane)
             if isUnread || state.open[consumer.name]?[id] != nil { names.append(consumer.name) }
         }
         return names

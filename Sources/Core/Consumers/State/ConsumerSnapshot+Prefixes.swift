@@ -7,13 +7,13 @@ extension ConsumerSnapshot {
 
     /// The size of a consumer's open messages and cursors, and of the moves that it remembers.
     package func progressBytes(of name: ExactText) -> Int {
-        let open: Int = state.open[name]?.progressBytes ?? 0
+        let open = state.open[name]?.progressBytes ?? 0
         return open + (state.lanes[name]?.byteCount ?? 0) + 8 * (state.moved[name]?.count ?? 0)
     }
 
     /// The sum of `progressBytes(of:)`. Takes time in proportion to the number of consumers that have any.
     package func progressBytes(inside prefix: ExactText) -> Int {
-        let open: Int = state.open.sum(inside: prefix, \.progressBytes)
+        let open = state.open.sum(inside: prefix, \.progressBytes)
         return open + state.lanes.sum(inside: prefix, \.byteCount) + 8 * state.moved.sum(inside: prefix, \.count)
     }
 

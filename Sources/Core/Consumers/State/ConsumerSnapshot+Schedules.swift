@@ -38,8 +38,8 @@ extension ConsumerSnapshot {
         bytesMax: Int = CandidateRead.bytesMax,
         record: RecordLookup
     ) throws -> SchedulePage {
-        let reads: Int = readsMax ?? limit
-        let end: UInt64 = state.schedules.logged.end(after: after, count: searchedMax)
+        let reads = readsMax ?? limit
+        let end = state.schedules.logged.end(after: after, count: searchedMax)
         let numbers = state.schedules.numbers(for: filter?.recipient, after: after, through: end, limit: reads + 1)
         var page = SchedulePage(last: after)
         var bytes = 0
@@ -50,7 +50,7 @@ extension ConsumerSnapshot {
             let isMatch = filter?.matches(entry.draft.envelope) ?? true
             if isMatch { page.drafts.append(entry) }
         }
-        page.more = numbers.last ?? 0 > page.last
+        page.more = (numbers.last ?? 0) > page.last
         if !page.more, end < .max { (page.last, page.more) = (end, true) }
         return page
     }
@@ -73,8 +73,8 @@ extension ConsumerSnapshot {
 
     /// The senders of about `size` pending schedules, which only the log has.
     package func sampleScheduledSenders(size: Int, record: RecordLookup) throws -> [ExactText] {
-        let numbers: [UInt64] = state.schedules.logged.sample(size: size)
-        let schedules: [Schedule] = try numbers.compactMap { try record($0).flatMap(Schedule.init(record:)) }
+        let numbers = state.schedules.logged.sample(size: size)
+        let schedules = try numbers.compactMap { try record($0).flatMap(Schedule.init(record:)) }
         return try schedules.compactMap { try Command.parties(of: $0.payload) }.map { ExactText($0.sender) }
     }
 }
@@ -82,7 +82,7 @@ extension ConsumerSnapshot {
 extension ConsumerState {
     /// Whether every pending schedule is due after this time. It may return false up to a second early.
     package func hasNoSchedule(dueBy time: Timestamp) -> Bool {
-        schedules.logged.earliestSecond ?? .max > time.packedSecond
+        (schedules.logged.earliestSecond ?? .max) > time.packedSecond
             && schedules.inline.allSatisfy { $0.value.due > time }
     }
 }

@@ -24,7 +24,7 @@ extension ConsumerState {
 
     /// Whether the consumer may remember the keys of more messages.
     func hasSpaceForKeys(of name: ExactText) -> Bool {
-        let bytes: Int = sentKeys.byConsumer[name]?.encodedSize ?? 0
+        let bytes = sentKeys.byConsumer[name]?.encodedSize ?? 0
         return bytes < freeBytes(forQueueOf: bytes)
     }
 

@@ -117,7 +117,7 @@ package struct ConsumerState: Sendable {
         case .advanceLanes(let name, let frontier, let cursors, let isGap):
             guard table.contains(name) else { return }
             updateLanes(name) { $0.move(cursors, frontier: frontier) }
-            let position: UInt64 = lanes[name]?.position ?? frontier
+            let position = lanes[name]?.position ?? frontier
             table.update(name) { after, gap in (after, gap) = (max(after, position), gap || isGap) }
         case .releaseHold(let name, let id): if keeping[name] != nil { keeping.set(name, id) }
         case .releaseHolds(let from, let through):
@@ -172,7 +172,7 @@ package struct ConsumerState: Sendable {
     package var needsRecords: Bool { !schedules.logged.isEmpty }
 
     func consumers(withOpenThrough index: UInt64) -> [ExactText] {
-        open.compactMap { $0.value.firstID ?? .max <= index ? $0.key : nil }
+        open.compactMap { ($0.value.firstID ?? .max) <= index ? $0.key : nil }
     }
 
     /// Call this while the table still has the consumer's previous settings.
@@ -203,7 +203,7 @@ package struct ConsumerState: Sendable {
             let packedBytes = messages.packed.isEmpty ? 0 : 2 + name.text.utf8.count + messages.packed.encodedSize
             return messages.isEmpty ? 0 : 6 + name.text.utf8.count + messages.detailedBytes + packedBytes
         }
-        var growth: Int = 0
+        var growth = 0
         open.update(name, default: OpenMessages()) { messages in
             growth -= size(messages)
             body(&messages)
@@ -217,7 +217,7 @@ package struct ConsumerState: Sendable {
         func size(_ cursors: LaneCursors) -> Int {
             cursors.byLane.isEmpty ? 0 : 14 + name.text.utf8.count + cursors.byteCount
         }
-        var growth: Int = 0
+        var growth = 0
         lanes.update(name, default: LaneCursors()) { cursors in
             growth -= size(cursors)
             body(&cursors)

@@ -96,10 +96,10 @@ struct ConsumerTable: Sendable {
         var (index, first, _) = locate(prefix)
         var usage: (count: Int, bytes: Int) = (0, 0)
         while index < chunks.count {
-            let chunk: Chunk = chunks[index]
-            let rows: Int = chunk.starts.count
+            let chunk = chunks[index]
+            let rows = chunk.starts.count
             func isOutside(_ row: Int) -> Bool { row >= first && !chunk.name(row).starts(with: prefix.text.utf8) }
-            let end: Int = isOutside(rows - 1) ? partitionPoint(rows, where: isOutside) : rows
+            let end = isOutside(rows - 1) ? partitionPoint(rows, where: isOutside) : rows
             usage.count += end - first
             usage.bytes += chunk.start(end) - chunk.start(first)
             guard end == rows else { break }

@@ -48,7 +48,7 @@ extension [UInt8] {
     mutating func append(ids: some Sequence<UInt64>) { append(list: ids) { $0.append(littleEndian: $1) } }
 
     mutating func append(open message: OpenMessage) {
-        let hasLane: Bool = !message.lane.isPlain
+        let hasLane = !message.lane.isPlain
         append(littleEndian: message.id)
         append(message.state.rawValue | (hasLane ? OpenMessage.hasLaneBit : 0))
         append(littleEndian: UInt32(clamping: message.attempt))
@@ -230,7 +230,7 @@ extension ByteReader {
         case .name(let property): settings[keyPath: property] = try name()
         case .names(let property): settings[keyPath: property] = try names()
         case .match:
-            let attribute: ExactText = try name()
+            let attribute = try name()
             settings.filter.match[attribute] = try names()
         case .optionalNumber(let property, _): settings[keyPath: property] = Int(try number(bytes: 4))
         case .flag(let property): settings[keyPath: property] = true

@@ -37,8 +37,8 @@ struct LaneCursors: Sendable {
     mutating func move(_ cursors: [LaneCursor], frontier: UInt64) {
         self.frontier = frontier
         for cursor in cursors {
-            let isFinished: Bool = cursor.after == LaneCursor.finished
-            let size: Int = 8 + cursor.lane.encodedSize
+            let isFinished = cursor.after == LaneCursor.finished
+            let size = 8 + cursor.lane.encodedSize
             if let previous = isFinished ? byLane.remove(cursor.lane) : byLane.set(cursor.lane, cursor.after) {
                 byPosition.remove(LaneCursor(lane: cursor.lane, after: previous))
                 byteCount -= size

@@ -12,22 +12,22 @@ struct MoveTaskTable: Sendable {
 
     /// Adds a task, or updates the newest one.
     mutating func set(_ task: MoveTask, of name: ExactText) {
-        let earlier: ArraySlice<MoveTask> = remove(name).drop { $0.id == task.id }
-        let tasks: [MoveTask] = [task] + earlier.prefix(ConsumerLimits.rememberedMoveTasks - 1)
+        let earlier = remove(name).drop { $0.id == task.id }
+        let tasks = [task] + earlier.prefix(ConsumerLimits.rememberedMoveTasks - 1)
         byConsumer.set(name, tasks)
         encodedSize += Self.size(of: tasks, name)
     }
 
     @discardableResult
     mutating func remove(_ name: ExactText) -> [MoveTask] {
-        let tasks: [MoveTask] = byConsumer.remove(name) ?? []
+        let tasks = byConsumer.remove(name) ?? []
         encodedSize -= Self.size(of: tasks, name)
         return tasks
     }
 
     private static func size(of tasks: [MoveTask], _ name: ExactText) -> Int {
         tasks.reduce(0) { size, task in
-            let names: [ExactText] = [name, task.definition.destination ?? "", task.definition.prefix]
+            let names = [name, task.definition.destination ?? "", task.definition.prefix]
             return names.reduce(size + 33) { $0 + 2 + $1.text.utf8.count }
         }
     }

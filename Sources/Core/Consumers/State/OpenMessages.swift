@@ -89,9 +89,11 @@ struct OpenMessages: Sendable {
         switch message.state {
         case .leased: detailedCounts.leased += sign
         case .waiting: detailedCounts.waiting += sign
-        case .dead: return detailedCounts.dead += sign
+        case .dead:
+            detailedCounts.dead += sign
+            return
         }
-        let group: ExactText = message.lane.group
+        let group = message.lane.group
         guard !group.text.isEmpty else { return ungrouped.count(message, sign) }
         groups.update(group, default: GroupActivity()) { activity in
             activity.count(message, sign)

@@ -72,7 +72,7 @@ struct PackedIDs: Sendable {
 
     /// The end of a range after `id` with about `count` rows; `UInt64.max` if no rows follow that range.
     func end(after id: UInt64, count: Int) -> UInt64 {
-        var remaining: Int = count
+        var remaining = count
         for (start, page) in pages.elements(after: Self.start(of: id)) {
             guard remaining > 0 else { return start - 1 }
             remaining -= page.words.count
@@ -82,11 +82,11 @@ struct PackedIDs: Sendable {
 
     /// About `size` ids, spread evenly over the set.
     func sample(size: Int) -> [UInt64] {
-        let stride: Int = max(1, count / size)
+        let stride = max(1, count / size)
         // The offset within a stride follows the golden ratio, so that a periodic order does not bias the sample.
         func position(_ number: Int) -> Int { number * stride + (number * 40_503 % 65_536) * stride / 65_536 }
         var ids: [UInt64] = []
-        var skipped: Int = 0
+        var skipped = 0
         for (start, page) in pages {
             while position(ids.count) < skipped + page.words.count {
                 ids.append(Self.row(page.words[position(ids.count) - skipped], in: start).id)

@@ -16,7 +16,7 @@ package struct Removal: Sendable {
 
     func contains(_ id: UInt64) -> Bool {
         guard ids.contains(id) else { return false }
-        let position: Int = partitionPoint(survivors.count) { survivors[$0] >= id }
+        let position = partitionPoint(survivors.count) { survivors[$0] >= id }
         return survivors[position...].first != id
     }
 }
@@ -25,7 +25,7 @@ extension ConsumerState {
     /// The open messages that a carry omits. It visits only the consumers that have open messages.
     func openIDs(in removal: Removal) -> [(name: ExactText, ids: [UInt64])] {
         open.compactMap { name, messages in
-            let ids: [UInt64] = messages.ids(in: removal.ids).filter(removal.contains)
+            let ids = messages.ids(in: removal.ids).filter(removal.contains)
             return ids.isEmpty ? nil : (name, ids)
         }
     }

@@ -47,7 +47,7 @@ struct SentKeyTable: Sendable {
 
     private mutating func update(_ name: ExactText, _ body: (inout Keys) -> Void) {
         // Taking the value out of the map avoids a copy on write.
-        var keys: Keys = byConsumer.remove(name) ?? Keys()
+        var keys = byConsumer.remove(name) ?? Keys()
         func size() -> Int { keys.byID.isEmpty ? 0 : 6 + name.text.utf8.count + keys.encodedSize }
         encodedSize -= size()
         body(&keys)

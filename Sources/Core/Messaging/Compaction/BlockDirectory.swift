@@ -44,9 +44,9 @@ package struct BlockDirectory: Hashable, Sendable {
     }
 
     mutating func apply(_ carry: Carry, at index: UInt64) {
-        let start: Int = position(reaching: carry.ids.lowerBound)
-        let end: Int = partitionPoint(blocks.count) { blocks[$0].ids.lowerBound > carry.ids.upperBound }
-        var replacements: [Block] = carry.summary.map { [Block(index: index, summary: $0)] } ?? []
+        let start = position(reaching: carry.ids.lowerBound)
+        let end = partitionPoint(blocks.count) { blocks[$0].ids.lowerBound > carry.ids.upperBound }
+        var replacements = carry.summary.map { [Block(index: index, summary: $0)] } ?? []
         // A node that started from a snapshot may not know the block that the remainder belongs to.
         if let last = blocks[start..<end].last, let remainder = carry.remainder,
             last.ids.upperBound == remainder.ids.upperBound, remainder.ids.lowerBound > carry.ids.upperBound
@@ -57,7 +57,7 @@ package struct BlockDirectory: Hashable, Sendable {
     }
 
     private mutating func replace(_ positions: Range<Int>, with replacements: [Block]) {
-        let replacesOldest: Bool = blocks[positions].contains { $0.index == oldestIndex }
+        let replacesOldest = blocks[positions].contains { $0.index == oldestIndex }
         for block in blocks[positions] {
             messageCount -= UInt64(block.summary.messageCount)
             byteCount -= Int(block.summary.byteCount)

@@ -53,7 +53,7 @@ package struct Carry: Equatable, Sendable {
 
     /// Describes the block; nil if it is empty.
     package var summary: Block.Summary? {
-        let firsts: [UInt64] = [items.first?.id, stubs.first?.ids.lowerBound].compactMap { $0 }
+        let firsts = [items.first?.id, stubs.first?.ids.lowerBound].compactMap { $0 }
         guard let first = firsts.min() else { return nil }
         return Block.Summary(
             ids: first...max(items.last?.id ?? 0, stubs.last?.ids.lowerBound ?? 0),
@@ -93,7 +93,7 @@ extension Carry {
 
     /// The payload with a clock reading of zero.
     package var payload: [UInt8] {
-        var bytes: [UInt8] = [Self.kind]
+        var bytes = [Self.kind]
         bytes.reserveCapacity(128 + Int(summary?.byteCount ?? 0))
         for number in [0, ids.lowerBound, ids.upperBound, residue, prefixGap] { bytes.append(littleEndian: number) }
         bytes.append(littleEndian: UInt32(remainder == nil ? 0 : 1))
@@ -127,7 +127,7 @@ extension Carry {
             stubs.append(stub)
         }
         for _ in 0..<(try reader.number(bytes: 4)) {
-            let id: UInt64 = try reader.index()
+            let id = try reader.index()
             try requireNext(id, after: items.last?.id)
             let length = Int(try reader.number(bytes: 4))
             items.append(Item(id: id, bytes: try reader.take(length)))
@@ -163,14 +163,14 @@ extension ByteReader {
 
     /// Reads a log index. No log grows to 2^62 entries, and the limit keeps arithmetic on indexes from overflowing.
     mutating func index() throws(ByteCodingError) -> UInt64 {
-        let index: UInt64 = try number(bytes: 8)
+        let index = try number(bytes: 8)
         guard index < 1 << 62 else { throw ByteCodingError("index \(index) is out of range") }
         return index
     }
 
     mutating func indexRange() throws(ByteCodingError) -> ClosedRange<UInt64> {
-        let first: UInt64 = try index()
-        let last: UInt64 = try index()
+        let first = try index()
+        let last = try index()
         guard 0 < first, first <= last else { throw ByteCodingError("ids \(first) to \(last) are not a range") }
         return first...last
     }

@@ -42,8 +42,8 @@ package struct CompactionState: Hashable, Sendable {
             return filter.recipientNames.map { lastRemoved(for: $0.text) }.max() ?? lastRemoved(for: nil)
         }
         // The rules within the prefix apply to some of its recipients, and the rule around it to the others.
-        let around: ExactText = rules.rule(withPrefixOf: ArraySlice(prefix.text.utf8))?.name ?? ""
-        var last: UInt64 = max(prefixGap, gaps[around] ?? 0)
+        let around = rules.rule(withPrefixOf: ArraySlice(prefix.text.utf8))?.name ?? ""
+        var last = max(prefixGap, gaps[around] ?? 0)
         for (name, id) in gaps where id > last && rules[name]?.recipient.hasPrefix(prefix) == true { last = id }
         return last
     }

@@ -45,8 +45,8 @@ package struct KeyStub: Hashable, Sendable {
     }
 
     init(from reader: inout ByteReader) throws(ByteCodingError) {
-        let first: UInt64 = try reader.index()
-        let count: UInt64 = try reader.number(bytes: 4)
+        let first = try reader.index()
+        let count = try reader.number(bytes: 4)
         guard count > 0 else { throw ByteCodingError("a key has no messages") }
         ids = first...first + count - 1
         stamp = HybridTimestamp(rawValue: try reader.number(bytes: 8))

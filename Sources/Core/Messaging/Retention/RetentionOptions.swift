@@ -34,7 +34,7 @@ package struct RetentionOptions: Hashable, Sendable {
 
     init(from reader: inout ByteReader) throws(ByteCodingError) {
         func option(bytes: Int) throws(ByteCodingError) -> UInt64? {
-            let number: UInt64 = try reader.number(bytes: bytes)
+            let number = try reader.number(bytes: bytes)
             return number == 0 ? nil : number - 1
         }
         eraseWithin = try option(bytes: 8)

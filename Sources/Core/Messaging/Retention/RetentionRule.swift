@@ -55,8 +55,8 @@ extension RetentionRule {
     init(from reader: inout ByteReader) throws(ByteCodingError) {
         name = ExactText(try reader.text(lengthBytes: 2))
         recipient = ExactText(try reader.text(lengthBytes: 2))
-        let flags: UInt64 = try reader.number(bytes: 1)
-        let action: UInt64 = try reader.number(bytes: 1)
+        let flags = try reader.number(bytes: 1)
+        let action = try reader.number(bytes: 1)
         isPrefix = flags & 1 != 0
         untilHandled = flags & 2 != 0
         isPaused = flags & 4 != 0

@@ -44,7 +44,7 @@ package struct RetentionRules: Hashable, Sendable {
 
     /// Another rule with the same recipient or prefix.
     package func conflict(with rule: RetentionRule) -> RetentionRule? {
-        let name: ExactText? = (rule.isPrefix ? byPrefix : byRecipient)[ArraySlice(rule.recipient.text.utf8)]
+        let name = (rule.isPrefix ? byPrefix : byRecipient)[ArraySlice(rule.recipient.text.utf8)]
         return name.flatMap { $0 == rule.name ? nil : byName[$0] }
     }
 
@@ -62,7 +62,7 @@ package struct RetentionRules: Hashable, Sendable {
 
     private mutating func index(_ rule: RetentionRule, isPresent: Bool) {
         let bytes = ArraySlice(rule.recipient.text.utf8)
-        let change: Int = isPresent ? 1 : -1
+        let change = isPresent ? 1 : -1
         if rule.isQuota { quotaCount += change }
         if rule.limitsSize { sizeLimitCount += change }
         guard rule.isPrefix else {

@@ -53,11 +53,11 @@ package struct FilterIndex<Value> {
             entries[position]?.values.append(value)
             return
         }
-        var recipients: [Recipients] = Self.recipients(of: filter)
-        let conditions: [Condition] = rarestConditions(of: filter, among: recipients)
+        var recipients = Self.recipients(of: filter)
+        let conditions = rarestConditions(of: filter, among: recipients)
         if recipients.count * conditions.count > Self.listingsMax { recipients = [.all] }
         let entry = Entry(filter: filter, recipients: recipients, conditions: conditions, values: [value])
-        let position: Int = freePositions.popLast() ?? entries.count
+        let position = freePositions.popLast() ?? entries.count
         if position == entries.count { entries.append(entry) } else { entries[position] = entry }
         positions[filter] = position
         updateLists(of: entry) { $0.append(position) }
@@ -102,7 +102,7 @@ package struct FilterIndex<Value> {
             found.formUnion(bucket.unconditional)
             found.formUnion(bucket.conditional.values.joined())
         }
-        let listed: [Entry] = found.sorted().compactMap { entries[$0] }
+        let listed = found.sorted().compactMap { entries[$0] }
         return listed.filter { $0.filter.includes(recipient: recipient) }.map(\.values)
     }
 
@@ -133,8 +133,8 @@ package struct FilterIndex<Value> {
             Set(values).map { .attribute(Envelope.Attribute(name: name, value: $0)) }
         }
         if let sender = filter.sender { choices.append([.sender(sender)]) }
-        let neighbors: [Bucket] = recipients.compactMap { buckets[$0] }
-        let loads: [Int] = choices.map { conditions in
+        let neighbors = recipients.compactMap { buckets[$0] }
+        let loads = choices.map { conditions in
             neighbors.reduce(0) { load, bucket in conditions.reduce(load) { $0 + (bucket.conditional[$1]?.count ?? 0) }
             }
         }
@@ -144,7 +144,7 @@ package struct FilterIndex<Value> {
     private mutating func updateLists(of entry: Entry, _ update: (inout [Int]) -> Void) {
         for key in entry.recipients {
             // Take the bucket out, so that changing it makes no copy.
-            var bucket: Bucket = buckets.removeValue(forKey: key) ?? Bucket()
+            var bucket = buckets.removeValue(forKey: key) ?? Bucket()
             if entry.conditions.isEmpty { update(&bucket.unconditional) }
             for condition in entry.conditions {
                 update(&bucket.conditional[condition, default: []])

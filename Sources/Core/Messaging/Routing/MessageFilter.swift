@@ -76,7 +76,7 @@ extension MessageFilter {
             ("recipient", recipient != nil), ("recipients", !recipients.isEmpty),
             ("recipientPrefix", recipientPrefix != nil),
         ]
-        let chosen: [String] = choices.filter(\.isSet).map(\.field)
+        let chosen = choices.filter(\.isSet).map(\.field)
         if chosen.count > 1 {
             return .init(field: chosen[1], rule: "can't be combined with \(chosen[0]); use only one of them")
         }
@@ -98,8 +98,8 @@ extension MessageFilter {
         guard match.count <= MessageExtras.attributesMax else {
             return "names \(match.count) attributes, but a message has at most \(MessageExtras.attributesMax)"
         }
-        var count: Int = 0
-        var bytes: Int = 0
+        var count = 0
+        var bytes = 0
         for (name, values) in sortedMatch {
             if let rule = Draft.partyViolation(name.text) { return "has a name that \(rule)" }
             if values.isEmpty { return "has no value for \(name.text.excerpt), so no message could match" }
@@ -107,7 +107,7 @@ extension MessageFilter {
             bytes += values.reduce(name.text.utf8.count) { $0 + $1.text.utf8.count }
         }
         if count > Self.valuesMax { return "has \(count) values; at most \(Self.valuesMax) are allowed" }
-        let bytesMax: Int = MessageExtras.attributeBytesMax
+        let bytesMax = MessageExtras.attributeBytesMax
         return bytes > bytesMax ? "has \(bytes) bytes of names and values; at most \(bytesMax) are allowed" : nil
     }
 }

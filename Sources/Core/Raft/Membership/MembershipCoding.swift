@@ -22,7 +22,7 @@ package enum MembershipCoding {
 
     package static func encode(_ membership: Membership, cluster: ClusterID) -> [UInt8] {
         let (version, epoch) = (version(of: membership), membership.epoch)
-        var bytes: [UInt8] = [version]
+        var bytes = [version]
         bytes.append(littleEndian: cluster.high)
         bytes.append(littleEndian: cluster.low)
         bytes.append(littleEndian: UInt16(membership.members.count))

@@ -37,7 +37,7 @@ extension RaftNode {
                 let through = min(limit, log.firstInMemory.previous)
                 return .requestFromLog(append: append, from: from, through: through, to: peer.id)
             }
-            let factor: Int = peer.next <= commit ? settings.catchUpFactor : 1
+            let factor = peer.next <= commit ? settings.catchUpFactor : 1
             append.entries = log.batches(
                 from: peer.next,
                 through: limit,

@@ -49,7 +49,7 @@ package struct KeyTable: Sendable {
 
     /// Forgets a key whose stub was removed, unless a later write has reused the key.
     mutating func forget(_ key: IdempotencyKey, at id: UInt64) {
-        let fingerprint: Fingerprint = key.fingerprint
+        let fingerprint = key.fingerprint
         for position in generations.indices where (generations[position][fingerprint]?.id ?? .max) <= id {
             generations[position][fingerprint] = nil
         }
@@ -70,7 +70,7 @@ package struct KeyTable: Sendable {
 
     /// Adds the key of a stub, unless the table has it already or has evicted it.
     mutating func record(_ stub: KeyStub) {
-        let id: UInt64 = stub.ids.lowerBound
+        let id = stub.ids.lowerBound
         guard id > evictedThrough, id > (place(of: stub.key)?.id ?? 0) else { return }
         insert(stub.key, at: Place(id: id, count: UInt32(stub.ids.count)))
     }

@@ -47,7 +47,7 @@ package final class KeyTracker: ReplicaComponent {
 
     /// Ends a lookup, and returns the writes to retry.
     func found(_ key: IdempotencyKey, at id: UInt64, _ presence: KeyPresence) -> [ClientWrite] {
-        let waiting: [ClientWrite] = lookups.removeValue(forKey: key) ?? []
+        let waiting = lookups.removeValue(forKey: key) ?? []
         if confirmed.count >= settings.heldMax { confirmed = [:] }
         switch presence {
         case .present(let block): confirmed[key] = block

@@ -69,7 +69,7 @@ package final class RequestCoordinator: ReplicaComponent {
             Command.stamped(write.payloads[$0], with: $0 == 0 ? firstStamp : clock.stamp())
         }
         let ticket = register(.write(write, firstStamp: firstStamp, proposedAt: now))
-        let previous: LogIndex = node.lastIndex
+        let previous = node.lastIndex
         context.step(.propose(Proposal(ticket: ticket, payloads: stamped, copies: write.copies)))
         if node.lastIndex > previous { retention.recordProposed(stamped, changesProtection: false, applier) }
     }

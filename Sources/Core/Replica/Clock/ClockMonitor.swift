@@ -20,7 +20,7 @@ package final class ClockMonitor: ReplicaComponent {
     func merge(_ stamp: HybridTimestamp) { state.merge(stamp) }
     func merge(fromPeer stamp: HybridTimestamp) { state.observe(stamp, at: now, wall: context.wall) }
     func record(_ note: PeerClock.RequestMetadata, from peer: NodeID) {
-        var note: PeerClock.RequestMetadata = note
+        var note = note
         if let exchange = note.exchange, !isOfCurrentClock(exchange.received) { note.exchange = nil }
         state.offsets.record(note, from: peer, now: now)
     }
@@ -43,7 +43,7 @@ package final class ClockMonitor: ReplicaComponent {
     /// The clock metadata for a request to `peer`. A primary includes the offsets of the other members.
     func takeNote(for peer: NodeID) -> PeerClock.RequestMetadata {
         // Between a clock change and the next check, the offsets are a mix of both clocks.
-        let reports: Bool = node.leader == context.identity.id && !state.wallClock.wasSet(to: context.wall, at: now)
+        let reports = node.leader == context.identity.id && !state.wallClock.wasSet(to: context.wall, at: now)
         let others = reports ? node.membership.members.map(\.id) : []
         return state.offsets.takeNote(for: peer, others: others, now: now)
     }
@@ -90,7 +90,7 @@ package final class ClockMonitor: ReplicaComponent {
     private func compareClocks() {
         let others = node.membership.members.filter { $0.id != context.identity.id }
         let offsets = others.compactMap { state.offsets.offset(of: $0.id, now: now) }
-        let wasSet: Bool = state.wallClock.check(
+        let wasSet = state.wallClock.check(
             at: context.wall,
             now: now,
             offsets: offsets,

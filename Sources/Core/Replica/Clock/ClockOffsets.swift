@@ -27,7 +27,7 @@ package struct ClockOffsets {
         guard let offsets = note.offsets, let estimate = measuredOffset(of: peer, now: now) else { return }
         // The report is relative to the peer's clock as of this exchange. If that clock was set, the estimate still
         // describes the old one, and would shift every reported clock by the same error.
-        let base: Int64 = -exchange.nearestPossibleOffset(to: -estimate)
+        let base = -exchange.nearestPossibleOffset(to: -estimate)
         let plausible = offsets.filter { $0.value.magnitude < 1 << 53 }
         derived = (Dictionary(uniqueKeysWithValues: plausible.map { (NodeID($0.key), base + $0.value) }), now)
     }

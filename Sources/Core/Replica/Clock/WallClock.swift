@@ -62,8 +62,8 @@ package struct WallClock: Sendable {
         others: Int,
         quorum: Int = 1
     ) -> Bool {
-        let jump: Int64 = self.jump(to: wall, at: now)
-        let isSet: Bool = wasSet(to: wall, at: now)
+        let jump = self.jump(to: wall, at: now)
+        let isSet = wasSet(to: wall, at: now)
         last = (wall, now)
         if isSet {
             let former = pendingJump?.correction ?? correction * 1000

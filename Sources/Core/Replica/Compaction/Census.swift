@@ -64,7 +64,7 @@ struct Census: Sendable {
         var firstOverdue: UInt64?
 
         mutating func isLeased(_ id: UInt64, of recipient: ExactText, _ state: ReplicatedState) -> Bool {
-            let position: UInt64 = positions[recipient] ?? state.consumers.progress(for: recipient)?.after ?? 0
+            let position = positions[recipient] ?? state.consumers.progress(for: recipient)?.after ?? 0
             positions[recipient] = position
             return id <= position
         }
@@ -73,7 +73,7 @@ struct Census: Sendable {
             total.add(bytes: bytes, isUnhandled: isUnhandled)
             amounts[recipient, default: .init()].add(bytes: bytes, isUnhandled: isUnhandled)
             guard amounts.count > 20 * StorageUsage.recipientsMax else { return }
-            let largest: [StorageUsage.Recipient] = Census.largest(amounts, count: amounts.count / 2)
+            let largest = Census.largest(amounts, count: amounts.count / 2)
             amounts = Dictionary(uniqueKeysWithValues: largest.map { ($0.name, $0.amount) })
         }
     }
@@ -163,7 +163,7 @@ struct Census: Sendable {
     }
 
     private mutating func recount(_ id: UInt64, _ message: RetentionJudge.Facts, bytes: Int) {
-        let key: ExactText? = message.rule == nil ? nil : message.recipient
+        let key = message.rule == nil ? nil : message.recipient
         guard boundaries[key]?.ids.contains(id) == true else { return }
         let recipients = boundaries.count
         boundaries[key]?.runs.append(Self.run(of: id, message, bytes: bytes), recipients: recipients)
@@ -191,19 +191,22 @@ struct Census: Sendable {
         _ judge: RetentionJudge,
         _ tally: inout Tally
     ) throws {
-        let erases: Bool = judge.state.broker.compaction.options.eraseWithin != nil
-        let isKept: Bool = verdict.fate == .kept
+        let erases = judge.state.broker.compaction.options.eraseWithin != nil
+        let isKept = verdict.fate == .kept
         if erases, !isKept, !tally.hasRemovedContent { tally.hasRemovedContent = try hasContent(payload) }
         guard verdict.fate != .finished else { return }
-        guard let message = verdict.message else { return tally.dependsOnTime = true }
-        let isUnhandled: Bool = !message.awaiting.isEmpty
+        guard let message = verdict.message else {
+            tally.dependsOnTime = true
+            return
+        }
+        let isUnhandled = !message.awaiting.isEmpty
         if message.expires != nil || message.rule?.limits.maxAge != nil { tally.dependsOnTime = true }
         if isKept { tally.add(bytes: payload.count, for: message.recipient, isUnhandled: isUnhandled) }
         guard hasSameRule else { return }
 
         // Also count messages that already exceed the current limits, so that the new cutoffs still remove them.
         let run = Self.run(of: id, message, bytes: payload.count)
-        let recipients: Int = tally.ruled.count + tally.protected.count
+        let recipients = tally.ruled.count + tally.protected.count
         if let rule = message.rule {
             guard rule.limitsSize, isKept || !rule.isQuota else { return }
             if rule.isQuota, rule.untilHandled, isUnhandled, tally.isLeased(id, of: message.recipient, judge.state) {
@@ -270,9 +273,9 @@ struct Census: Sendable {
 
     /// The per-recipient size cap that makes all sizes fit in `total`; nil if they fit already.
     private static func fairShare(of total: Int, among sizes: [Int]) -> Int? {
-        var remaining: Int = total
+        var remaining = total
         for (position, size) in sizes.sorted().enumerated() {
-            let share: Int = remaining / (sizes.count - position)
+            let share = remaining / (sizes.count - position)
             if size > share { return share }
             remaining -= size
         }

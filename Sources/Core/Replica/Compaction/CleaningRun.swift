@@ -157,10 +157,10 @@ package struct CleaningRun: Sendable {
     /// The log index through which to compact; nil if compaction is not worthwhile.
     private func passTarget(_ estimate: GarbageEstimate, slack: Int) -> UInt64? {
         // The index is hashed, because passes of equal length would otherwise trigger each other for ever.
-        let isChosen: Bool = ((broker.appliedIndex &* 0x9E37_79B9_7F4A_7C15) >> 32).isMultiple(of: 3)
+        let isChosen = ((broker.appliedIndex &* 0x9E37_79B9_7F4A_7C15) >> 32).isMultiple(of: 3)
         // A log beyond `maxBytes` is also estimated during a pass, which must not extend it for ever.
         if tuning.cleaning.carriesNeedlessly, takesSample, isChosen { return broker.appliedIndex }
-        let isWasteful: Bool = estimate.garbageBytes > estimate.liveBytes / 2 + slack
+        let isWasteful = estimate.garbageBytes > estimate.liveBytes / 2 + slack
         if isDiskFull, estimate.garbageBytes > slack {
             return estimate.longestPrefix(withGarbageShare: Self.urgentShare, atLeast: slack)
                 ?? estimate.longestPrefix(withGarbageShare: Self.lastShare)
@@ -169,7 +169,7 @@ package struct CleaningRun: Sendable {
             return estimate.longestPrefix(withGarbageShare: Self.urgentShare)
         }
         // Messages that are past their retention must also disappear from a log that is too small to free a segment.
-        let isVisible: Bool = estimate.hasRemovableContent && estimate.storedBytes < slack
+        let isVisible = estimate.hasRemovableContent && estimate.storedBytes < slack
         if isWasteful || isVisible { return estimate.longestPrefix(withGarbageShare: Self.usualShare) }
         return estimate.longestPrefix(
             withGarbageShare: Self.cheapShare,
@@ -205,7 +205,7 @@ package struct CleaningRun: Sendable {
 
     /// The last id to remove so that only `most` messages remain.
     private func cutoff(keeping most: UInt64, in log: SegmentedLog) throws -> UInt64 {
-        var newer: UInt64 = broker.messageCount - contents.directory.messageCount
+        var newer = broker.messageCount - contents.directory.messageCount
         guard newer < most else { return broker.excess(over: most) }
         guard broker.messageCount > most else { return 0 }
         for block in contents.directory.blocks.reversed() {

@@ -26,7 +26,7 @@ struct GarbageEstimate: Sendable {
         var hasRemovableContent: Bool = false
 
         mutating func add(_ item: Carry.Item, bytes: Int, _ judge: RetentionJudge) throws -> Bool {
-            let verdict: RetentionJudge.Verdict = try judge.verdict(on: item.id, item.payload)
+            let verdict = try judge.verdict(on: item.id, item.payload)
             total += bytes
             guard verdict.fate == .kept else {
                 hasRemovableContent = hasRemovableContent || item.isMessage
@@ -53,7 +53,7 @@ struct GarbageEstimate: Sendable {
     /// - Parameter end: the last entry to consider.
     init(_ log: SegmentedLog, judge: RetentionJudge, sampleCount: Int, through end: UInt64 = .max) throws {
         let contents = LogContents(judge.state.broker)
-        let first: UInt64 = max(contents.cutThrough, log.summary.base.index.rawValue)
+        let first = max(contents.cutThrough, log.summary.base.index.rawValue)
         let last = min(end, judge.state.broker.appliedIndex)
         storedBytes = log.bytes(after: first, through: last)
         guard storedBytes >= sampleCount else {
@@ -61,23 +61,23 @@ struct GarbageEstimate: Sendable {
             return
         }
         let blocks = Dictionary(contents.directory.blocks.map { ($0.index, $0) }) { first, _ in first }
-        let size: Int = storedBytes / sampleCount
+        let size = storedBytes / sampleCount
         var previous: (index: UInt64, sample: Sample)?
         for part in 0..<sampleCount {
             // Vary the offset, because a fixed one could coincide with a pattern in the log.
             let offset = Int(((last &+ UInt64(part)) &* 0x9E37_79B9_7F4A_7C15) >> 24) % size
-            let index: UInt64 = log.index(beyond: part * size + offset, after: first, through: last)
+            let index = log.index(beyond: part * size + offset, after: first, through: last)
             if previous?.index != index {
                 previous = (index, try Self.sample(index, blocks[index], contents, log, judge))
             }
-            let sample: Sample = previous?.sample ?? Sample()
+            let sample = previous?.sample ?? Sample()
             func scaled(_ bytes: Int) -> Int { size * min(bytes, sample.total) / max(sample.total, 1) }
             liveBytes += scaled(sample.live)
             exemptBytes += scaled(sample.exempt)
             protectedBytes += scaled(sample.protected)
             hasRemovableContent = hasRemovableContent || sample.hasRemovableContent
-            let isLast: Bool = part == sampleCount - 1
-            let end: UInt64 = isLast ? last : log.index(beyond: (part + 1) * size - 1, after: first, through: last)
+            let isLast = part == sampleCount - 1
+            let end = isLast ? last : log.index(beyond: (part + 1) * size - 1, after: first, through: last)
             parts.append((end, size - scaled(sample.live)))
         }
     }
@@ -101,8 +101,8 @@ struct GarbageEstimate: Sendable {
                 if try sample.add(item, bytes: item.byteCount, judge) { survivors.insert(item.id) }
             }
             for stub in carry.stubs {
-                let id: UInt64 = stub.ids.lowerBound
-                let hasSurvivor: Bool =
+                let id = stub.ids.lowerBound
+                let hasSurvivor =
                     stub.ids.upperBound > block.ids.upperBound || stub.ids.contains(where: survivors.contains)
                 sample.total += KeyStub.byteCount
                 guard block.ids.contains(id) else { continue }
@@ -114,8 +114,8 @@ struct GarbageEstimate: Sendable {
             }
         } else if index > contents.floor, let payload = try contents.payload(of: index, in: log) {
             let item = Carry.Item(id: index, payload: payload)
-            let isKept: Bool = try sample.add(item, bytes: payload.count + Entry.overhead, judge)
-            let hasKey: Bool = try Command.key(of: payload) != nil
+            let isKept = try sample.add(item, bytes: payload.count + Entry.overhead, judge)
+            let hasKey = try Command.key(of: payload) != nil
             if !isKept, hasKey, judge.keepsKey(at: index, stamp: item.stamp, hasSurvivor: false) { sample.addStub() }
         }
         return sample
@@ -129,15 +129,15 @@ struct GarbageEstimate: Sendable {
     /// The last index of the shortest log prefix that is at least `share` garbage and frees `bytes`. If none frees that
     /// much, the prefix that frees the most is used.
     func shortestPrefix(withGarbageShare share: Double, freeing bytes: Int) -> UInt64? {
-        let prefixes: [(end: UInt64, garbage: Int)] = prefixes(withGarbageShare: share)
+        let prefixes = prefixes(withGarbageShare: share)
         return (prefixes.first { $0.garbage >= bytes } ?? prefixes.last)?.end
     }
 
     private func prefixes(withGarbageShare share: Double) -> [(end: UInt64, garbage: Int)] {
-        var garbage: Int = 0
+        var garbage = 0
         return parts.enumerated().compactMap { position, part in
             garbage += part.garbage
-            let isWorthwhile: Bool = Double(garbage) >= share * Double((position + 1) * partBytes)
+            let isWorthwhile = Double(garbage) >= share * Double((position + 1) * partBytes)
             return isWorthwhile && part.garbage > 0 ? (part.end, garbage) : nil
         }
     }

@@ -26,13 +26,13 @@ extension LogContents {
 
     /// The last id before the first stored message at or after `moment`.
     package func place(before moment: Timestamp, through last: UInt64, in log: SegmentedLog) throws -> UInt64 {
-        let blocks: [Block] = directory.blocks
-        let start: Int = partitionPoint(blocks.count) { blocks[$0].summary.lastStamp.timestamp >= moment }
+        let blocks = directory.blocks
+        let start = partitionPoint(blocks.count) { blocks[$0].summary.lastStamp.timestamp >= moment }
         guard let block = blocks[start...].first else {
-            let first: LogIndex = max(LogIndex(floor), log.summary.base.index)
+            let first = max(LogIndex(floor), log.summary.base.index)
             return try log.place(before: moment, in: first...max(first, LogIndex(last))).rawValue
         }
-        let later: Carry.Item? = try read(block, in: log).items.first { $0.stamp.timestamp >= moment }
+        let later = try read(block, in: log).items.first { $0.stamp.timestamp >= moment }
         return later.map { $0.id - 1 } ?? block.ids.upperBound
     }
 }
@@ -56,14 +56,14 @@ package struct PayloadReader {
     /// See `LogContents.payload(of:in:)`.
     package mutating func payload(of id: UInt64) throws -> [UInt8]? {
         guard id <= contents.floor else {
-            let entry: Entry = try log.entry(at: LogIndex(id))
-            let isItem: Bool = entry.kind.holdsClientData && !entry.payloadElsewhere && !Carry.isCarry(entry.payload)
+            let entry = try log.entry(at: LogIndex(id))
+            let isItem = entry.kind.holdsClientData && !entry.payloadElsewhere && !Carry.isCarry(entry.payload)
             return isItem ? entry.payload : nil
         }
         guard let block = contents.directory.block(containing: id) else { return nil }
         if cached?.index != block.index { cached = (block.index, try contents.read(block, in: log).items) }
-        let items: [Carry.Item] = cached?.items ?? []
-        let position: Int = partitionPoint(items.count) { items[$0].id >= id }
+        let items = cached?.items ?? []
+        let position = partitionPoint(items.count) { items[$0].id >= id }
         return items[position...].first.flatMap { $0.id == id ? $0.payload : nil }
     }
 }
@@ -94,7 +94,7 @@ extension SegmentedLog {
     /// The first index at which the total size of the entries after `first` exceeds `bytes`; at most `last`.
     func index(beyond bytes: Int, after first: UInt64, through last: UInt64) -> UInt64 {
         guard first < last else { return last }
-        let offset: Int = partitionPoint(Int(last - first) - 1) {
+        let offset = partitionPoint(Int(last - first) - 1) {
             self.bytes(after: first, through: first + 1 + UInt64($0)) > bytes
         }
         return first + 1 + UInt64(offset)

@@ -39,13 +39,13 @@ struct MessageRuns: Sendable {
     ///
     /// - Parameter newSize: the size of each message that was opened since the census.
     func bytes(ofOpen count: Int, newSize: Int) -> Int {
-        let known: Int = min(count, open.count)
+        let known = min(count, open.count)
         return open.bytes * known / max(open.count, 1) + (count - known) * newSize
     }
 
     /// - Parameter recipients: how many recipients share the memory.
     mutating func append(_ run: Run, recipients: Int) {
-        let capacity: Int = min(1024, max(2, (1 << 21) / max(recipients, 1)))
+        let capacity = min(1024, max(2, (1 << 21) / max(recipients, 1)))
         count += run.count
         bytes += run.bytes
         if let last = runs.last, last.count < runLength { return runs[runs.count - 1].merge(run) }
@@ -56,7 +56,7 @@ struct MessageRuns: Sendable {
     private mutating func halve() {
         runLength *= 2
         runs = stride(from: 0, to: runs.count, by: 2).map { position in
-            var run: Run = runs[position]
+            var run = runs[position]
             if position + 1 < runs.count { run.merge(runs[position + 1]) }
             return run
         }
@@ -71,10 +71,10 @@ struct MessageRuns: Sendable {
     /// The last id to remove so that the remaining messages just reach the count or size limit; nil if nothing can be
     /// removed.
     func cutoff(keeping limits: RetentionPolicy) -> UInt64? {
-        var count: Int = 0
-        var bytes: Int = 0
+        var count = 0
+        var bytes = 0
         for run in runs.reversed() {
-            if count >= limits.maxMessages ?? .max || bytes >= limits.maxBytes ?? .max { return run.lastID }
+            if count >= (limits.maxMessages ?? .max) || bytes >= (limits.maxBytes ?? .max) { return run.lastID }
             count += run.count
             bytes += run.bytes
         }
@@ -87,7 +87,7 @@ struct MessageRuns: Sendable {
     func boundary(keeping limits: RetentionPolicy, from first: UInt64 = 1) -> Boundary? {
         var left = limits
         for (position, run) in runs.enumerated().reversed() {
-            guard run.count >= left.maxMessages ?? .max || run.bytes >= left.maxBytes ?? .max else {
+            guard run.count >= (left.maxMessages ?? .max) || run.bytes >= (left.maxBytes ?? .max) else {
                 left.maxMessages? -= UInt64(run.count)
                 left.maxBytes? -= UInt64(run.bytes)
                 continue

@@ -105,7 +105,7 @@ final class Quotas: ReplicaComponent {
         guard applier.broker.compaction.rules.quotaCount > 0 else { return }
         checkTerm()
         let rules = applier.broker.compaction.rules
-        let stamp: HybridTimestamp = payloads.last.flatMap(Command.stamp) ?? .zero
+        let stamp = payloads.last.flatMap(Command.stamp) ?? .zero
         for (recipient, run) in Self.runs(of: payloads, stamp: stamp, lastID: node.lastIndex.rawValue)
         where rules.rule(for: recipient.text)?.isQuota == true {
             add(run, of: recipient)
@@ -114,7 +114,7 @@ final class Quotas: ReplicaComponent {
     }
 
     private func add(_ run: MessageRuns.Run, of recipient: ExactText) {
-        let recipients: Int = held.count
+        let recipients = held.count
         held[recipient, default: MessageRuns()].append(run, recipients: recipients)
     }
 

@@ -51,7 +51,7 @@ struct RetentionJudge {
         self.cutoffs = cutoffs
         keeping = KeepingConsumers(state.consumers)
         keyWindow = UInt64(tuning.cleaning.keyWindow / .milliseconds(1))
-        let erasureShare: UInt64 = (state.broker.compaction.options.eraseWithin ?? .max) / 8
+        let erasureShare = (state.broker.compaction.options.eraseWithin ?? .max) / 8
         expiredGracePeriod = min(UInt64(tuning.expiredGracePeriod / .milliseconds(1)), erasureShare)
     }
 
@@ -61,10 +61,10 @@ struct RetentionJudge {
             return Verdict(fate: state.consumers.needsRecord(id) ? .kept : .finished)
         }
         guard !state.consumers.deleted.contains(id) else { return Verdict(fate: .finished) }
-        let expires: Timestamp? = try Command.expiry(of: payload)
-        let rule: RetentionRule? = state.broker.compaction.rules.rule(for: envelope.recipient)
+        let expires = try Command.expiry(of: payload)
+        let rule = state.broker.compaction.rules.rule(for: envelope.recipient)
         if let expires, hasPassed(0, since: expires) {
-            let isRemoved: Bool = hasPassed(expiredGracePeriod, since: expires) || (rule == nil && id <= policyThrough)
+            let isRemoved = hasPassed(expiredGracePeriod, since: expires) || (rule == nil && id <= policyThrough)
             return Verdict(fate: isRemoved ? .finished : .kept)
         }
         let message = Facts(
@@ -80,21 +80,21 @@ struct RetentionJudge {
 
     private func fate(of id: UInt64, _ message: Facts, _ envelope: Envelope, under rule: RetentionRule) -> Fate {
         guard !rule.isPaused else { return .kept }
-        let isExcess: Bool = id <= cutoffs.ruled[message.recipient] ?? 0
+        let isExcess = id <= (cutoffs.ruled[message.recipient] ?? 0)
         guard message.awaiting.isEmpty else {
             return isExcess && rule.whenFull == .drop ? .beyondLimit(rule: rule.name) : .kept
         }
         if rule.untilHandled, keeping.receive(envelope) { return .finished }
-        let isTooOld: Bool = rule.limits.maxAge.map { hasPassed($0 + 1, since: message.timestamp) } ?? false
+        let isTooOld = rule.limits.maxAge.map { hasPassed($0 + 1, since: message.timestamp) } ?? false
         return isExcess || isTooOld ? .beyondLimit(rule: rule.name) : .kept
     }
 
     private func fateUnderPolicy(of id: UInt64, _ message: Facts) -> Fate {
         // If consumers retain the whole log, unhandled messages get no further protection here: only `maxBytes` can
         // move `policyThrough` past them.
-        let isProtected: Bool = !message.awaiting.isEmpty && !state.broker.keepHoldsLog
+        let isProtected = !message.awaiting.isEmpty && !state.broker.keepHoldsLog
         guard isProtected else { return id <= policyThrough ? .beyondPolicy : .kept }
-        let isBeyondShare: Bool = isOverBudget && id <= cutoffs.unprotected[message.recipient] ?? 0
+        let isBeyondShare = isOverBudget && id <= (cutoffs.unprotected[message.recipient] ?? 0)
         return isBeyondShare ? .beyondPolicy : .kept
     }
 

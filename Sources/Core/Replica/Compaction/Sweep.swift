@@ -55,7 +55,7 @@ struct Sweep {
 
     /// Carries the live items out of the entries up to `target`, oldest entry first.
     mutating func compact(through target: UInt64) throws {
-        let blocks: [Block] = contents.directory.blocks.filter { $0.index <= target }.sorted { $0.index < $1.index }
+        let blocks = contents.directory.blocks.filter { $0.index <= target }.sorted { $0.index < $1.index }
         defer { closeBlock(at: floor) }
         for block in blocks where !replaced.contains(block.index) {
             // `cutThrough` can pass a block's entry only once the floor has passed all entries before it.
@@ -67,16 +67,16 @@ struct Sweep {
 
     /// Rewrites a block, together with the small ones that follow it in id order.
     private mutating func rewrite(from block: Block) throws {
-        var group: [Block] = [block]
+        var group = [block]
         var bytes = Int(block.summary.byteCount)
         for next in contents.directory.blocks(reaching: block.ids.upperBound + 1) {
             bytes += Int(next.summary.byteCount)
-            let isSmall: Bool = next.summary.byteCount < blockBytes / 2
+            let isSmall = next.summary.byteCount < blockBytes / 2
             guard mayCarry, isSmall, bytes <= blockBytes, !replaced.contains(next.index) else { break }
             group.append(next)
         }
         var carry = Carry(ids: block.ids.lowerBound...group[group.count - 1].ids.upperBound)
-        var removed: Int = 0
+        var removed = 0
         for member in group {
             readBudget -= Int(member.summary.byteCount)
             removed += try filter(contents.read(member, in: log), at: member.index, into: &carry)
@@ -89,8 +89,8 @@ struct Sweep {
 
     /// Removes the messages after `cursor` that fall outside the policy's limits. Returns the new cursor.
     mutating func enforcePolicy(after cursor: UInt64) throws -> UInt64 {
-        let limit: UInt64 = judge.policyThrough
-        var cursor: UInt64 = cursor
+        let limit = judge.policyThrough
+        var cursor = cursor
         for block in contents.directory.blocks(reaching: cursor + 1) {
             guard block.ids.lowerBound <= limit else { return limit }
             guard mayContinue else { return cursor }
@@ -101,13 +101,13 @@ struct Sweep {
         }
 
         // The remaining ids are in their original entries.
-        let broker: Broker = judge.state.broker
+        let broker = judge.state.broker
         let hasMessages = (broker.nextID(after: floor) ?? .max) <= limit
         // Compact entries without messages only if that frees a segment. Otherwise each carry would itself need
         // compacting, without end.
         let freesSegment = (log.possibleBeginning(through: LogIndex(limit))?.rawValue ?? 0) > floor
         guard hasMessages || freesSegment else { return limit }
-        let consumers: ConsumerState = judge.state.consumers
+        let consumers = judge.state.consumers
         let mayHaveSurvivors =
             !broker.compaction.rules.isEmpty || consumers.hasKeepingConsumer || consumers.needsRecords
         if mayHaveSurvivors {
@@ -125,12 +125,12 @@ struct Sweep {
     /// Rewrites a block's items up to `last` if any message among them can be removed. Later items stay in place.
     private mutating func clip(_ block: Block, through last: UInt64) throws {
         readBudget -= Int(block.summary.byteCount)
-        var start: Carry = try contents.read(block, in: log)
+        var start = try contents.read(block, in: log)
         var carry = Carry(ids: block.ids.lowerBound...last)
         carry.remainder = start.part(after: last).summary
         start.items.removeAll { $0.id > last }
         start.stubs.removeAll { $0.ids.lowerBound > last }
-        let removed: Int = try filter(start, at: block.index, into: &carry)
+        let removed = try filter(start, at: block.index, into: &carry)
         if removed > 0 { addReplacement(carry, removing: removed) }
     }
 
@@ -138,10 +138,10 @@ struct Sweep {
 
     /// Adds the survivors of a block to a carry, and returns how many messages it omits.
     private func filter(_ block: Carry, at index: UInt64, into carry: inout Carry) throws -> Int {
-        var removed: Int = 0
+        var removed = 0
         var removedByPolicy: Set<UInt64> = []
         for item in block.items {
-            let verdict: RetentionJudge.Verdict = try judge.verdict(on: item.id, item.payload)
+            let verdict = try judge.verdict(on: item.id, item.payload)
             carry.take(item, verdict, storedAt: index)
             if verdict.fate != .kept, item.isMessage { removed += 1 }
             if verdict.fate == .beyondPolicy { removedByPolicy.insert(item.id) }
@@ -164,12 +164,12 @@ struct Sweep {
 
     /// A stub's messages can continue after this carry. Any later item may be one of them, so it counts as a survivor.
     private func dropUnneededStubs(_ carry: inout Carry) {
-        let items: [Carry.Item] = carry.items
+        let items = carry.items
         let nextBlock = contents.directory.blocks(reaching: carry.ids.upperBound + 1).first
-        let nextStored: UInt64 = nextBlock?.ids.lowerBound ?? contents.floor + 1
+        let nextStored = nextBlock?.ids.lowerBound ?? contents.floor + 1
         carry.stubs.removeAll { stub in
-            let position: Int = partitionPoint(items.count) { items[$0].id >= stub.ids.lowerBound }
-            let hasSurvivor: Bool = (items[position...].first?.id ?? nextStored) <= stub.ids.upperBound
+            let position = partitionPoint(items.count) { items[$0].id >= stub.ids.lowerBound }
+            let hasSurvivor = (items[position...].first?.id ?? nextStored) <= stub.ids.upperBound
             return !judge.keepsKey(at: stub.ids.lowerBound, stamp: stub.stamp, hasSurvivor: hasSurvivor)
         }
     }
@@ -179,13 +179,13 @@ struct Sweep {
     /// Compacts the batches that start at or before `last` and advances `floor`. Returns whether it finished them all.
     private mutating func compactOriginals(through last: UInt64) throws -> Bool {
         while floor < last, mayContinue {
-            let step: Int = min(Self.readStep, readBudget, log.bytes(after: floor, through: last))
-            let entries: [Entry] = try log.entries(
+            let step = min(Self.readStep, readBudget, log.bytes(after: floor, through: last))
+            let entries = try log.entries(
                 from: LogIndex(floor + 1),
                 through: LogIndex(applied),
                 bytesMax: step
             )
-            var start: Int = 0
+            var start = 0
             for end in entries.indices where !entries[end].continues {
                 guard floor < last, mayContinue, try compact(batch: entries[start...end]) else { break }
                 start = end + 1
@@ -209,17 +209,17 @@ struct Sweep {
     /// Compacts one batch as a unit, because the stub of an idempotency key is computed from all of its messages.
     private mutating func compact(batch: ArraySlice<Entry>) throws -> Bool {
         readBudget -= batch.reduce(0) { $0 + $1.payload.count + Entry.overhead }
-        let entries: [Entry] = batch.filter { $0.kind.holdsClientData && !Carry.isCarry($0.payload) }
-        let verdicts: [RetentionJudge.Verdict] = try entries.map {
+        let entries = batch.filter { $0.kind.holdsClientData && !Carry.isCarry($0.payload) }
+        let verdicts = try entries.map {
             try judge.verdict(on: $0.index.rawValue, $0.payload)
         }
-        let stubs: [KeyStub?] = try entries.indices.map { try stub(for: entries[$0...], verdicts[$0...]) }
+        let stubs = try entries.indices.map { try stub(for: entries[$0...], verdicts[$0...]) }
         isBlocked = !mayCarry && (verdicts.contains { $0.fate == .kept } || stubs.contains { $0 != nil })
         guard !isBlocked else { return false }
         for position in entries.indices {
             let item = Carry.Item(id: entries[position].index.rawValue, payload: entries[position].payload)
-            let isKept: Bool = verdicts[position].fate == .kept
-            let bytes: Int = (isKept ? item.byteCount : 0) + (stubs[position] == nil ? 0 : KeyStub.byteCount)
+            let isKept = verdicts[position].fate == .kept
+            let bytes = (isKept ? item.byteCount : 0) + (stubs[position] == nil ? 0 : KeyStub.byteCount)
             if bytes > 0, openBytes > 0, openBytes + bytes > blockBytes { closeBlock(at: item.id - 1) }
             open.take(item, verdicts[position], storedAt: item.id)
             if let stub = stubs[position] { open.stubs.append(stub) }
@@ -235,9 +235,9 @@ struct Sweep {
         -> KeyStub?
     {
         guard let first = entries.first, let key = try Command.key(of: first.payload) else { return nil }
-        let fates: [RetentionJudge.Fate] = verdicts.prefix(Int(key.count)).map(\.fate)
-        let id: UInt64 = first.index.rawValue
-        let stamp: HybridTimestamp = Command.stamp(of: first.payload) ?? .zero
+        let fates = verdicts.prefix(Int(key.count)).map(\.fate)
+        let id = first.index.rawValue
+        let stamp = Command.stamp(of: first.payload) ?? .zero
         guard !fates.allSatisfy({ $0 == .beyondPolicy }),
             judge.keepsKey(at: id, stamp: stamp, hasSurvivor: fates.contains(.kept))
         else { return nil }
@@ -245,7 +245,7 @@ struct Sweep {
     }
 
     private mutating func add(_ carry: Carry) {
-        var carry: Carry = carry
+        var carry = carry
         // The cluster's first carries inherit the gap and the residue that `PrefixRetention` has left.
         if !contents.isCompacted {
             // Without a policy, only expired messages were removed, and those are not reported as a gap.

@@ -123,7 +123,7 @@ package final class LogApplier: ReplicaComponent {
                 return state.broker.apply(try Command(payload: entry.payload), at: entry.index.rawValue)
             }
         }
-        let wasComplete: Bool = broker.awaitedCarry == nil
+        let wasComplete = broker.awaitedCarry == nil
         try state.apply(entry)
         if !wasComplete, broker.awaitedCarry == nil { enforceRetention() }
         switch entry.kind {

@@ -38,7 +38,7 @@ package struct ReplicatedState: Equatable, Sendable {
 
     /// Applies the next entry, whose payload is this carry.
     mutating func apply(_ carry: Carry, in entry: Entry) {
-        let stamp: HybridTimestamp = Command.stamp(of: entry.payload) ?? .zero
+        let stamp = Command.stamp(of: entry.payload) ?? .zero
         broker.apply(carry, at: entry.index.rawValue, term: entry.term.rawValue, stamp: stamp)
         consumers.remove(Removal(carry))
     }
@@ -48,7 +48,7 @@ package struct ReplicatedState: Equatable, Sendable {
         guard let base = directory.base, case let snapshot = try Broker(base: base.state), snapshot.awaitedCarry != nil
         else { return }
         let applied = LogIndex(broker.appliedIndex)
-        let term: Term = directory.log.summary.term(at: applied) ?? base.entry.term
+        let term = directory.log.summary.term(at: applied) ?? base.entry.term
         broker.awaitCarries(of: snapshot, term: term.rawValue)
     }
 

@@ -62,7 +62,7 @@ extension RequestCoordinator {
 
     /// The rules as they will be once all entries are applied; nil if the unapplied entries are not all in memory.
     private var latestRules: RetentionRules? {
-        var rules: RetentionRules = applier.broker.compaction.rules
+        var rules = applier.broker.compaction.rules
         let first = LogIndex(applier.appliedIndex + 1)
         guard first <= node.lastIndex else { return rules }
         guard let entries = node.entries(in: first...node.lastIndex) else { return nil }

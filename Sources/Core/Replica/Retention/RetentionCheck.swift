@@ -96,9 +96,9 @@ package struct RetentionCheck: Sendable {
     }
 
     private func excess(overBytes most: UInt64) -> UInt64 {
-        let first: UInt64 = kept.lowerBound.rawValue
-        let last: UInt64 = kept.upperBound.rawValue
-        let offset: Int = partitionPoint(Int(last - first)) {
+        let first = kept.lowerBound.rawValue
+        let last = kept.upperBound.rawValue
+        let offset = partitionPoint(Int(last - first)) {
             log.bytes(after: first + UInt64($0), through: last) <= most
         }
         return first + UInt64(offset)

@@ -46,7 +46,7 @@ final class RetentionController: ReplicaComponent {
     /// The directive that sets a policy. It also makes `keep` apply per message, unless `keep` already holds the log.
     func directive(setting policy: RetentionPolicy, _ options: RetentionOptions, in state: ReplicatedState) -> Directive
     {
-        var options: RetentionOptions = options
+        var options = options
         if !policy.isUnlimited, options.keepsPerMessage == nil, mayKeepPerMessage(state) {
             options.keepsPerMessage = true
         }
@@ -56,7 +56,7 @@ final class RetentionController: ReplicaComponent {
     /// Whether `keep` may switch to protecting individual messages. An upgrade alone must not remove anything that
     /// version 0.2.0 would keep.
     private func mayKeepPerMessage(_ state: ReplicatedState) -> Bool {
-        let broker: Broker = state.broker
+        let broker = state.broker
         return fence.leads(since: broker.appliedIndex) && cleaner.isEnabled
             && broker.compaction.options.keepsPerMessage == nil
             && !(broker.keepHoldsLog && state.consumers.hasKeepingConsumer)
@@ -114,7 +114,7 @@ final class RetentionController: ReplicaComponent {
     private func policyToPropose(_ state: ReplicatedState) -> RetentionPolicy? {
         guard let current = state.broker.retention else { return maySetPolicy(state.broker) ? settings.retention : nil }
         // Upgrade a policy from an earlier format by setting it again, once no consumer depends on holding the log.
-        let isUpgradable: Bool = state.broker.keepHoldsLog && mayKeepPerMessage(state)
+        let isUpgradable = state.broker.keepHoldsLog && mayKeepPerMessage(state)
         return isUpgradable && fence.isCurrent(state.broker.appliedIndex) ? current : nil
     }
 
@@ -178,12 +178,12 @@ final class RetentionController: ReplicaComponent {
     /// its own copies of the carried messages.
     private func isNeededByPeer(_ index: LogIndex, _ broker: Broker) -> Bool {
         guard let newestBlock = broker.directory.blocks.lazy.map(\.index).max() else { return false }
-        let membership: Membership = node.membership
-        let isPair: Bool = membership.members.contains { $0.kind == .witness }
+        let membership = node.membership
+        let isPair = membership.members.contains { $0.kind == .witness }
         // In a pair, a commit does not prove that a second copy exists. A backup can rely on its primary's copy.
         guard node.role == .leader else { return isPair && node.leader == nil }
-        let peers: [RaftStatus.Peer] = node.status.peers.filter { membership[$0.id]?.kind != .witness }
-        let backups: [RaftStatus.Peer] = peers.filter { membership[$0.id]?.kind == .voter }
+        let peers = node.status.peers.filter { membership[$0.id]?.kind != .witness }
+        let backups = peers.filter { membership[$0.id]?.kind == .voter }
         if isPair, !backups.isEmpty, backups.allSatisfy({ $0.match.rawValue < newestBlock }) { return true }
         guard !log.holdsErasedEntries(of: broker) else { return false }
         return disk.diskSpace.hasPlenty && peers.contains { $0.isAvailable && $0.match < index }

@@ -51,7 +51,7 @@ struct RetentionSchedule {
         let bytes = bytesMax.map { _ in storedBytes() }
         // Check immediately, because a log may be far beyond a new limit and growing fast.
         let isNew = bytesMax != lastBytesMax || isLeading != wasLeading
-        guard now >= nextCheck || isNew || bytes ?? 0 >= nextCheckBytes else { return false }
+        guard now >= nextCheck || isNew || (bytes ?? 0) >= nextCheckBytes else { return false }
         (lastBytesMax, wasLeading) = (bytesMax, isLeading)
         nextCheck = now + pause
         nextCheckBytes = bytes.map(nextCheck(after:)) ?? .max

@@ -211,7 +211,7 @@ package final class DataDirectory: Sendable {
                     published.withLock { $0.hardState = hardState }
                 }
                 // A failed call may have written the start of this part, before a segment break.
-                let resumed: Int? = state.partial?.token == part.token ? state.partial?.entryCount : nil
+                let resumed = state.partial?.token == part.token ? state.partial?.entryCount : nil
                 if let snapshot = part.install, resumed == nil {
                     try flush(&steps, through: done, &state)
                     if breaks?.precedesSnapshot(snapshot) == true { try startSegmentIfPossible() }
@@ -226,7 +226,7 @@ package final class DataDirectory: Sendable {
                     try raiseFormat(toRead: memberships)
                     published.withLock { $0.memberships.add(part.entries) }
                 }
-                var start: Int = resumed ?? 0
+                var start = resumed ?? 0
                 for end in breaks?.positions(in: part.entries) ?? [] where end >= start {
                     if end > start { steps.append(.append(Array(part.entries[start..<end]))) }
                     try flush(&steps, through: done, &state)

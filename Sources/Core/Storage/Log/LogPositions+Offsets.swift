@@ -5,7 +5,7 @@ extension LogPositions {
     /// caller has checked that `index...through` is in the log and readable.
     func span(from index: LogIndex, through: LogIndex, bytesMax: Int) -> Span {
         // Access the segment in place, because a copy retains each of its parts.
-        let segment: Int = place(of: index)
+        let segment = place(of: index)
         let start = segments[segment].first.distance(to: index)
         let available = min(segments[segment].offsets.count - start, index.distance(to: through) + 1)
         let origin = Int(segments[segment].offsets[start])
@@ -34,14 +34,14 @@ extension LogPositions {
 
     /// The total record size of the entries in `range` that the log contains. An estimate if some are unreadable.
     func bytes(of range: ClosedRange<LogIndex>) -> Int {
-        let lowest: LogIndex = max(range.lowerBound, summary.base.index.next)
-        var sum: Int = 0
+        let lowest = max(range.lowerBound, summary.base.index.next)
+        var sum = 0
         for segment in segments.indices {
-            let start: LogIndex = segments[segment].first
-            let count: Int = segments[segment].offsets.count
+            let start = segments[segment].first
+            let count = segments[segment].offsets.count
             guard count > 0, start <= range.upperBound else { continue }
-            let last: Int = start.distance(to: min(range.upperBound, start.advanced(by: count - 1)))
-            var first: Int = start < lowest ? start.distance(to: lowest) : 0
+            let last = start.distance(to: min(range.upperBound, start.advanced(by: count - 1)))
+            var first = start < lowest ? start.distance(to: lowest) : 0
             while first <= last, segments[segment].offsets[first] == Self.nowhere { first += 1 }
             if first <= last { sum += end(of: last, in: segment) - Int(segments[segment].offsets[first]) }
         }

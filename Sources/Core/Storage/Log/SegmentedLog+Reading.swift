@@ -48,7 +48,7 @@ extension SegmentedLog {
     package func willRead(_ indexes: [LogIndex]) {
         for index in indexes {
             // Prefetch the preceding entry too, because its chain value verifies this one.
-            let span: LogPositions.Span? = positions.withLock { $0.spanWithPredecessor(of: index) }
+            let span = positions.withLock { $0.spanWithPredecessor(of: index) }
             guard let span, let first = span.offsets.first else { continue }
             span.file.file.willRead(at: Int(first), count: span.end - Int(first))
         }

@@ -16,7 +16,7 @@ extension SegmentedLog {
     /// left empty. The caller has already persisted the snapshot that covers them.
     func trim(to id: EntryID, _ chain: ChainValue) throws(StorageError) {
         // Closing a deleted file frees its blocks, which is slow. Keep the files open until appends can continue.
-        let files: [SegmentFile] = positions.withLock { $0.segments.map(\.file) }
+        let files = positions.withLock { $0.segments.map(\.file) }
         defer { withExtendedLifetime(files) {} }
         try writer.withLock { _ throws(StorageError) in
             positions.withLock { $0.trim(to: id, chain) }

@@ -49,7 +49,7 @@ final class Collector<Value: Sendable>: Sendable {
     }
 
     func add(_ value: Value?, at index: Int) {
-        let all: [Int: Value]? = state.withLock { state in
+        let all = state.withLock { state in
             state.missing -= 1
             if let value { state.values[index] = value }
             return state.missing == 0 ? state.values : nil

@@ -150,7 +150,7 @@ final class NATSClient: Sendable {
         switch added {
         case .failure(let failure): completion(.failure(failure))
         case .success(let number):
-            let reply: String = (replyPrefix?(number) ?? inbox) + String(number)
+            let reply = (replyPrefix?(number) ?? inbox) + String(number)
             enqueue { [self] in send(number, data, to: subject, replyTo: reply, headers: headers, on: $0) }
         }
     }

@@ -14,7 +14,7 @@ extension ConsumerSettings {
     /// - Parameter base: the settings that a `PATCH` changes; nil for a `PUT`.
     init(_ body: JSONFields, changing base: ConsumerSettings?) throws(Problem) {
         self = try SettingsPatch(body).applied(to: base ?? ConsumerSettings())
-        let given: JSONFields = body.omittingNulls
+        let given = body.omittingNulls
         // NATS counts messages that wait for a retry as leased, so a low default would let failing jobs stop a queue.
         if given["maxLeased"] == nil, base == nil || body["maxLeased"] != nil { maxLeased = ConsumerLimits.openMax }
         if deadTo == nil, given["attempts"] == nil { attempts = 0 }

@@ -26,7 +26,7 @@ struct Delivery: Hashable, Sendable {
             let digit = UInt64(byte &- UInt8(ascii: "0"))
             numbers[numbers.count - 1] = numbers[numbers.count - 1].flatMap { digit < 10 ? $0 &* 10 &+ digit : nil }
         }
-        let first: Int = numbers.count >= 11 ? 6 : 4
+        let first = numbers.count >= 11 ? 6 : 4
         guard numbers.count >= 9, let attempt = numbers[first], let sequence = numbers[first + 1],
             let number = numbers[first + 2], let time = numbers[first + 3]
         else { return nil }
@@ -45,7 +45,7 @@ struct Delivery: Hashable, Sendable {
 extension Delivery {
     /// Nil if the lease can't be from this partition.
     init?(_ lease: Lease, in partition: Partition) {
-        let stamp: UInt64 = lease.stamp.rawValue
+        let stamp = lease.stamp.rawValue
         sequence = partition.sequence(through: lease.id)
         number = stamp >> Self.attemptBits
         attempt = Int(stamp & Self.attemptMax)

@@ -45,12 +45,12 @@ final class Puller: Sendable {
     ///
     /// - Parameter expiry: never zero. At `max_ack_pending`, NATS keeps even a pull with `no_wait` until it expires.
     func pull(_ count: Int, from queue: Queue, expiry: Duration, hangUp: CancellationToken?) async -> ([Item], End) {
-        let batch: String = count > 1 ? #","no_wait":true,"max_bytes":\#(Self.bytesMax)"# : ""
+        let batch = count > 1 ? #","no_wait":true,"max_bytes":\#(Self.bytesMax)"# : ""
         let body: [UInt8] = Array(#"{"batch":\#(count),"expires":\#(expiry.wholeNanoseconds)\#(batch)}"#.utf8)
-        let inbox: Inbox = takeInbox()
+        let inbox = takeInbox()
         client.subscribe(to: inbox.prefix + "*") { [self] in receive($0, in: inbox) }
-        let result: Result<End, NATSClient.Failure> = await withCheckedContinuation { continuation in
-            let subject: String = "$JS.API.CONSUMER.MSG.NEXT.\(queue.address)"
+        let result = await withCheckedContinuation { continuation in
+            let subject = "$JS.API.CONSUMER.MSG.NEXT.\(queue.address)"
             client.request(subject, body, until: .now + expiry + Self.grace) { request in
                 inbox.pull.withLock { $0 = (request, count, []) }
                 hangUp?.onCancel { self.client.complete(request, .failure(.noReply)) }
@@ -59,9 +59,9 @@ final class Puller: Sendable {
                 continuation.resume(returning: $0.map(Self.end))
             }
         }
-        let items: [Item] = inbox.pull.withLock { exchange(&$0.items, with: []) }
+        let items = inbox.pull.withLock { exchange(&$0.items, with: []) }
         // If NATS has not ended the pull, close the inbox. NATS then drops the pull instead of delivering to it.
-        let end: End? = try? result.get()
+        let end = try? result.get()
         if end == nil || !keep(inbox) { client.unsubscribe(from: inbox.prefix + "*") }
         return (items, end ?? .interrupted)
     }
@@ -69,7 +69,7 @@ final class Puller: Sendable {
     private func receive(_ message: NATSMessage, in inbox: Inbox) {
         guard let ackSubject = message.reply else { return client.receive(reply: message) }
         let item = Item(subject: message.subject, ackSubject: ackSubject, data: message.data)
-        let completed: UInt64? = inbox.pull.withLock { pull in
+        let completed = inbox.pull.withLock { pull in
             pull.items.append(item)
             return pull.items.count == pull.count ? pull.request : nil
         }

@@ -42,7 +42,7 @@ struct Queue: Sendable {
     /// A name that NATS accepts, and that operators recognize if it is simple.
     static func durableName(of name: ExactText) -> String {
         let bytes: [UInt8] = Array(name.text.utf8)
-        let isSimple: Bool = bytes.count <= 64 && bytes.allSatisfy(simpleBytes.contains)
+        let isSimple = bytes.count <= 64 && bytes.allSatisfy(simpleBytes.contains)
         return isSimple ? "tandem-\(name.text)" : "tandem_\(Crypto.hex(Crypto.sha256(bytes).prefix(16)))"
     }
 

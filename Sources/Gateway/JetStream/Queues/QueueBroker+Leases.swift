@@ -40,15 +40,15 @@ extension QueueBroker {
         async throws(Problem) -> (Queue, [LeasedMessage])
     {
         let begun = MonotonicInstant.now
-        var lastReply: MonotonicInstant = begun
+        var lastReply = begun
         var isWaiting = false
         while true {
-            let queue: Queue = try await find()
+            let queue = try await find()
             // Wait for a single message. At `max_ack_pending`, NATS would hold a partial batch until the pull expires.
-            let expiry: Duration =
+            let expiry =
                 isWaiting ? min(max(begun + wait - .now, Self.nextExpiry), Self.waitingExpiry) : Self.briefExpiry
-            let outcome: Outcome = try await take(isWaiting ? 1 : request.count, from: queue, expiry: expiry, request)
-            let isOver: Bool = request.hangUp?.isCancelled == true || log.isLeaving.load(ordering: .acquiring)
+            let outcome = try await take(isWaiting ? 1 : request.count, from: queue, expiry: expiry, request)
+            let isOver = request.hangUp?.isCancelled == true || log.isLeaving.load(ordering: .acquiring)
             switch outcome {
             case .jobs(let jobs): return (queue, jobs)
             case _ where isOver: return (queue, [])
@@ -77,14 +77,14 @@ extension QueueBroker {
     private func take(_ count: Int, from queue: Queue, expiry: Duration, _ request: LeaseRequest) async throws(Problem)
         -> Outcome
     {
-        let stream: StreamReader = log.streams[queue.mailbox.partition.number]
+        let stream = log.streams[queue.mailbox.partition.number]
         // A consumer reads from any replica, so the leader's being right is not enough.
         if let fault = stream.fault ?? stream.divergence ?? queue.fault { throw Problem(.engineUnavailable, fault) }
         guard !queue.settings.paused else { return .empty }
-        let release: LargeReplyLimit.Release? =
+        let release =
             expiry > Self.briefExpiry ? nil : try await permit(for: count, of: stream)
-        let isSlowToPull: Bool = stream.knownInfo?.isFromOldServer == true && queue.availableJobs >= Self.largeBacklog
-        let expiry: Duration = isSlowToPull ? max(expiry, Self.backlogExpiry) : expiry
+        let isSlowToPull = stream.knownInfo?.isFromOldServer == true && queue.availableJobs >= Self.largeBacklog
+        let expiry = isSlowToPull ? max(expiry, Self.backlogExpiry) : expiry
         var (items, end) = await puller.pull(count, from: queue, expiry: expiry, hangUp: request.hangUp)
         if items.isEmpty, end == .tooLarge {
             (items, end) = await puller.pull(1, from: queue, expiry: expiry, hangUp: request.hangUp)
@@ -96,7 +96,7 @@ extension QueueBroker {
             for item in items { log.client.publish(Signal.redeliver(after: .zero).body, to: item.ackSubject) }
             return .interrupted
         }
-        let duration: Duration = request.duration ?? queue.settings.lease
+        let duration = request.duration ?? queue.settings.lease
         let batch = Batch(items, of: queue, leasedFor: duration, logger: log.logger)
         guard !batch.jobs.isEmpty else {
             await settleSkipped(batch, of: queue)
@@ -104,7 +104,7 @@ extension QueueBroker {
         }
         if batch.jobs.count < items.count { Task { await settleSkipped(batch, of: queue) } }
         if duration != queue.settings.lease {
-            let deliveries: [Delivery] = try deliveries(of: batch.jobs.map(\.lease), in: queue)
+            let deliveries = try deliveries(of: batch.jobs.map(\.lease), in: queue)
             // A lease request has no leases to report as lost, so it starts again.
             do { try await send(.redeliver(after: duration), for: deliveries, of: queue) } catch { return .interrupted }
         }
@@ -116,7 +116,7 @@ extension QueueBroker {
         guard let state = stream.knownInfo?.state,
             state.bytes / max(1, state.messages) * UInt64(count) >= Self.largeBatchBytes
         else { return nil }
-        let release: LargeReplyLimit.Release? = await withCheckedContinuation { continuation in
+        let release = await withCheckedContinuation { continuation in
             stream.acquirePermit { continuation.resume(returning: $0) }
         }
         guard let release else { throw .tooManyNATSRequests }
@@ -142,9 +142,9 @@ private struct Batch: Sendable {
     var dead: [Delivery] = []
 
     init(_ items: [Puller.Item], of queue: Queue, leasedFor duration: Duration, logger: Logger) {
-        let partition: Partition = queue.mailbox.partition
+        let partition = queue.mailbox.partition
         let now: Timestamp = .wallClock
-        let until: Timestamp = Expiry.after(duration).moment(since: now)
+        let until = Expiry.after(duration).moment(since: now)
         jobs.reserveCapacity(items.count)
         for item in items {
             guard let (delivery, time) = Delivery.parse(ackSubject: item.ackSubject) else {
@@ -168,7 +168,7 @@ private struct Batch: Sendable {
             } else if queue.settings.isLast(attempt: delivery.attempt - 1) {
                 dead.append(delivery)
             } else {
-                let lease: Lease = delivery.lease(in: partition)
+                let lease = delivery.lease(in: partition)
                 jobs.append(LeasedMessage(lease: lease, attempt: delivery.attempt, until: until, message: message))
             }
         }

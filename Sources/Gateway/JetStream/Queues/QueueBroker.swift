@@ -40,8 +40,8 @@ final class QueueBroker: Sendable {
 
     /// The deliveries of these leases, without repetitions. NATS confirms only one of two acks for the same message.
     func deliveries(of leases: [Lease], in queue: Queue) throws(Problem) -> [Delivery] {
-        let partition: Partition = queue.mailbox.partition
-        let deliveries: [Delivery] = leases.compactMap { Delivery($0, in: partition) }
+        let partition = queue.mailbox.partition
+        let deliveries = leases.compactMap { Delivery($0, in: partition) }
         guard deliveries.count == leases.count else {
             throw Problem(ConsumerError.leaseLost(leases.filter { Delivery($0, in: partition) == nil }))
         }
@@ -56,7 +56,7 @@ final class QueueBroker: Sendable {
     /// Repeats the signals until NATS has confirmed them all.
     func send(_ signals: Signals, to queue: Queue) async throws(Problem) {
         let deadline: MonotonicInstant = .now + log.hold
-        var pending: Signals = signals
+        var pending = signals
         var mayHaveEffect = false
         while true {
             let requests = pending.map { (subject: $0.delivery.ackSubject(of: queue), body: $0.signal.body) }
@@ -83,8 +83,8 @@ final class QueueBroker: Sendable {
             directory.forget(queue.name)
             throw Problem(ConsumerError.noSuchConsumer)
         }
-        let hasMoved: Bool = current.mailbox != queue.mailbox
-        let lost: [Delivery] = deliveries.filter { hasMoved || $0.sequence > current.info.delivered.streamSeq }
+        let hasMoved = current.mailbox != queue.mailbox
+        let lost = deliveries.filter { hasMoved || $0.sequence > current.info.delivered.streamSeq }
         guard lost.isEmpty else {
             throw Problem(ConsumerError.leaseLost(lost.map { $0.lease(in: queue.mailbox.partition) }))
         }
@@ -94,18 +94,18 @@ final class QueueBroker: Sendable {
     func reject(_ deliveries: [Delivery], of queue: Queue, delay: Duration?, reason: String?, areDead: Bool)
         async throws(Problem)
     {
-        let settings: ConsumerSettings = queue.settings
+        let settings = queue.settings
         if areDead { try settings.requireDeadTo() }
         func isDead(_ delivery: Delivery) -> Bool { areDead || settings.isLast(attempt: delivery.attempt) }
-        let dead: [Delivery] = deliveries.filter(isDead)
+        let dead = deliveries.filter(isDead)
         if !dead.isEmpty {
             // Skip jobs that are known to be handled or moved, in case this nack is late or repeated.
-            let settled: UInt64 = try await directory.current(queue.name)?.info.ackFloor.streamSeq ?? .max
-            let open: [Delivery] = dead.filter { $0.sequence > settled }
-            let reason: String? = reason.flatMap { $0.isEmpty ? nil : $0 }
+            let settled = try await directory.current(queue.name)?.info.ackFloor.streamSeq ?? .max
+            let open = dead.filter { $0.sequence > settled }
+            let reason = reason.flatMap { $0.isEmpty ? nil : $0 }
             try await moveToDeadLetters(open, of: queue) { ($0.attempt, reason) }
         }
-        let retried: [Delivery] = deliveries.filter { !isDead($0) }
+        let retried = deliveries.filter { !isDead($0) }
         try await send(retried.map { ($0, .redeliver(after: delay ?? settings.backoff(after: $0.attempt))) }, to: queue)
     }
 
@@ -120,14 +120,14 @@ final class QueueBroker: Sendable {
     ) async throws(Problem) {
         // Small steps bound the memory for large messages.
         for start in stride(from: 0, to: deliveries.count, by: 16) {
-            let step: [Delivery] = Array(deliveries[start...].prefix(16))
+            let step = Array(deliveries[start...].prefix(16))
             do throws(Problem) {
                 _ = try await step.concurrentMap { [self] delivery throws(Problem) in
                     try await copy(delivery, of: queue, cause: cause(delivery))
                 }
             } catch {
                 // A 503 would claim that no copy was stored.
-                let mayHaveEffect: Bool = deliveries.count > 1 && error.type == .engineUnavailable
+                let mayHaveEffect = deliveries.count > 1 && error.type == .engineUnavailable
                 throw mayHaveEffect ? Problem(.timedOut, error.detail) : error
             }
             try await send(.handled, for: step, of: queue)
@@ -138,15 +138,15 @@ final class QueueBroker: Sendable {
         async throws(Problem)
     {
         guard let deadTo = queue.settings.deadTo else { preconditionFailure("only a queue with deadTo has dead jobs") }
-        let partition: Partition = queue.mailbox.partition
-        let read: Result<StoredMessage?, ReadFailure> = await withCheckedContinuation { continuation in
+        let partition = queue.mailbox.partition
+        let read = await withCheckedContinuation { continuation in
             log.streams[partition.number].message(delivery.sequence) { continuation.resume(returning: $0) }
         }
         let unreadable = Problem(.engineUnavailable, log.streams[partition.number].unavailability)
         guard case .success(let stored) = read else { throw unreadable }
         guard let stored else {
             // A new leader reports an unapplied message as missing. Only a deleted one may go without a copy.
-            let state: StreamInfo.State? = log.streams[partition.number].knownInfo?.state
+            let state = log.streams[partition.number].knownInfo?.state
             if delivery.sequence <= (state?.deletedThrough ?? 0) { return } else { throw unreadable }
         }
         // A client can make up a lease, so check that the message is one of this consumer's.
@@ -163,9 +163,9 @@ final class QueueBroker: Sendable {
             reason: cause.reason?.truncatedInTheMiddle(toBytes: ConsumerLimits.reasonBytesMax)
         )
         // A sender's key has only one dot, so it can't equal this one.
-        let key: String = "dead.\(queue.address).\(queue.info.created).\(delivery.sequence)"
+        let key = "dead.\(queue.address).\(queue.info.created).\(delivery.sequence)"
         let copy = JetStreamLog.Publication(draft, key: key, partitions: log.streams.count, begun: .now)
-        let result: JetStreamLog.PublishResult = await withCheckedContinuation { continuation in
+        let result = await withCheckedContinuation { continuation in
             log.publish(copy) { continuation.resume(returning: $0) }
         }
         _ = try result.get()

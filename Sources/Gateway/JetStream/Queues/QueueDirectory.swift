@@ -72,7 +72,7 @@ final class QueueDirectory: Sendable {
         // Most consumers are named after their recipient.
         let likely = locations.withLock { $0[name] } ?? Mailbox(of: name.text, partitions: log.streams.count).partition
         if let queue = try await find(name, in: likely) { return queue }
-        let queue: Queue? = try await find(name, outside: likely)
+        let queue = try await find(name, outside: likely)
         locations.withLock { locations in
             if locations.count >= Self.cachedMax { locations.removeAll() }
             locations[name] = queue?.mailbox.partition
@@ -88,7 +88,7 @@ final class QueueDirectory: Sendable {
     }
 
     private func find(_ name: ExactText, in partition: Partition) async throws(Problem) -> Queue? {
-        let address: String = Queue.address(of: name, in: partition)
+        let address = Queue.address(of: name, in: partition)
         let info: ConsumerInfo? = try await call("INFO.\(address)") { reply, data in
             if reply.error?.errCode == Self.consumerNotFound { return .some(nil) }
             // Without a leader, a replica responds with empty counters.
@@ -110,7 +110,7 @@ final class QueueDirectory: Sendable {
             var infos: [ConsumerInfo] = []
             while true {
                 let body: [UInt8] = .object { $0.add("offset", infos.count) }
-                let page: Reply = try await call("LIST.\(partition.stream)", body) { reply, _ in
+                let page = try await call("LIST.\(partition.stream)", body) { reply, _ in
                     reply.error == nil && (reply.missing ?? []).isEmpty ? reply : nil
                 }
                 infos += page.consumers ?? []
@@ -128,8 +128,8 @@ final class QueueDirectory: Sendable {
         defer { forget(name) }
         let creation = Creation(streamName: partition.stream, config: config, action: isNew ? "create" : "update")
         guard let body = try? creation.apiJSON() else { preconditionFailure("the settings are plain values") }
-        let operation: String = "DURABLE.CREATE.\(Queue.address(of: name, in: partition))"
-        let queue: Queue = try await call(operation, body, isChange: true) { [log] reply, data throws(Problem) in
+        let operation = "DURABLE.CREATE.\(Queue.address(of: name, in: partition))"
+        let queue = try await call(operation, body, isChange: true) { [log] reply, data throws(Problem) in
             if let error = reply.error, error.errCode != Self.clusterUnavailable { throw Self.problem(for: error) }
             return ConsumerInfo(apiJSON: data).flatMap { Queue($0, partitions: log.streams.count) }
         }
@@ -172,7 +172,7 @@ final class QueueDirectory: Sendable {
         let begun = MonotonicInstant.now
         var refusal: Problem?
         while true {
-            let deadline: MonotonicInstant = isChange ? begun + log.requestTimeout : .now + StreamReader.replyTimeout
+            let deadline = isChange ? begun + log.requestTimeout : .now + StreamReader.replyTimeout
             switch await log.client.data(from: "$JS.API.CONSUMER.\(operation)", body, until: deadline) {
             case .success(let data):
                 guard let reply = Reply(apiJSON: data) else { break }

@@ -14,9 +14,9 @@ extension QueueHandler {
     }
 
     @Sendable func lease(_ call: RoutedRequest) throws(Problem) {
-        let name: ExactText = try call.consumerName()
+        let name = try call.consumerName()
         let (count, duration) = try messages.leaseRequest(in: call)
-        let wait: Duration = try call.wait()
+        let wait = try call.wait()
         try authorizer?.requireNoDebt(call.caller)
         let hangUp = CancellationToken()
         let request = QueueBroker.LeaseRequest(count: count, duration: duration, hangUp: hangUp)
@@ -24,7 +24,7 @@ extension QueueHandler {
             let (queue, jobs) = try await broker.lease(request, wait: wait) { () throws(Problem) in
                 try await self.queue(name, for: call.caller)
             }
-            let memoryWait: Duration = messages.configuration.server.memoryWait
+            let memoryWait = messages.configuration.server.memoryWait
             guard let response = await response(with: jobs, of: queue, for: call.caller, memoryWait: memoryWait) else {
                 throw Problem(.overloaded, "The gateway has no memory for the response. Retry with backoff.")
             }
@@ -33,18 +33,18 @@ extension QueueHandler {
     }
 
     @Sendable func acknowledge(_ call: RoutedRequest) throws(Problem) {
-        let name: ExactText = try call.consumerName()
-        let ack: AckRequest = try messages.ackRequest(in: call)
+        let name = try call.consumerName()
+        let ack = try messages.ackRequest(in: call)
         guard ack.through == nil else {
             throw .notOnThisEngine("An ack with through", .init(field: "through"), advice: "Use leases.")
         }
         guard ack.send == nil else {
-            let advice: String = "Send the messages with an Idempotency-Key first, and then ack."
+            let advice = "Send the messages with an Idempotency-Key first, and then ack."
             throw .notOnThisEngine("An atomic ack and send", .init(field: "send"), advice: advice)
         }
         let begun = MonotonicInstant.now
         try serve(call) { [self] () throws(Problem) in
-            let queue: Queue = try await queue(name, for: call.caller)
+            let queue = try await queue(name, for: call.caller)
             try await broker.send(.handled, for: broker.deliveries(of: ack.leases, in: queue), of: queue)
             guard let next = ack.next else { return Response(status: .noContent) }
             if authorizer?.isInDebt(call.caller) == true { return Self.response(with: []) }
@@ -57,8 +57,8 @@ extension QueueHandler {
 
     func changeLeases(_ change: LeaseChange) -> Route.Handler {
         { [self] call throws(Problem) in
-            let name: ExactText = try call.consumerName()
-            let operation: ConsumerOperation = try messages.operation(change, in: call)
+            let name = try call.consumerName()
+            let operation = try messages.operation(change, in: call)
             try serve(call) { [self] () throws(Problem) in
                 try await perform(operation, on: queue(name, for: call.caller))
             }
@@ -68,7 +68,7 @@ extension QueueHandler {
     private func perform(_ operation: ConsumerOperation, on queue: Queue) async throws(Problem) -> Response {
         switch operation {
         case .nack(let leases, let delay, let reason, let areDead):
-            let deliveries: [Delivery] = try broker.deliveries(of: leases, in: queue)
+            let deliveries = try broker.deliveries(of: leases, in: queue)
             try await broker.reject(deliveries, of: queue, delay: delay, reason: reason, areDead: areDead)
         case .release(let leases, let delay, _):
             try await broker.send(
@@ -77,8 +77,8 @@ extension QueueHandler {
                 of: queue
             )
         case .extend(let leases, let duration):
-            let duration: Duration = duration ?? queue.settings.lease
-            let until: Timestamp = Expiry.after(duration).moment(since: .wallClock)
+            let duration = duration ?? queue.settings.lease
+            let until = Expiry.after(duration).moment(since: .wallClock)
             try await broker.send(.redeliver(after: duration), for: broker.deliveries(of: leases, in: queue), of: queue)
             return .json(text: .object { $0.add("until", until.description) })
         default: preconditionFailure("not a change of leases")
@@ -91,7 +91,7 @@ extension QueueHandler {
         -> Response?
     {
         guard !jobs.isEmpty else { return Self.response(with: []) }
-        let leases: [Lease] = jobs.map(\.lease)
+        let leases = jobs.map(\.lease)
         let receipt = DeliveryReceipt { [broker] in
             Task {
                 await broker.attempt("release undelivered jobs", on: queue) { () throws(Problem) in
@@ -103,16 +103,16 @@ extension QueueHandler {
                 }
             }
         }
-        var response: Response = Self.response(with: jobs)
+        var response = Self.response(with: jobs)
         response.receipt = receipt
-        let size: Int = response.body.count
+        let size = response.body.count
         guard size > MemoryBudget.exemptBytesMax else { return response }
-        let memory: MemoryBudget = messages.configuration.server.memory
+        let memory = messages.configuration.server.memory
         if let reservation = memory.reserve(size, for: .responses, share: caller.memoryShare) {
             return response.holding(reservation)
         }
         guard memoryWait > .zero else { return nil }
-        let reservation: MemoryReservation? = await withCheckedContinuation { continuation in
+        let reservation = await withCheckedContinuation { continuation in
             memory.reserve(size, for: .responses, share: caller.memoryShare, within: memoryWait) {
                 continuation.resume(returning: $0)
             }

@@ -51,8 +51,8 @@ final class QueueHandler: Sendable {
         }
         try MediaType.requireAcceptsJSON(call.exchange.request)
         if let reason = log.unusability { throw Problem(.engineUnavailable, reason) }
-        let guarded: (any Responder)? = wait > .zero ? try authorizer?.guardRead(call, staysOpen: true) : nil
-        let exchange: any Responder = guarded ?? call.exchange
+        let guarded = wait > .zero ? try authorizer?.guardRead(call, staysOpen: true) : nil
+        let exchange = guarded ?? call.exchange
         messages.park(exchange, longer: wait)
         if let onHangUp { exchange.onHangUp(onHangUp) }
         Task {
@@ -68,13 +68,13 @@ final class QueueHandler: Sendable {
 
     /// Handles `PUT` and `PATCH`.
     @Sendable func set(_ call: RoutedRequest) throws(Problem) {
-        let name: ExactText = try call.consumerName()
-        let isPatch: Bool = call.exchange.request.method == .patch
+        let name = try call.consumerName()
+        let isPatch = call.exchange.request.method == .patch
         // Report an invalid body before asking NATS.
         let start = try messages.settingsFields(of: call).initialPosition()
         try serve(call) { [self] () throws(Problem) in
-            let current: Queue? = try await directory.current(name)
-            let base: ConsumerSettings? = isPatch ? try visible(current, to: call.caller).settings : nil
+            let current = try await directory.current(name)
+            let base = isPatch ? try visible(current, to: call.caller).settings : nil
             let settings = try ConsumerSettings(messages.settingsFields(of: call), changing: base)
             if !isPatch { try call.checkPreconditions(of: name, from: current?.settings, to: settings) }
             try call.caller.requireChange(of: name, from: current?.settings, to: settings)
@@ -83,11 +83,11 @@ final class QueueHandler: Sendable {
                 throw Problem(ConsumerError.consumerDiffers(current.settings))
             }
             let mailbox = Mailbox(of: settings.recipient?.text ?? "", partitions: log.streams.count)
-            let first: UInt64? =
+            let first =
                 current == nil
                 ? try await sequence(after: start, in: mailbox.partition) : current?.info.config.optStartSeq
             let config = try ConsumerConfiguration(name, settings, mailbox: mailbox, start: first)
-            let queue: Queue = try await directory.store(config, as: name, in: mailbox.partition, isNew: current == nil)
+            let queue = try await directory.store(config, as: name, in: mailbox.partition, isNew: current == nil)
             return .json(text: .object { add(queue, to: &$0) }, status: current == nil ? .created : .ok)
         }
     }
@@ -95,8 +95,8 @@ final class QueueHandler: Sendable {
     private func sequence(after start: ConsumerOperation.Position, in partition: Partition) async throws(Problem)
         -> UInt64
     {
-        let stream: StreamReader = log.streams[partition.number]
-        let result: Result<StreamInfo, ReadFailure> = await withCheckedContinuation { continuation in
+        let stream = log.streams[partition.number]
+        let result = await withCheckedContinuation { continuation in
             stream.info { continuation.resume(returning: $0) }
         }
         guard let last = (try? result.get())?.state.lastSeq else {
@@ -110,9 +110,9 @@ final class QueueHandler: Sendable {
     }
 
     @Sendable func show(_ call: RoutedRequest) throws(Problem) {
-        let name: ExactText = try call.consumerName()
+        let name = try call.consumerName()
         try serve(call) { [self] () throws(Problem) in
-            let queue: Queue = try visible(await directory.current(name), to: call.caller)
+            let queue = try visible(await directory.current(name), to: call.caller)
             return .json(text: .object { add(queue, withBacklog: true, to: &$0) })
         }
     }
@@ -120,12 +120,12 @@ final class QueueHandler: Sendable {
     @Sendable func list(_ call: RoutedRequest) throws(Problem) {
         let prefix = ExactText(try call.caller.prefixForListing(call.query.one("prefix") ?? ""))
         let after = ExactText(try call.query.one("after") ?? "")
-        let limit: Int = try messages.pageLimit(call)
+        let limit = try messages.pageLimit(call)
         try serve(call) { [self] () throws(Problem) in
-            let found: [Queue] = try await directory.all().filter {
+            let found = try await directory.all().filter {
                 $0.name.hasPrefix(prefix) && $0.name > after && $0.isVisible(to: call.caller)
             }
-            let page: [Queue] = Array(found.prefix(limit))
+            let page = Array(found.prefix(limit))
             return call.page(after: (page.last?.name ?? after).text, more: found.count > limit) { json in
                 json.add("consumers", objects: page) { add($1, withBacklog: true, to: &$0) }
             }
@@ -133,9 +133,9 @@ final class QueueHandler: Sendable {
     }
 
     @Sendable func remove(_ call: RoutedRequest) throws(Problem) {
-        let name: ExactText = try call.consumerName()
+        let name = try call.consumerName()
         try serve(call) { [self] () throws(Problem) in
-            let queue: Queue = try visible(await directory.current(name), to: call.caller)
+            let queue = try visible(await directory.current(name), to: call.caller)
             try call.caller.require(.remove, on: queue.settings)
             try await directory.remove(queue)
             return Response(status: .noContent)
@@ -144,8 +144,8 @@ final class QueueHandler: Sendable {
 
     private func add(_ queue: Queue, withBacklog: Bool = false, to json: inout [UInt8]) {
         let (info, partition) = (queue.info, queue.mailbox.partition)
-        let start: UInt64 = info.config.optStartSeq ?? 1
-        let deleted: UInt64 = log.streams[partition.number].knownInfo?.state.deletedThrough ?? 0
+        let start = info.config.optStartSeq ?? 1
+        let deleted = log.streams[partition.number].knownInfo?.state.deletedThrough ?? 0
         json.add(queue.settings, of: queue.name)
         json.add("after", partition.id(of: max(info.delivered.streamSeq, start - 1)))
         // NATS moves the ack floor over deleted messages, so reaching the floor may mean that jobs were deleted.

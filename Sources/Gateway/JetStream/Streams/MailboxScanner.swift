@@ -109,7 +109,7 @@ final class MailboxScanner: Sendable {
                 if stored.data.count < LargeReplyLimit.largeBytes { smallMessages += 1 }
             }
         }
-        let isDense: Bool = 3 * UInt64(smallMessages) >= next - first
+        let isDense = 3 * UInt64(smallMessages) >= next - first
         proceed(scan, width: isDense ? min(4 * replies.count, Self.widthMax) : 1)
     }
 

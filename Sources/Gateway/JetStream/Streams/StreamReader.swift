@@ -219,10 +219,10 @@ final class StreamReader: Sendable {
         }
         client.request("$JS.API.STREAM.\(operation).\(partition.stream)", body, until: .now + Self.replyTimeout) {
             if case .failure(.overloaded) = $0 { return completion(.failure(.overloaded)) }
-            let reply: [UInt8]? = try? $0.get().data
+            let reply = try? $0.get().data
             guard (reply?.count ?? 0) >= LargeReplyLimit.largeBytes else { return finish(reply) }
             // Shed the reads that would time out anyway, so that their callers get 503 and later ones succeed.
-            let latestStart: MonotonicInstant = deadline + Self.replyTimeout / 2
+            let latestStart = deadline + Self.replyTimeout / 2
             Self.largeReplyQueue.async { .now < latestStart ? finish(reply) : completion(.failure(.overloaded)) }
         }
     }

@@ -111,7 +111,7 @@ enum PublishReply {
             self = error?.errCode == APIReply.Failure.duplicateInProcess ? .keyPending : .failed(error)
             return
         }
-        let isDuplicate: Bool = members.contains(.init(name: "duplicate", value: .boolean(true)))
+        let isDuplicate = members.contains(.init(name: "duplicate", value: .boolean(true)))
         guard sequence > 0 else {
             self = isDuplicate ? .keyPending : .failed(nil)
             return

@@ -63,7 +63,7 @@ struct StreamSetup: Sendable {
         guard let config = reply.config, reply.error == nil else {
             let reason = reply.error?.description ?? "an unexpected reply"
             guard let remedy = reply.error?.errCode.flatMap({ Self.remedies[$0] }) else {
-                let advice: String = reply.error?.errCode == Self.noPeers ? Self.noPeersAdvice : "Check its servers."
+                let advice = reply.error?.errCode == Self.noPeers ? Self.noPeersAdvice : "Check its servers."
                 return retry(number, because: "NATS can't provide the stream \(wanted.name) yet: \(reason). \(advice)")
             }
             return report(.failed(SetupError("can't create the stream \(wanted.name) (\(reason)): \(remedy)")))

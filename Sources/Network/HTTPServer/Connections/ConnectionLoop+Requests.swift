@@ -22,9 +22,9 @@ extension ConnectionLoop {
         receive(on: connection, until: now + receiveTimeout)
         // Count the parameters first. The library reports no useful error if they overflow its 32 KiB buffer.
         let separators = target.reduce(0) { $0 + ($1 == UInt8(ascii: "&") ? 1 : 0) }
-        let extra: Int = separators + 1 - Self.parametersMax
+        let extra = separators + 1 - Self.parametersMax
         if extra > 0, target.count + extra * Self.parameterBytes > environment.configuration.urlBytesMax {
-            let rule: String = "Each after the first \(Self.parametersMax) counts as \(Self.parameterBytes) more bytes"
+            let rule = "Each after the first \(Self.parametersMax) counts as \(Self.parameterBytes) more bytes"
             turnAway(connection, .badRequest("The URL has too many parameters for its length. \(rule)."))
         }
     }

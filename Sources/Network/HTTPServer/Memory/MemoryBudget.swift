@@ -144,11 +144,11 @@ package final class MemoryBudget: Sendable {
 
     fileprivate func claim(_ bytes: Int, for use: Use, share: MemoryShare?, holding held: Int) -> Bool {
         state.withLock { state in
-            let waiting: Obstacles = held > 0 ? Obstacles() : state.obstacles(for: use)
-            let full: MemoryShare? = share?.exceeded(by: bytes, for: use, holding: held)
+            let waiting = held > 0 ? Obstacles() : state.obstacles(for: use)
+            let full = share?.exceeded(by: bytes, for: use, holding: held)
             // A client that has used up its own share must not get others disconnected.
             if let share, full === share || waiting.fullShares.contains(ObjectIdentifier(share)) { return false }
-            let isNext: Bool = waiting.next == nil && share?.isCovered(by: waiting.fullShares) != true
+            let isNext = waiting.next == nil && share?.isCovered(by: waiting.fullShares) != true
             if isNext, full == nil, state.claim(bytes, for: use, share: share, holding: held) { return true }
             state.isShort = true
             schedulePressure(&state)

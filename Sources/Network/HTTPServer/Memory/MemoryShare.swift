@@ -21,7 +21,7 @@ package final class MemoryShare: Sendable {
     ///
     /// - Parameter held: the current size of the reservation that is growing.
     func exceeded(by bytes: Int, for use: MemoryBudget.Use, holding held: Int = 0) -> MemoryShare? {
-        let current: Int = used.withLock { $0[use.rawValue] }
+        let current = used.withLock { $0[use.rawValue] }
         guard current == held || current + bytes <= limit else { return self }
         return group?.exceeded(by: bytes, for: use, holding: held)
     }

@@ -14,7 +14,7 @@ package enum PercentDecoding {
 
     /// The decoded text; nil for an invalid escape, a NUL, or bytes that are not UTF-8.
     package static func decode(_ bytes: some Collection<UInt8>, plusIsSpace: Bool) -> String? {
-        let isLiteral: Bool = bytes.allSatisfy { $0 != UInt8(ascii: "%") && $0 != UInt8(ascii: "+") }
+        let isLiteral = bytes.allSatisfy { $0 != UInt8(ascii: "%") && $0 != UInt8(ascii: "+") }
         if isLiteral, let text = bytes.withContiguousStorageIfAvailable({ String(utf8: $0) }) { return text }
         var decoded: [UInt8] = []
         decoded.reserveCapacity(bytes.count)

@@ -23,7 +23,7 @@ package struct AuditedAction: Sendable {
     private static let targetParameters: Set<String> = ["recipient", "sender"]
 
     init(_ route: Route, _ request: Request, pathValues: [String: String]) {
-        var names: [String] = pathValues.sorted { $0.key < $1.key }.map(\.value)
+        var names = pathValues.sorted { $0.key < $1.key }.map(\.value)
         if request.method == .delete {
             names += request.query.filter { Self.targetParameters.contains($0.name) }.map { "\($0.name)=\($0.value)" }
         }
@@ -106,7 +106,7 @@ final class AuditLog: Sendable {
         by caller: @autoclosure () -> Caller,
         from address: String?
     ) {
-        let status: Int = problem.type.status.code
+        let status = problem.type.status.code
         guard Self.denialStatuses.contains(status) else { return }
         write(status: status, problem: problem) { Self.fields(action(), caller(), request, address) }
     }
@@ -115,7 +115,7 @@ final class AuditLog: Sendable {
         -> Logger.Metadata
     {
         var fields: Logger.Metadata = ["action": .string(action.name)]
-        let target: String = JWT.redacting(action.target).truncatedInTheMiddle(toBytes: targetBytesMax)
+        let target = JWT.redacting(action.target).truncatedInTheMiddle(toBytes: targetBytesMax)
         fields["target"] = target.isEmpty ? nil : .string(target)
         fields["issuer"] = caller.token.map { .string($0.claims.issuer) }
         fields["subject"] = caller.token.map { .string($0.claims.subject) }
@@ -131,7 +131,7 @@ final class AuditLog: Sendable {
             guard let count = admitDenial(status: status) else { return }
             suppressed = count
         }
-        var metadata: Logger.Metadata = fields()
+        var metadata = fields()
         metadata["outcome"] = .string(Self.outcome(status: status, problem: problem))
         metadata["status"] = status.map { .string("\($0)") }
         metadata["problem"] = problem.map { .string($0.type.path) }

@@ -36,7 +36,7 @@ extension Authorizer {
 
     /// Charges a webhook to the token that set its hook, even if it was forwarded: a witness knows no hooks.
     package func charge(webhookBytes bytes: Int, hasKey: Bool, to claims: TokenClaims) throws(Problem) {
-        let token: VerifiedToken = verifier.standIn(for: claims)
+        let token = verifier.standIn(for: claims)
         try charge(RateLimiter.cost(bodyBytes: bytes), paid: 0, as: .refusable, to: token)
         if hasKey {
             try paceKey(of: token)
@@ -59,7 +59,7 @@ extension Authorizer {
     }
 
     private func charge(_ cost: Int, paid: Int, as terms: ChargeTerms, to token: VerifiedToken) throws(Problem) {
-        let now: Duration = uptime
+        let now = uptime
         if paid == 0 { token.account?.count(now: now) { $0.requests += 1 } }
         // The call itself adds nothing to a debt, or the extensions of long jobs could make it grow without a bound.
         guard terms != .debt else { return overdraw(cost - paid, isWaivable: paid == 0, to: token) }
@@ -148,9 +148,9 @@ extension Authorizer {
     /// - Parameter isRead: false for leased messages.
     /// - Returns: how long a stream should pause.
     func charge(_ token: VerifiedToken, sentBytes: Int, isRead: Bool = true) -> Duration {
-        let now: Duration = uptime
+        let now = uptime
         token.account?.count(now: now) { $0.responseBytes += sentBytes }
-        let rate: UInt64 = rate(of: token)
+        let rate = rate(of: token)
         let cost = sentBytes / RateLimiter.readBytesPerUnit
         guard rate > 0, cost > 0, !liftsDefaults(token) else { return .zero }
         // Leases harm nobody when space is short, because handling messages is what frees it.
@@ -166,12 +166,12 @@ extension Authorizer {
     /// - Parameter read: must call `end` on its argument when the read is complete.
     func inTurn(of caller: Caller, for exchange: any Responder, _ read: @escaping @Sendable (ReadTurns?) -> Void) {
         guard let token = caller.token, let account = token.account else { return read(nil) }
-        let rate: UInt64 = rate(of: token)
+        let rate = rate(of: token)
         guard rate > 0 else { return read(nil) }
         account.reads.begin(limit: 1 + Int(rate / Self.ratePerRead)) {
             read(account.reads)
         } delayed: { [self] in
-            let now: Duration = uptime
+            let now = uptime
             do throws(Problem) {
                 try limiter.withLock { limiter throws(Problem) in
                     try limiter.charge(0, to: token.owner, rate: rate, now: now)

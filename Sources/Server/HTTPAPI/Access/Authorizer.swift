@@ -63,7 +63,7 @@ package final class Authorizer: Sendable {
     func admit(_ request: Request, for requirement: Requirement, settlesLease: Bool) throws(Problem) -> Caller {
         let caller = try authorize(request, for: requirement)
         guard requirement != .nothing else { return caller }
-        let lacksToken: Bool = caller.token == nil && requirement != .signature && !request.isFromPeer
+        let lacksToken = caller.token == nil && requirement != .signature && !request.isFromPeer
         if allowsInsecure, request.transport == .plain || lacksToken {
             insecureRequests.add(1, ordering: .relaxed)
         }

@@ -27,7 +27,7 @@ extension Caller {
 
     /// The prefix of the consumers to list. A confined caller's list is narrowed to its own prefix.
     package func prefixForListing(_ wanted: String) throws(Problem) -> String {
-        let listed: ExactText = prefix.flatMap { $0.hasPrefix(ExactText(wanted)) ? $0 : nil } ?? ExactText(wanted)
+        let listed = prefix.flatMap { $0.hasPrefix(ExactText(wanted)) ? $0 : nil } ?? ExactText(wanted)
         try require(listed.text.isEmpty ? .receive(nil) : .receivePrefix(listed))
         return listed.text
     }
@@ -47,7 +47,7 @@ extension Caller {
         if let scope = missingScope(toReceive: new.filter) { try require(scope) }
         try requireInsidePrefix(name)
         guard old.map({ mayConsume($0.filter) }) ?? (name == new.recipient || has(.receivePrefix(name))) else {
-            let hint: String =
+            let hint =
                 " With receive:NAME, it can create only the consumer NAME, and with a prefix only inside it."
             throw .scopeMissing(.receive(nil), hint: hint)
         }

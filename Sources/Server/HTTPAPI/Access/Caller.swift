@@ -106,7 +106,7 @@ package enum Caller: Sendable {
         let scope = Scope.send(ExactText(draft.sender))
         guard has(scope) else { return lack(of: scope) }
         if let prefix, !ExactText(draft.recipient).hasPrefix(prefix) {
-            let detail: String = "The token can send only to names that start with \(prefix.text)."
+            let detail = "The token can send only to names that start with \(prefix.text)."
             return Problem(.scopeMissing, detail, .init(field: "recipient", scope: scope.description))
         }
         if token?.claims.grantsAllow(from: ExactText(draft.sender), to: ExactText(draft.recipient)) == false {

@@ -13,11 +13,11 @@ struct DailyAllowance {
     ///   - now: monotonic seconds.
     mutating func wait(for amount: Int, limit: Int, burst: Int = .max, now: Int64) -> Int {
         guard limit > 0 else { return 0 }
-        let perSecond: Double = Double(limit) / Self.secondsPerDay
+        let perSecond = Double(limit) / Self.secondsPerDay
         used = max(0, used - perSecond * Double(max(0, now - updatedAt)))
         updatedAt = max(updatedAt, now)
-        let capacity: Int = min(limit, burst)
-        let excess: Double = used + Double(min(amount, capacity)) - Double(capacity)
+        let capacity = min(limit, burst)
+        let excess = used + Double(min(amount, capacity)) - Double(capacity)
         return excess <= 0 ? 0 : Int(min(excess / perSecond, Self.secondsPerDay).rounded(.up))
     }
 

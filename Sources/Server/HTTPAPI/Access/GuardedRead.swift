@@ -115,13 +115,13 @@ final class GuardedRead: Responder, StreamWriting {
 
     /// Charges only whole units, so that most small writes take no shared lock.
     private func charge(_ count: Int, to meter: Meter) {
-        let due: Int = state.withLock { state in
-            let total: Int = state.unchargedBytes + count
+        let due = state.withLock { state in
+            let total = state.unchargedBytes + count
             state.unchargedBytes = total % RateLimiter.readBytesPerUnit
             return total - state.unchargedBytes
         }
         guard due > 0 else { return }
-        let pause: Duration = meter(due)
+        let pause = meter(due)
         state.withLock { $0.pausedUntil = pause > .zero ? ContinuousClock.now + pause : nil }
     }
 
@@ -150,7 +150,7 @@ final class GuardedRead: Responder, StreamWriting {
         let (stream, pausedUntil) = state.withLock { ($0.stream, $0.pausedUntil.take()) }
         guard let stream else { return body() }
         guard let pausedUntil else { return stream.whenDrained(body) }
-        let seconds: Double = (pausedUntil - ContinuousClock.now) / .seconds(1)
+        let seconds = (pausedUntil - ContinuousClock.now) / .seconds(1)
         DispatchQueue.global().asyncAfter(deadline: .now() + max(0, seconds)) { [self] in whenDrained(body) }
     }
 }

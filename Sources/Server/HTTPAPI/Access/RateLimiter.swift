@@ -96,14 +96,14 @@ struct RateLimiter {
         rate: UInt64,
         now: Duration
     ) throws(Problem) {
-        let index: [String: Duration].Index? = fullAt.index(forKey: owner)
-        let used: Duration = index.map { max(.zero, fullAt.values[$0] - now) } ?? .zero
-        let unpaid: Duration = Self.time(for: cost - paid, at: rate)
+        let index = fullAt.index(forKey: owner)
+        let used = index.map { max(.zero, fullAt.values[$0] - now) } ?? .zero
+        let unpaid = Self.time(for: cost - paid, at: rate)
         let wait = used + min(Self.time(for: cost, at: rate), Self.burst) - Self.burst
         guard wait <= Self.time(for: paid, at: rate) else {
             let debt = isSpent ? unpaid : .zero
             fullAt[owner] = now + used + debt
-            let holder: String = isOfIssuer ? "issuer" : "subject"
+            let holder = isOfIssuer ? "issuer" : "subject"
             throw .rateLimited(
                 "The token's \(holder) has exceeded its rate limit of \(rate) per second on this node.",
                 policy: isOfIssuer ? "issuer-rate" : "rate",

@@ -15,8 +15,8 @@ final class ReadTurns: Sendable {
 
     /// Runs `read` now, or `delayed` later. Either must be followed by one call of `end`.
     func begin(limit: Int, _ read: () -> Void, delayed: @escaping @Sendable () -> Void) {
-        let mayRun: Bool = state.withLock { state in
-            let isFree: Bool = state.running < limit
+        let mayRun = state.withLock { state in
+            let isFree = state.running < limit
             if isFree { state.running += 1 } else { state.waiting.append(delayed) }
             return isFree
         }

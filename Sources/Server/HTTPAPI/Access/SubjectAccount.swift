@@ -14,8 +14,8 @@ final class IssuerAccount: Sendable {
 
     /// Spreads the issuer's daily allowance of idempotency keys over the day, so that it can't displace recent ones.
     func paceKey(perDay limit: Int, burst: Int, mayOverdraw: Bool, now: Duration) throws(Problem) {
-        let wait: Int = recentKeys.withLock { keys in
-            let wait: Int = keys.wait(for: 1, limit: limit, burst: burst, now: now.components.seconds)
+        let wait = recentKeys.withLock { keys in
+            let wait = keys.wait(for: 1, limit: limit, burst: burst, now: now.components.seconds)
             if wait == 0 || mayOverdraw { keys.take(1) }
             return wait
         }
@@ -25,7 +25,7 @@ final class IssuerAccount: Sendable {
                 .init(kind: .init(quota: .keys, isOfIssuer: true), limit: limit, end: now + .seconds(wait))
             )
         }
-        let detail: String =
+        let detail =
             "The token's issuer uses idempotency keys faster than its allowance of \(limit) a day refills. "
             + "Send more slowly, or in batches."
         throw .rateLimited(detail, policy: "issuer-keys", limit: limit, retryAfter: wait)
@@ -97,11 +97,11 @@ final class SubjectAccount: Sendable {
         let ofSubject = Debts.Kind(quota: quota, isOfIssuer: false)
         let ofIssuer = Debts.Kind(quota: quota, isOfIssuer: true)
         let waits: (subject: Int, issuer: Int) = state.withLock { state in
-            let own: Int = state.allowances[index]
+            let own = state.allowances[index]
                 .wait(for: amount, limit: limits.subject, now: seconds, isEnforced: { isEnforced(ofSubject) })
             guard own == 0 || mayOverdraw else { return (own, 0) }
-            let shared: Int = issuer.allowances.withLock { allowances in
-                let wait: Int = allowances[index]
+            let shared = issuer.allowances.withLock { allowances in
+                let wait = allowances[index]
                     .wait(for: amount, limit: limits.issuer, now: seconds, isEnforced: { isEnforced(ofIssuer) })
                 if limits.issuer > 0, wait == 0 || mayOverdraw { allowances[index].take(amount) }
                 return wait
@@ -130,7 +130,7 @@ final class SubjectAccount: Sendable {
     func add(_ debt: Debts.Debt) { (debt.kind.isOfIssuer ? issuer.debts : debts).add(debt) }
 
     func usage(now: Duration) -> SubjectUsage {
-        let periods: [Counts] = state.withLock { state in
+        let periods = state.withLock { state in
             state.advance(to: now)
             return [state.previous, state.current]
         }

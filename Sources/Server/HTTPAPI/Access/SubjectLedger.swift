@@ -24,19 +24,19 @@ final class SubjectLedger: Sendable {
         self.subjectsKept = subjectsKept
         state = Mutex(State(pruneAbove: 2 * subjectsKept))
         let group = MemoryShare(limit: memoryLimit / 4)
-        let limit: Int = memoryLimit / 16
+        let limit = memoryLimit / 16
         unverifiedShares = (0..<Self.unverifiedShareCount).map { _ in MemoryShare(limit: limit, group: group) }
     }
 
     /// Nil for an operator's token, which is unlimited.
     func account(for token: VerifiedToken) -> SubjectAccount? {
-        let claims: TokenClaims = token.claims
-        let isUser: Bool = claims.isFromApplication && !claims.scopes.contains(.admin)
+        let claims = token.claims
+        let isUser = claims.isFromApplication && !claims.scopes.contains(.admin)
         guard isUser || claims.rate != nil || claims.prefix != nil || !claims.quotas.isEmpty else { return nil }
         return state.withLock { state in
             if let account = state.subjects[token.owner] { return account }
             if state.subjects.count >= state.pruneAbove { prune(&state) }
-            let issuer: IssuerAccount = state.issuers[claims.issuer] ?? newIssuer()
+            let issuer = state.issuers[claims.issuer] ?? newIssuer()
             state.issuers[claims.issuer] = issuer
             let account = SubjectAccount(claims, issuer: issuer, memoryLimit: memoryLimit / 8)
             state.subjects[token.owner] = account
@@ -66,7 +66,7 @@ final class SubjectLedger: Sendable {
 
     func largest(by resource: SubjectUsage.Resource, limit: Int, now: Duration) -> [SubjectUsage] {
         let accounts: [SubjectAccount] = state.withLock { Array($0.subjects.values) }
-        let users: [SubjectUsage] = accounts.map { $0.usage(now: now) }.filter { $0[resource] > 0 }
+        let users = accounts.map { $0.usage(now: now) }.filter { $0[resource] > 0 }
         return Array(users.sorted { $0[resource] > $1[resource] }.prefix(limit))
     }
 }

@@ -16,13 +16,13 @@ package final class UnverifiedRate: Sendable {
     ///
     /// - Returns: a responder that refunds the charge if the request succeeds after all.
     package func admit(_ exchange: any Responder) throws(Problem) -> any Responder {
-        let cost: Int = RateLimiter.cost(bodyBytes: exchange.request.body.count)
+        let cost = RateLimiter.cost(bodyBytes: exchange.request.body.count)
         do throws(Problem) {
             try limiter.withLock { limiter throws(Problem) in
                 try limiter.charge(cost, to: "", rate: Self.perSecond, now: .now - startedAt)
             }
         } catch {
-            var problem: Problem = error
+            var problem = error
             problem.detail = "This node gets too many requests without a valid signature. Check the hook's secret."
             throw problem
         }

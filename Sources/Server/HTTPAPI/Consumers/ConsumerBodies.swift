@@ -23,8 +23,8 @@ extension MessageHandler {
 
     /// The body of `PUT` or `PATCH /consumers/{name}`.
     package func settingsFields(of call: RoutedRequest) throws(Problem) -> JSONFields {
-        let isPatch: Bool = call.exchange.request.method == .patch
-        let example: String = isPatch ? #"{"paused":true}"# : #"{"recipient":"jobs"}"#
+        let isPatch = call.exchange.request.method == .patch
+        let example = isPatch ? #"{"paused":true}"# : #"{"recipient":"jobs"}"#
         let body = try fields(
             of: call,
             SettingsPatch.fieldNames,
@@ -58,7 +58,7 @@ extension MessageHandler {
         let source = try fields.value("send", "an array of messages") {
             if case .array(let text) = $0 { text } else { nil }
         }
-        let isEmpty: Bool = source?.dropFirst().dropLast().allSatisfy(\.isJSONWhitespace) ?? true
+        let isEmpty = source?.dropFirst().dropLast().allSatisfy(\.isJSONWhitespace) ?? true
         return AckRequest(leases: leases, through: through, from: from, next: next, send: isEmpty ? nil : source)
     }
 

@@ -24,7 +24,7 @@ package struct SettingsPatch: Sendable {
         }
         // Apply `maxLeased` last, because its default depends on `push`.
         if let limit = body["maxLeased"] {
-            let number: Int? = limit.wholeNumber.map { Int($0) }
+            let number = limit.wholeNumber.map { Int($0) }
             edits.append { $0.maxLeased = number ?? $0.defaultMaxLeased }
         }
         self.edits = edits
@@ -39,30 +39,30 @@ package struct SettingsPatch: Sendable {
     /// - Parameter fields: the body without its nulls. A setting that is missing there returns to its default.
     private static func edit(of setting: ConsumerSetting, in fields: JSONFields) throws(Problem) -> Edit {
         func set<Value: Sendable>(_ property: ConsumerSetting.Property<Value>, to value: Value?) -> Edit {
-            let valueOrDefault: Value = value ?? ConsumerSettings()[keyPath: property]
+            let valueOrDefault = value ?? ConsumerSettings()[keyPath: property]
             return { $0[keyPath: property] = valueOrDefault }
         }
         let name = setting.name
         switch setting.kind {
         case .name(let property): return set(property, to: try fields.party(name))
         case .names(let property):
-            let names: [ExactText]? = try fields.names(name, of: "recipients")
+            let names = try fields.names(name, of: "recipients")
             return set(property, to: names)
         case .match: return try matchEdit(fields.object(name))
         case .optionalNumber(let property, let range):
-            let number: Int? = try fields.number(name, in: range)
+            let number = try fields.number(name, in: range)
             return { $0[keyPath: property] = number }
         case .flag(let property): return set(property, to: try fields.flag(name))
         case .number(let property, let range): return set(property, to: try fields.number(name, in: range))
         case .duration(let property, let range): return set(property, to: try fields.duration(name, in: range))
         case .optionalDuration(let property, let range):
-            let duration: Duration? = try fields.duration(name, in: range)
+            let duration = try fields.duration(name, in: range)
             return { $0[keyPath: property] = duration }
         case .durations(let property, let range, let count):
             return set(property, to: try fields.durations(name, in: range, count: count))
         case .labels: return try labelsEdit(fields.object(name, limit: ConsumerLimits.labelsMax))
         case .push:
-            let isRemoved: Bool = fields[name] == nil
+            let isRemoved = fields[name] == nil
             return { if isRemoved { $0.setPush(nil) } }
         }
     }
@@ -79,7 +79,7 @@ package struct SettingsPatch: Sendable {
     private static func matchEdit(_ fields: JSONFields?) throws(Problem) -> Edit {
         var match: [ExactText: [ExactText]] = [:]
         for name in fields?.names ?? [] {
-            let single: [ExactText]? = fields?[name]?.text.map { [ExactText($0)] }
+            let single = fields?[name]?.text.map { [ExactText($0)] }
             match[ExactText(name)] = single == nil ? try fields?.names(name, of: "strings, in match") : single
         }
         return { [match] in $0.filter.match = match }
@@ -100,7 +100,7 @@ extension ConsumerSettings {
 extension JSONFields {
     /// Sorted and without duplicates, so that a filter equals itself in any order.
     fileprivate func names(_ name: String, of expected: String) throws(Problem) -> [ExactText]? {
-        let names: [ExactText]? = try list(name, count: 1...MessageFilter.valuesMax, of: expected) {
+        let names = try list(name, count: 1...MessageFilter.valuesMax, of: expected) {
             $0.text.map { ExactText($0) }
         }
         return names.map { Set($0).sorted() }

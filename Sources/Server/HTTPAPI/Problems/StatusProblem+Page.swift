@@ -4,7 +4,7 @@ import TandemAPI
 extension StatusProblemName {
     /// The explanation page, in Markdown. An error with the same name shares its page.
     var page: String {
-        let list: String = isNotice ? "notices" : "problems"
+        let list = isNotice ? "notices" : "problems"
         return ProblemType(rawValue: rawValue)?.page
             ?? text.text(at: "/problems/\(rawValue)", "in `\(list)` of `/status`")
     }

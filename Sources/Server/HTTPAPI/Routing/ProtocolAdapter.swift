@@ -40,7 +40,7 @@ extension ProtocolAdapter {
             let request = try normalize(exchange.request, now: now)
             return TransformingResponder(exchange: exchange, replacement: request, amend: translate)
         } catch {
-            let response: Response = error.response(to: exchange.request)
+            let response = error.response(to: exchange.request)
             record(response, to: exchange.request, in: audit) { _ in .anonymous }
             TransformingResponder(exchange: exchange, amend: translate).respond(response)
             return nil
@@ -51,7 +51,7 @@ extension ProtocolAdapter {
     func admit(_ head: Request, by authorizer: Authorizer?, audit: AuditLog?) -> Admission {
         do {
             guard let authorizer else { return .accept(nil) }
-            let caller: Caller = try authorizer.authenticate(head.isForwarded ? head : normalize(head, now: nil))
+            let caller = try authorizer.authenticate(head.isForwarded ? head : normalize(head, now: nil))
             // A forwarded request has the token itself.
             if head.isForwarded { return .accept(AdaptedUpload(memoryShare: caller.memoryShare)) }
             let share = authorizer.ledger.unverifiedShare(owner: caller.token?.owner, address: head.remoteAddress)

@@ -56,7 +56,7 @@ package final class Route: Sendable {
         self.lastingParameters = lastingParameters
         self.requirement = requirement
         audience = requirement == .peer ? .peers : .clients
-        let isRoutine: Bool = method == .post ? Self.routineWrites.contains(path) : [.get, .options].contains(method)
+        let isRoutine = method == .post ? Self.routineWrites.contains(path) : [.get, .options].contains(method)
         isAudited = path == "/backup" || (requirement != .peer && !isRoutine)
         isMetered = requirement != .nothing && (method != .post || path != "/messages")
         settlesLease = Self.settlingPaths.contains(path)

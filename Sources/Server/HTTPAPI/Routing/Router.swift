@@ -224,7 +224,7 @@ package struct Router: Sendable {
         do throws(Problem) {
             let caller = try caller(of: head, route, found, received: head)
             let readsBody = route != nil && method != .get && method != .options
-            var share: MemoryShare? = caller.memoryShare
+            var share = caller.memoryShare
             // A share for each request makes them compete within their group, so that stalled uploads are disconnected.
             if route?.requirement == .signature { share = MemoryShare(limit: 0, group: authorizer?.unverifiedMemory) }
             let admitted = AdmittedCaller(caller, memoryShare: share)

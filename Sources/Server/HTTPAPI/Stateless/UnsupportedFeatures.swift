@@ -34,7 +34,7 @@ enum UnsupportedFeatures {
         if segments.count == 2, segments[0] == "messages", request.method == .delete {
             return .notOnThisEngine("Deleting a message", advice: natsTools)
         }
-        let isConsumerAction: Bool = segments.count >= 3 && segments[0] == "consumers"
+        let isConsumerAction = segments.count >= 3 && segments[0] == "consumers"
         let endpoint =
             isConsumerAction ? segments.last.flatMap { consumerActions[$0] } : segments.first.flatMap { endpoints[$0] }
         return endpoint.map { .notOnThisEngine($0.feature, advice: $0.advice) }
@@ -53,7 +53,7 @@ enum UnsupportedFeatures {
     static func check(_ selection: MessageSelection) throws(Problem) {
         guard selection.filter.recipient == nil else { return }
         if !selection.filter.recipients.isEmpty {
-            let advice: String = "Read each recipient separately."
+            let advice = "Read each recipient separately."
             throw .notOnThisEngine("Reading several recipients", .init(parameter: "recipient"), advice: advice)
         }
         throw .notOnThisEngine("Reading all recipients", .init(parameter: "recipient"), advice: "Add recipient=NAME.")

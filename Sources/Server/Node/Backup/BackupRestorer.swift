@@ -73,7 +73,7 @@ package struct BackupRestorer {
         }
         guard state.broker.awaitedCarry == nil else { throw BackupError.corrupt("carried messages are missing") }
         let pause = state.consumers.recordPausingPushes
-        let rules: [RetentionRule] = state.broker.compaction.rules.sorted.filter(\.hasEffect)
+        let rules = state.broker.compaction.rules.sorted.filter(\.hasEffect)
         let summary = BackupSummary(
             header: header,
             messages: Int(state.broker.messageCount) - state.consumers.deleted.count,

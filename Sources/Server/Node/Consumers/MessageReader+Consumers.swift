@@ -18,7 +18,7 @@ extension MessageReader {
                     )
                     query.lane = span.lane
                     query.time = wanted.time
-                    let found: QueryResult = try page(query)
+                    let found = try page(query)
                     return Candidates(found.messages, through: found.scannedThrough)
                 }
             }

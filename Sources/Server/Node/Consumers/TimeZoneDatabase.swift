@@ -30,7 +30,7 @@ package final class TimeZoneDatabase: Sendable {
     /// Returns what is in memory, and refreshes it in the background. A replica's turn may call this.
     package func lookUp(_ name: String) -> ZoneRules.Lookup {
         entries.withLock { entries in
-            let entry: Entry? = entries[name]
+            let entry = entries[name]
             if entry.map(isStale) ?? true {
                 entries[name, default: Entry()].readAt = nil
                 queue.async { self.refresh(name) }
@@ -45,7 +45,7 @@ package final class TimeZoneDatabase: Sendable {
         if let entry = entries.withLock({ $0[name] }), !isStale(entry), case .found(let rules) = entry.lookup {
             return rules
         }
-        let rules: ZoneRules = try read(name)
+        let rules = try read(name)
         entries.withLock { $0[name] = Entry(lookup: .found(rules), readAt: .now) }
         return rules
     }
@@ -65,7 +65,7 @@ package final class TimeZoneDatabase: Sendable {
     private func isStale(_ entry: Entry) -> Bool { entry.readAt.map { $0 + lifetime <= .now } ?? false }
 
     private func refresh(_ name: String) {
-        let rules: ZoneRules? = try? read(name)
+        let rules = try? read(name)
         entries.withLock { entries in
             var lookup: ZoneRules.Lookup = rules.map { .found($0) } ?? .missing
             // Keep the known rules if the file is unreadable, for example during a package upgrade.
@@ -76,8 +76,8 @@ package final class TimeZoneDatabase: Sendable {
 
     private func read(_ name: String) throws(ConsumerError) -> ZoneRules {
         guard Self.isZoneName(name), let bytes = FileManager.default.contents(atPath: "\(directory)/\(name)") else {
-            let hasData: Bool = FileManager.default.fileExists(atPath: "\(directory)/Europe/Berlin")
-            let rule: String =
+            let hasData = FileManager.default.fileExists(atPath: "\(directory)/Europe/Berlin")
+            let rule =
                 hasData
                 ? "is \"\(name.excerpt)\", which is unknown; use an IANA name such as \"Europe/Berlin\" or \"UTC\""
                 : "needs time zone data, which this node lacks; install the package tzdata on every node"

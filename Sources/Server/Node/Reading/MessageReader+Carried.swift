@@ -11,12 +11,12 @@ extension MessageReader {
     func readCarried(_ snapshot: Snapshot, into page: inout PageBuilder) throws -> Bool {
         guard let remaining = page.remaining, remaining.lowerBound <= snapshot.floor else { return true }
         guard !page.isDone else { return false }
-        let ids: ClosedRange<UInt64> = remaining.lowerBound...min(remaining.upperBound, snapshot.floor)
-        let isAscending: Bool = page.query.order == .ascending
+        let ids = remaining.lowerBound...min(remaining.upperBound, snapshot.floor)
+        let isAscending = page.query.order == .ascending
         var checked: UInt64?
         // Keep the progress through blocks without a match, even if a trim interrupts the scan.
         defer { if let checked { page.skip(to: checked) } }
-        let stop: UInt64? = try visitCarried(ids, page.query, in: snapshot) { item in
+        let stop = try visitCarried(ids, page.query, in: snapshot) { item in
             page.skip(to: isAscending ? item.id - 1 : item.id + 1)
             _ = try page.offer(item.payload, id: item.id)
             return !page.isDone
@@ -40,14 +40,14 @@ extension MessageReader {
         visit: (Carry.Item) throws -> Bool,
         didFinish: (Block) -> Void = { _ in }
     ) throws -> UInt64? {
-        let order: MessageQuery.Order = query.order
-        let directory: BlockDirectory = snapshot.contents.directory
-        let first: Int = directory.position(reaching: ids.lowerBound)
-        let end: Int = min(directory.position(reaching: ids.upperBound) + 1, directory.blocks.count)
+        let order = query.order
+        let directory = snapshot.contents.directory
+        let first = directory.position(reaching: ids.lowerBound)
+        let end = min(directory.position(reaching: ids.upperBound) + 1, directory.blocks.count)
         var mayMatch: ((Block) -> Bool)?
-        var bytes: Int = 0
+        var bytes = 0
         for step in 0..<end - first {
-            let block: Block = directory.blocks[order == .ascending ? first + step : end - 1 - step]
+            let block = directory.blocks[order == .ascending ? first + step : end - 1 - step]
             // Query the index only after the first block. For a busy recipient, that block fills the page, and the
             // index would list every block.
             if bytes > 0, mayMatch == nil { mayMatch = blockFilter(query, snapshot.contents) }
@@ -56,7 +56,7 @@ extension MessageReader {
                 return order == .ascending ? block.summary.firstMessage - 1 : block.ids.upperBound + 1
             }
             bytes += Int(block.summary.byteCount)
-            let items: [Carry.Item] = try snapshot.contents.read(block, in: log).items
+            let items = try snapshot.contents.read(block, in: log).items
             for item in order == .ascending ? items : items.reversed() where ids.contains(item.id) {
                 guard let envelope = try item.envelope, query.filter.matches(envelope) else { continue }
                 guard query.lane == nil || query.lane == envelope.lane else { continue }
@@ -70,9 +70,9 @@ extension MessageReader {
     /// Asks the index which blocks contain the query's recipients, sender and lane. Unindexed blocks count as matches.
     private func blockFilter(_ query: MessageQuery, _ contents: LogContents) -> (Block) -> Bool {
         guard let view else { return { _ in true } }
-        let indexed: UInt64 = view.position.rawValue
-        let filter: MessageFilter = query.filter
-        let prefix: ExactText? = filter.recipientPrefix.map { IndexedMessage.blockKey(recipient: $0) }
+        let indexed = view.position.rawValue
+        let filter = query.filter
+        let prefix = filter.recipientPrefix.map { IndexedMessage.blockKey(recipient: $0) }
         let conditions: [[ExactText]?] = [
             filter.recipientNames.isEmpty ? nil : filter.recipientNames.map { IndexedMessage.blockKey(recipient: $0) },
             prefix.flatMap { names(withPrefix: $0, after: contents.cutThrough, through: indexed) },
@@ -116,7 +116,7 @@ extension IndexedMessage {
             recipients.insert(ExactText(envelope.recipient))
             lanes.insert(envelope.lane)
         }
-        var keys: [ExactText] = recipients.map { blockKey(recipient: $0) }
+        var keys = recipients.map { blockKey(recipient: $0) }
         keys += senders.map { blockKey(sender: $0) }
         keys += lanes.map { blockKey(lane: $0) }
         return keys.map { IndexedMessage(id: index, sender: "", recipient: $0.text) }

@@ -39,9 +39,9 @@ extension MessageReader {
 
     private func countPages(_ query: MessageQuery) throws -> MessageCount {
         var result = MessageCount(0, emptyThrough: query.after)
-        var rest: MessageQuery = query
+        var rest = query
         for _ in 0..<Self.countedPagesMax {
-            let found: QueryResult = try page(rest)
+            let found = try page(rest)
             if result.count == 0 { result.emptyThrough = found.firstID.map { $0 - 1 } ?? found.scannedThrough }
             result.count += found.messages.count
             rest.limit -= found.messages.count
@@ -56,8 +56,8 @@ extension MessageReader {
     func count(_ query: MessageQuery, carriedBytesMax: Int = 8 * ScanBudget.bytesMax) throws -> MessageCount {
         let (after, last, limit) = (query.after, LogIndex(query.through), query.limit)
         let now = time.now
-        let snapshot: Snapshot = try snapshot()
-        let plan: IndexPlan? = self.plan(query, above: snapshot.floor)
+        let snapshot = try snapshot()
+        let plan = self.plan(query, above: snapshot.floor)
         if plan?.isExact == false { return try countPages(query) }
         let isDeleted = snapshot.isDeleted
         var position = LogIndex(max(after, snapshot.floor))
@@ -66,7 +66,7 @@ extension MessageReader {
             MessageCount(count, emptyThrough: count == 0 ? id : after, stoppedAt: id)
         }
         if after < min(snapshot.floor, last.rawValue) {
-            let ids: ClosedRange<UInt64> = after + 1...min(snapshot.floor, last.rawValue)
+            let ids = after + 1...min(snapshot.floor, last.rawValue)
             let stop = try visitCarried(ids, query, in: snapshot, bytesMax: carriedBytesMax) { item in
                 if (try Command.expiry(of: item.payload) ?? .latest) > now, !isDeleted(item.id) { count += 1 }
                 return count < limit
@@ -77,8 +77,8 @@ extension MessageReader {
         if let view, let plan, case let indexed = min(LogIndex(plan.indexed), last), position < indexed,
             plan.hasLists || log.bytes(of: position.next...indexed) > Self.countedInLogBytes
         {
-            let ids: ClosedRange<UInt64> = position.next.rawValue...indexed.rawValue
-            var search: IndexQuery = plan.search(ids, limit: limit - count, now: now)
+            let ids = position.next.rawValue...indexed.rawValue
+            var search = plan.search(ids, limit: limit - count, now: now)
             search.isDeleted = isDeleted
             search.rowBudget = ScanBudget.entriesMax
             if let matches = try? view.view.search(search) {

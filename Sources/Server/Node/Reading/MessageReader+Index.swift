@@ -42,7 +42,7 @@ extension MessageReader {
     /// Decides how to search for the messages above the compaction floor. Nil if there is no index.
     func plan(_ query: MessageQuery, above floor: UInt64) -> IndexPlan? {
         guard let view else { return nil }
-        let filter: MessageFilter = query.filter
+        let filter = query.filter
         var plan = IndexPlan(
             indexed: view.position.rawValue,
             recipients: filter.recipientNames.isEmpty ? nil : filter.recipientNames,
@@ -50,11 +50,11 @@ extension MessageReader {
             lane: query.lane,
             isExact: filter.match.isEmpty
         )
-        let after: UInt64 = max(query.after, floor)
-        let through: UInt64 = min(query.through, plan.indexed)
+        let after = max(query.after, floor)
+        let through = min(query.through, plan.indexed)
         guard after < through else { return plan }
         // The plain lane has no list, so it passes a long backlog of other lanes in the lists of all recipients.
-        let skipsLanes: Bool = query.lane != nil && !plan.hasLists && hasFarLanes(after: after, through: through)
+        let skipsLanes = query.lane != nil && !plan.hasLists && hasFarLanes(after: after, through: through)
         guard let prefix = filter.recipientPrefix ?? (skipsLanes ? ExactText("") : nil) else { return plan }
         plan.recipients = names(withPrefix: prefix, after: after, through: through)
         if plan.recipients == nil, filter.recipientPrefix != nil { plan.isExact = false }
@@ -90,11 +90,11 @@ extension MessageReader {
     func lanes(matching filter: MessageFilter, after: UInt64, through: UInt64, limit: Int) throws
         -> (found: [(lane: LaneKey, first: UInt64)], through: UInt64)
     {
-        let snapshot: Snapshot = try snapshot()
+        let snapshot = try snapshot()
         var search = LaneSearch(filter, after: after, limit: limit)
         if case let carried = min(snapshot.floor, through), after < carried {
             let query = MessageQuery(filter, after: after, through: carried, limit: limit)
-            let stop: UInt64? = try visitCarried(after + 1...carried, query, in: snapshot) { item in
+            let stop = try visitCarried(after + 1...carried, query, in: snapshot) { item in
                 if let envelope = try item.envelope { search.add(envelope, id: item.id) }
                 return !search.isFull
             }
@@ -110,7 +110,7 @@ extension MessageReader {
             let entries = try log.entries(from: first, through: LogIndex(through), bytesMax: Self.scanStepBytes)
             budget.spend(on: entries)
             for entry in entries where !search.isFull {
-                let isMessage: Bool = entry.kind == .command && !entry.payloadElsewhere
+                let isMessage = entry.kind == .command && !entry.payloadElsewhere
                 if isMessage, let envelope = try Command.envelope(of: entry.payload) {
                     search.add(envelope, id: entry.index.rawValue)
                 }

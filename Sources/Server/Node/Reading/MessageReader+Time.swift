@@ -12,8 +12,8 @@ extension MessageReader {
         completion: @escaping @Sendable (Result<UInt64, ReadFailure>) -> Void
     ) {
         read(completion) { [self] in
-            let contents: LogContents = try snapshot().contents
-            let last: UInt64 = min(index, log.summary.last.index.rawValue)
+            let contents = try snapshot().contents
+            let last = min(index, log.summary.last.index.rawValue)
             return try contents.place(before: moment, through: last, in: log)
         }
     }

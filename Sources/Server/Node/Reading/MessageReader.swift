@@ -68,10 +68,10 @@ package final class MessageReader: Sendable {
     func snapshot() throws(ReadFailure) -> Snapshot {
         // Read the deleted ids before the contents. Retention drops an id from that set when it removes the message, so
         // a newer set with older contents would show a deleted message.
-        let ids: IDSet = deleted.withLock { $0 }
-        let contents: LogContents = contents.withLock { $0 }
+        let ids = deleted.withLock { $0 }
+        let contents = contents.withLock { $0 }
         guard contents.isComplete else { throw .catchingUp }
-        let start: UInt64 = contents.isCompacted ? 0 : log.summary.base.index.rawValue
+        let start = contents.isCompacted ? 0 : log.summary.base.index.rawValue
         return Snapshot(contents: contents, isDeleted: { ids.contains($0) }, floor: max(contents.floor, start))
     }
 
@@ -90,8 +90,8 @@ package final class MessageReader: Sendable {
     /// Reads one message. The result is nil if no retained message has this id.
     package func message(id: UInt64, completion: @escaping @Sendable (Result<Message?, ReadFailure>) -> Void) {
         read(completion) { [self] in
-            let snapshot: Snapshot = try snapshot()
-            let message: Message? = try payloads(of: [id], in: snapshot).first.flatMap {
+            let snapshot = try snapshot()
+            let message = try payloads(of: [id], in: snapshot).first.flatMap {
                 try Message($0.payload, id: id)
             }
             if let message, message.hasExpired(at: time.now) || snapshot.isDeleted(id) {
@@ -168,15 +168,15 @@ package final class MessageReader: Sendable {
     private func fill(_ page: inout PageBuilder, from snapshot: Snapshot) throws {
         let (query, floor) = (page.query, snapshot.floor)
         if !query.withExpired { page.isDeleted = snapshot.isDeleted }
-        let lastRemoved: UInt64 = snapshot.contents.lastRemoved(matching: query.filter)
-        let isGap: Bool =
+        let lastRemoved = snapshot.contents.lastRemoved(matching: query.filter)
+        let isGap =
             query.withExpired || snapshot.contents.isCompacted || lastRemoved > expired.load(ordering: .acquiring)
         page.lastRemoved = isGap ? lastRemoved : 0
         page.hasSurvivors = snapshot.contents.directory.firstMessage != nil
 
-        let plan: IndexPlan? = self.plan(query, above: floor).flatMap { $0.hasLists ? $0 : nil }
-        let indexed: UInt64 = plan?.indexed ?? 0
-        let unindexed: UInt64 = max(indexed, floor)
+        let plan = self.plan(query, above: floor).flatMap { $0.hasLists ? $0 : nil }
+        let indexed = plan?.indexed ?? 0
+        let unindexed = max(indexed, floor)
         switch query.order {
         case .ascending:
             guard try readCarried(snapshot, into: &page) else { return }
@@ -209,7 +209,7 @@ package final class MessageReader: Sendable {
     /// Returns false if the rest is left to the next page.
     private func read(_ plan: IndexPlan, above floor: UInt64, into page: inout PageBuilder) throws -> Bool {
         guard let feeder = view else { return true }
-        let indexed: UInt64 = plan.indexed
+        let indexed = plan.indexed
         let query = page.query
         var unwanted = 0
         while !page.isDone, let remaining = page.remaining, remaining.lowerBound <= indexed {
@@ -218,8 +218,8 @@ package final class MessageReader: Sendable {
             let known = max(remaining.lowerBound, floor + 1)...min(remaining.upperBound, indexed)
             // Ask for more ids as matches are discarded, so that a selective filter takes few searches.
             let wanted = query.limit - page.ids.count + 1 + unwanted
-            let now: Timestamp? = query.withExpired ? nil : page.now
-            var search: IndexQuery = plan.search(
+            let now = query.withExpired ? nil : page.now
+            var search = plan.search(
                 known,
                 newestFirst: query.order == .descending,
                 limit: wanted,
@@ -236,11 +236,11 @@ package final class MessageReader: Sendable {
             for (position, id) in ids.enumerated() where !page.isDone {
                 if run.isEmpty { run = try consecutiveEntries(of: ids[position...])[...] }
                 if run.isEmpty, let deadline = prefetchesAfter {
-                    let now: Instant = Clocks.monotonic()
+                    let now = Clocks.monotonic()
                     prefetchesAfter = now < deadline ? now + Self.cachedReadTime : nil
                     if now >= deadline { log.willRead(ids[position...].map { LogIndex($0) }) }
                 }
-                let entry: Entry = try run.popFirst() ?? log.scatteredEntry(at: LogIndex(id))
+                let entry = try run.popFirst() ?? log.scatteredEntry(at: LogIndex(id))
                 if try !offer(entry, to: &page) {
                     unwanted += 1
                     if unwanted == Self.unwantedMax { return false }
@@ -260,7 +260,7 @@ package final class MessageReader: Sendable {
     /// Reads the first ids in one step if they are consecutive, as in a queue's backlog. Otherwise returns no entries.
     private func consecutiveEntries(of ids: ArraySlice<UInt64>) throws -> [Entry] {
         guard let first = ids.first else { return [] }
-        var last: UInt64 = first
+        var last = first
         for id in ids.dropFirst().prefix(Self.runMax) {
             guard id == last + 1 else { break }
             last = id
@@ -313,7 +313,7 @@ package final class MessageReader: Sendable {
 
     /// Adds the entry to the page if it is a matching message, and otherwise skips it. Returns whether it matches.
     private func offer(_ entry: Entry, to page: inout PageBuilder) throws -> Bool {
-        let id: UInt64 = entry.index.rawValue
+        let id = entry.index.rawValue
         if entry.kind == .command, !entry.payloadElsewhere, try page.offer(entry.payload, id: id) { return true }
         page.skip(to: id)
         return false
@@ -325,9 +325,9 @@ package final class MessageReader: Sendable {
     {
         let lookup = payloadLookup(in: snapshot)
         var payloads: [(id: UInt64, payload: [UInt8]?)] = []
-        var bytes: Int = 0
+        var bytes = 0
         for id in ids where bytes < bytesMax {
-            let payload: [UInt8]? = try lookup(id)
+            let payload = try lookup(id)
             payloads.append((id, payload))
             bytes += payload?.count ?? 0
         }
@@ -337,9 +337,9 @@ package final class MessageReader: Sendable {
     /// A function that reads the payload under an id; nil if there is none.
     func payloadLookup(in snapshot: Snapshot) -> (UInt64) throws -> [UInt8]? {
         var reader = PayloadReader(snapshot.contents, in: log)
-        let last: UInt64 = log.summary.last.index.rawValue
+        let last = log.summary.last.index.rawValue
         return { id in
-            let mayBeStored: Bool = id <= last && (id > snapshot.floor || id <= snapshot.contents.floor)
+            let mayBeStored = id <= last && (id > snapshot.floor || id <= snapshot.contents.floor)
             return mayBeStored ? try reader.payload(of: id) : nil
         }
     }

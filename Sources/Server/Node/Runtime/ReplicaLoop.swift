@@ -164,8 +164,8 @@ final class ReplicaLoop {
 
     private func releaseReads() {
         guard readGatherer.deadline != nil else { return }
-        let submitted: Int = core.requests.waiting.submittedCount - core.requests.waiting.submittedWriteCount
-        let reading: Int? = isOver ? nil : submitted + shell.reader.load
+        let submitted = core.requests.waiting.submittedCount - core.requests.waiting.submittedWriteCount
+        let reading = isOver ? nil : submitted + shell.reader.load
         readGatherer.release(reading: reading, now: core.context.now) { handle($0) }
     }
 

@@ -43,7 +43,7 @@ extension ReplicaCore {
         published.diskFull = !disk.hasSpaceForClients
         published.degraded = status.isDegraded || (status.role == .leader && lacksBackup)
         published.health = health
-        let compaction: CompactionState = applier.broker.compaction
+        let compaction = applier.broker.compaction
         published.keepHoldsLog = applier.broker.keepHoldsLog && applier.consumers.hasKeepingConsumer
         published.cleaning = cleaning
         published.oldestIndex = context.directory.log.summary.base.index.next.rawValue

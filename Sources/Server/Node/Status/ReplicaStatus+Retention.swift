@@ -17,7 +17,7 @@ extension ReplicaStatus {
             found.append(Problem(name: .cleaningPaused, detail: "Compaction is paused, because \(obstacle.advice)"))
         }
         if isErasureOverdue {
-            let detail: String =
+            let detail =
                 "The entries before \(compaction.erasureIndex) were due to be erased by \(compaction.erasureDeadline), "
                 + "but this node's log starts at \(oldestIndex). Check the primary for cleaning-paused, let running "
                 + "backups finish, or raise the time with tandem retention set --erase-within."
@@ -28,18 +28,18 @@ extension ReplicaStatus {
 
     /// Conditions that an operator should know, although the node is healthy.
     package var notices: [Problem] {
-        var found: [Problem] = consumerNotices
+        var found = consumerNotices
         if let full = cleaningAsPrimary?.fullRecipients, !full.isEmpty {
-            let names: String = full.prefix(Self.namedMax).map(\.text).joined(separator: ", ")
-            let others: String = full.count > Self.namedMax ? " and others" : ""
-            let detail: String =
+            let names = full.prefix(Self.namedMax).map(\.text).joined(separator: ", ")
+            let others = full.count > Self.namedMax ? " and others" : ""
+            let detail =
                 "Full recipients have refused senders within the last minute: \(names)\(others). Add workers, or raise "
                 + "their limits (tandem retention show)."
             found.append(Problem(name: .recipientFull, detail: detail))
         }
-        let isUndecided: Bool = compaction.options.keepsPerMessage == nil
+        let isUndecided = compaction.options.keepsPerMessage == nil
         if role == .leader, keepHoldsLog, isUndecided, format?.allows(.compaction) == true {
-            let detail: String =
+            let detail =
                 "As in version 0.2.0, one unhandled message of a consumer with keep suspends retention for all later "
                 + "messages. To protect only each consumer's own messages, run tandem retention set --keep messages. "
                 + "To continue as before, use --keep log."

@@ -27,10 +27,10 @@ extension Caller {
     func requireDefinition(of hook: Hook, in snapshot: ConsumerSnapshot) throws(Problem) {
         guard let prefix else { return }
         if let denial = denial(of: hook.envelope) { throw denial }
-        let hooks: HookTable = snapshot.state.hooks
+        let hooks = snapshot.state.hooks
         guard hooks[hook.name] == nil else { return }
         try requireUnreservedSpace(in: snapshot)
-        let count: Int = hooks.all(after: prefix).prefix(while: { $0.name.hasPrefix(prefix) }).count
+        let count = hooks.all(after: prefix).prefix(while: { $0.name.hasPrefix(prefix) }).count
         guard count < Self.confinedHooksMax else {
             throw Problem(.stateFull, "An application is limited to \(Self.confinedHooksMax) hooks. Remove one.")
         }

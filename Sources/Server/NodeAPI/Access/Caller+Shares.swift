@@ -24,23 +24,23 @@ extension Caller {
         to new: ConsumerSettings,
         in snapshot: ConsumerSnapshot
     ) throws(Problem) {
-        let limit: Int = Self.consumersMax
+        let limit = Self.consumersMax
         if let prefix, new.keep, old?.keep != true,
             snapshot.monitored.count(where: { $0.name.hasPrefix(prefix) }) >= limit
         {
-            let detail: String = "The token's prefix already has \(limit) consumers with keep. Remove one."
+            let detail = "The token's prefix already has \(limit) consumers with keep. Remove one."
             throw .rateLimited(detail, policy: "consumers", limit: limit, retryAfter: 60)
         }
         guard old.map({ new.variableBytes > $0.variableBytes }) ?? true else { return }
         try requireUnreservedSpace(in: snapshot)
         try requireShareOfDefinitions(in: snapshot)
         guard old == nil, consumers(sharingWith: name, in: snapshot).count >= limit else { return }
-        let detail: String = "The token's scope receive-prefix already has \(limit) consumers. Remove one."
+        let detail = "The token's scope receive-prefix already has \(limit) consumers. Remove one."
         throw .rateLimited(detail, policy: "consumers", limit: limit, retryAfter: 60)
     }
 
     private func requireShareOfDefinitions(in snapshot: ConsumerSnapshot) throws(Problem) {
-        let limit: Int = snapshot.shareOfPrefix(below: ConsumerLimits.stateBytesWarning)
+        let limit = snapshot.shareOfPrefix(below: ConsumerLimits.stateBytesWarning)
         guard let prefix, snapshot.definitions(inside: prefix).bytes >= limit else { return }
         throw Problem(
             .stateFull,
@@ -52,12 +52,12 @@ extension Caller {
     func requireShareOfProgress(for name: ExactText, in snapshot: ConsumerSnapshot, meter: ShareMeter)
         throws(Problem)
     {
-        let limit: Int = snapshot.shareOfPrefix(below: ConsumerLimits.stateBytesMax)
+        let limit = snapshot.shareOfPrefix(below: ConsumerLimits.stateBytesMax)
         // The whole state is usually smaller than the share, so that nothing needs to be measured.
         guard let prefix, snapshot.state.encodedSize >= limit,
             meter.bytes(inside: prefix, of: snapshot) - snapshot.progressBytes(of: name) >= limit
         else { return }
-        let detail: String =
+        let detail =
             "The open messages of the other consumers in the token's prefix have used their share of the state. "
             + "Finish some, or discard dead letters."
         throw .rateLimited(detail, policy: "open", limit: limit, retryAfter: 60)
@@ -65,10 +65,10 @@ extension Caller {
 
     /// Limits the deduplication IDs in all FIFO queues of a confined application.
     func requireShareOfSentKeys(in snapshot: ConsumerSnapshot, meter: ShareMeter) throws(Problem) {
-        let limit: Int = snapshot.shareOfPrefix(below: ConsumerLimits.stateBytesWarning)
+        let limit = snapshot.shareOfPrefix(below: ConsumerLimits.stateBytesWarning)
         guard let prefix, snapshot.state.encodedSize >= limit, meter.bytes(inside: prefix, of: snapshot) >= limit
         else { return }
-        let detail: String =
+        let detail =
             "The deduplication IDs of the queues in the token's prefix have used their share of the state. "
             + "Retry later: an ID lasts five minutes."
         throw Problem(.stateFull, detail)
@@ -76,11 +76,11 @@ extension Caller {
 
     /// Gives all consumers of a prefix scope together as many open messages as a single one can have.
     func requireShareOfOpenMessages(for name: ExactText, in snapshot: ConsumerSnapshot) throws(Problem) {
-        let consumers: [Consumer] = consumers(sharingWith: name, in: snapshot)
-        let limit: Int = ConsumerLimits.openMax
+        let consumers = consumers(sharingWith: name, in: snapshot)
+        let limit = ConsumerLimits.openMax
         // The consumer's own messages are left out, so that it can always retry them.
         guard consumers.reduce(0, { $0 + ($1.name == name ? 0 : $1.counts.total) }) >= limit else { return }
-        let detail: String = "The other consumers in the token's scope receive-prefix have \(limit) open messages."
+        let detail = "The other consumers in the token's scope receive-prefix have \(limit) open messages."
         throw .rateLimited(
             detail + " Finish some, or discard dead letters.",
             policy: "open",
@@ -93,7 +93,7 @@ extension Caller {
     /// for an application's own services.
     private func consumers(sharingWith name: ExactText, in snapshot: ConsumerSnapshot) -> [Consumer] {
         guard let token, !hasWithinPrefix(.receive(nil)) else { return [] }
-        let prefixes: [ExactText] = token.claims.scopes.compactMap { scope in
+        let prefixes = token.claims.scopes.compactMap { scope in
             if case .receivePrefix(let prefix) = scope, name.hasPrefix(prefix) { prefix } else { nil }
         }
         return prefixes.min().map { snapshot.consumers(prefix: $0.text, limit: Self.consumersMax) } ?? []
@@ -109,7 +109,7 @@ extension ConsumerSnapshot {
 extension ConsumerSettings {
     /// The size of the settings that can grow after a consumer is created.
     fileprivate var variableBytes: Int {
-        let labelBytes: Int = labels.reduce(0) { $0 + 4 + $1.key.utf8.count + $1.value.utf8.count }
+        let labelBytes = labels.reduce(0) { $0 + 4 + $1.key.utf8.count + $1.value.utf8.count }
         return labelBytes + 6 * backoff.count + (deadTo?.text.utf8.count ?? 0)
     }
 }

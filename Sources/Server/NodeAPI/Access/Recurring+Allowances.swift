@@ -10,10 +10,10 @@ extension Recurring.Definition {
 
     /// Each recurring message that a subject can have gets an equal part.
     func require(subjectAllowance limit: Int) throws(Problem) {
-        let share: Double = Double(limit) / Double(RecurringLimits.subjectCountMax)
+        let share = Double(limit) / Double(RecurringLimits.subjectCountMax)
         guard limit > 0, bytesPerDay > share else { return }
         guard case .every = timetable else {
-            let rule: String =
+            let rule =
                 "would store \(Int(bytesPerDay)) bytes a day, but the quota stored allows \(Int(share)) for one "
                 + "recurring message; fire less often, or shorten the message"
             throw .invalidField("cron", rule)
@@ -31,7 +31,7 @@ extension Recurring.Definition {
             $0.definition.creator?.issuer == creator?.issuer && $0.progress.state.isRunning && $0.name != name
         }
         guard others.reduce(bytesPerDay, { $0 + $1.definition.bytesPerDay }) > Double(limit) else { return }
-        let detail: String =
+        let detail =
             "The recurring messages of the token's issuer would store more than its daily allowance of \(limit) bytes. "
             + "Remove or pause some."
         throw .rateLimited(detail, policy: "issuer-stored", limit: limit, retryAfter: 60)

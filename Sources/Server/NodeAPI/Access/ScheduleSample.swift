@@ -35,17 +35,17 @@ extension ConsumerAttempt {
     /// Continues unless the caller's application has used its share of the space for schedules.
     func requireShareOfSchedules(then next: @escaping @Sendable () throws -> Void) throws {
         guard caller.isTenant else { return try next() }
-        let snapshot: ConsumerSnapshot = replica.recentConsumers
+        let snapshot = replica.recentConsumers
         try caller.requireUnreservedSpace(in: snapshot)
-        let limit: Int = snapshot.shareOfPrefix(below: ConsumerLimits.stateBytesWarning)
-        let totalBytes: Int = snapshot.scheduleBytes
+        let limit = snapshot.shareOfPrefix(below: ConsumerLimits.stateBytesWarning)
+        let totalBytes = snapshot.scheduleBytes
         // All schedules together are usually smaller than the share, so that nothing needs to be read.
         guard let prefix = caller.prefix, totalBytes >= limit else { return try next() }
 
         let check: @Sendable ([ExactText]) throws -> Void = { senders in
-            let ownBytes: Int = totalBytes * senders.count { $0.hasPrefix(prefix) } / max(1, senders.count)
+            let ownBytes = totalBytes * senders.count { $0.hasPrefix(prefix) } / max(1, senders.count)
             guard ownBytes >= limit else { return try next() }
-            let detail: String =
+            let detail =
                 "The scheduled messages of the token's prefix have used their share of the state. "
                 + "Cancel some, or wait until they are due."
             throw Problem(.stateFull, detail)

@@ -21,7 +21,7 @@ final class ShareMeter: Sendable {
     init(measure: @escaping @Sendable (ConsumerSnapshot, _ prefix: ExactText) -> Int) { self.measure = measure }
 
     func bytes(inside prefix: ExactText, of snapshot: ConsumerSnapshot) -> Int {
-        let stateBytes: Int = snapshot.state.encodedSize
+        let stateBytes = snapshot.state.encodedSize
         if let sample = samples.withLock({ $0[prefix] }), .now < sample.time + Self.lifetime,
             abs(stateBytes - sample.stateBytes) < Self.driftBytesMax
         {

@@ -10,7 +10,7 @@ struct UsageHandler: RouteHandler {
     func list(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
         let resource: SubjectUsage.Resource = try call.query.word("by") ?? .requests
-        let limit: Int = try messages.pageLimit(call)
+        let limit = try messages.pageLimit(call)
         guard let authorizer else { return call.exchange.respond(.json(UsageReport([]))) }
         // Ranking many subjects would delay the other connections of this thread.
         DispatchQueue.global().async {

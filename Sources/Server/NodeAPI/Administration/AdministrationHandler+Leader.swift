@@ -19,7 +19,7 @@ extension AdministrationHandler {
             if target == nil, outcome.mayStillChangePrimary {
                 // Wait for the outcome. After an error the client would retry, and the next primary would transfer too.
                 let wait = min(configuration.hold, step.pending.answerBy - .now)
-                let next: Primary? = try await awaiting {
+                let next = try await awaiting {
                     replica.awaitPrimary(otherThan: replica.status.nodeID, within: wait, completion: $0)
                 }
                 if let next { return report(next.id, to: step.request) }

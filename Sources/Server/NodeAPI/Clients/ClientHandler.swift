@@ -37,7 +37,7 @@ struct ClientHandler: RouteHandler {
         try node.serve(call) { step in
             guard id <= (try await step.snapshot().log.applied) else { throw missing }
             let result = try await awaiting { replica.message(id: id, completion: $0) }
-            let names: (String, String)? =
+            let names =
                 switch result {
                 case .failure(.expired(let sender, let recipient)): (sender, recipient)
                 default: try result.get().map { ($0.sender, $0.recipient) }

@@ -56,11 +56,11 @@ struct BacklogReader: Sendable {
     /// - Returns: also the query for the oldest message, unless there certainly is none.
     func countUnread(of consumer: Consumer) async throws -> (backlog: Backlog, oldest: MessageQuery?) {
         let (frontier, cursors) = snapshot.lanes(of: consumer)
-        let oldest: ArraySlice<LaneCursor> = cursors.prefix(Self.lanesCountedMax / 2)
-        let others: ArraySlice<LaneCursor> = cursors.dropFirst(oldest.count)
-        let step: Int = (others.count - 1) / (Self.lanesCountedMax / 2) + 1
-        let sample: [LaneCursor] = stride(from: others.startIndex, to: others.endIndex, by: step).map { others[$0] }
-        let queries: [MessageQuery] =
+        let oldest = cursors.prefix(Self.lanesCountedMax / 2)
+        let others = cursors.dropFirst(oldest.count)
+        let step = (others.count - 1) / (Self.lanesCountedMax / 2) + 1
+        let sample = stride(from: others.startIndex, to: others.endIndex, by: step).map { others[$0] }
+        let queries =
             [query(for: consumer, after: frontier)]
             + (oldest + sample).map { query(for: consumer, in: $0, through: frontier) }
         var counts: [MessageCount] = []
@@ -122,7 +122,7 @@ struct BacklogReader: Sendable {
     }
 
     func query(for consumer: Consumer, in cursor: LaneCursor, through: UInt64 = .max) -> MessageQuery {
-        var query: MessageQuery = query(for: consumer, after: cursor.after)
+        var query = query(for: consumer, after: cursor.after)
         query.through = min(query.through, through)
         query.lane = cursor.lane
         return query

@@ -31,7 +31,7 @@ final class ConsumerActivity: Sendable {
         // A retry may follow a timeout, which the history must know before the retry's ack.
         if case .leased(let deliveries) = result, deliveries.contains(where: { $0.attempt > 1 }) { collectTimeouts() }
         // An ack that schedules messages counts like any other.
-        let counted: ConsumerOperation = if case .scheduling(_, with: let ack) = operation { ack } else { operation }
+        let counted = if case .scheduling(_, with: let ack) = operation { ack } else { operation }
         recorded.withLock { $0.record(counted, result, of: name, holder: holder, at: now) }
         switch (counted, result) {
         case (.set, .consumer(_, isNew: false)), (.remove, _): changedAt.withLock { $0 = .now }

@@ -16,7 +16,7 @@ extension ConsumerAdapter {
         Route(.post, "/", needs: .receive, query: ["wait"], mayLast: ["wait"]) { call throws(Problem) in
             let request = call.exchange.request
             if let authorizer = node.authorizer, call.caller.isLimited {
-                let count: Int = messageCount(of: request)
+                let count = messageCount(of: request)
                 try authorizer.charge(call, messages: count, bodyBytes: request.body.count)
                 if count > 0 { try authorizer.charge(call, storedBytes: request.body.count, messages: count) }
             }

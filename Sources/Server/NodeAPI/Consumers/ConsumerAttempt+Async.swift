@@ -79,7 +79,7 @@ extension ConsumerAttempt {
         let (memory, share) = (node.configuration.server.memory, caller.memoryShare)
         if let reservation = memory.reserve(bytes, for: .responses, share: share) { return reservation }
         let timeout = (pending.answerBy - .now) / 2
-        let reservation: MemoryReservation? = try await awaiting {
+        let reservation = try await awaiting {
             memory.reserve(bytes, for: .responses, share: share, within: timeout, completion: $0)
         }
         guard let reservation else { throw Problem(Refusal.overloaded) }

@@ -111,7 +111,7 @@ extension ConsumerAttempt {
     ) throws(Problem) {
         if let problem = drafts.lazy.compactMap({ caller.denial(of: $0.draft) }).first { throw problem }
         if caller.isTenant {
-            let snapshot: ConsumerSnapshot = replica.recentConsumers
+            let snapshot = replica.recentConsumers
             // A duplicate needs no space, and a rejection would suggest that its original was not stored.
             if !drafts.allSatisfy({ snapshot.hasSentKey($0.key, to: name) }) {
                 try caller.requireUnreservedSpace(in: snapshot)
@@ -155,10 +155,10 @@ extension ConsumerAttempt {
 
     /// Counts each started day. An invalid delay counts as the longest valid one, and is rejected later.
     private func daysOfDelay(of drafts: [Draft]) -> Int {
-        let start: Timestamp = now
+        let start = now
         return drafts.reduce(0) { total, draft in
-            let due: Timestamp = max(start, draft.deliver?.moment(since: start) ?? start)
-            let delay: Duration = min(due.duration(since: start), ConsumerLimits.delayMax)
+            let due = max(start, draft.deliver?.moment(since: start) ?? start)
+            let delay = min(due.duration(since: start), ConsumerLimits.delayMax)
             return total + max(1, Int((delay / .seconds(86_400)).rounded(.up)))
         }
     }
@@ -194,7 +194,7 @@ extension KeyStub {
         guard drafts.count == ids.count else { return [] }
         let byNumber = Dictionary(stored.map { ($0.number, $0) }) { first, _ in first }
         return zip(ids, drafts).map { number, draft in
-            let due: Timestamp = draft.deliver?.moment(since: stamp.timestamp) ?? stamp.timestamp
+            let due = draft.deliver?.moment(since: stamp.timestamp) ?? stamp.timestamp
             return byNumber[number] ?? ScheduledDraft(number: number, due: due, draft: draft)
         }
     }

@@ -110,7 +110,7 @@ private final class Rendezvous<First: Sendable, Second: Sendable>: Sendable {
     init(_ body: @escaping @Sendable (First, Second) -> Void) { self.body = body }
 
     func provide(first: First) {
-        let second: Second? = values.withLock { values in
+        let second = values.withLock { values in
             if values.second == nil { values.first = first }
             return values.second.take()
         }
@@ -118,7 +118,7 @@ private final class Rendezvous<First: Sendable, Second: Sendable>: Sendable {
     }
 
     func provide(second: Second) {
-        let first: First? = values.withLock { values in
+        let first = values.withLock { values in
             if values.first == nil { values.second = second }
             return values.first.take()
         }

@@ -37,7 +37,7 @@ extension BacklogReader {
     /// - Returns: the counted groups, and the number of all known ones.
     fileprivate func groups(of consumer: Consumer) async throws -> (groups: [ExactText: GroupLoad], total: Int) {
         let (frontier, cursors) = snapshot.lanes(of: consumer)
-        var firstUnread: MessageQuery = query(for: consumer, after: frontier)
+        var firstUnread = query(for: consumer, after: frontier)
         firstUnread.limit = ConsumerLimits.batchMax
         firstUnread.bytesMax = CandidateRead.bytesMax
         var known = Set(cursors.map(\.lane))

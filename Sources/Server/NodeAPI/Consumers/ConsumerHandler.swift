@@ -83,7 +83,7 @@ struct ConsumerHandler: RouteHandler {
         try node.serve(call) { step in
             let snapshot = try await step.snapshot()
             let found = snapshot.consumers(prefix: prefix, after: ExactText(after), limit: limit + 1)
-            let visible: [Consumer] = found.prefix(limit).filter { call.caller.mayConsume($0.settings.filter) }
+            let visible = found.prefix(limit).filter { call.caller.mayConsume($0.settings.filter) }
             let page = try await step.backlogs(of: visible, in: snapshot)
             let isCut = page.count < visible.count
             let last = isCut ? page.last?.consumer : found.prefix(limit).last

@@ -45,7 +45,7 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
 
     func list(_ call: RoutedRequest) throws(Problem) {
         let (filter, after, limit) = (try call.scheduleFilter(), try call.afterNumber(), try messages.pageLimit(call))
-        let previewBytes: Int? = try call.query.previewBytes
+        let previewBytes = try call.query.previewBytes
         guard call.caller.hasWithinPrefix(.receive(nil)) || filter.sender.map({ call.caller.has(.sent($0)) }) == true
         else {
             throw .scopeMissing(filter.sender.map { .sent($0) } ?? .receive(nil))

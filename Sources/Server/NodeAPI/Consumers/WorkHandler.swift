@@ -27,7 +27,7 @@ struct WorkHandler: RouteHandler {
     }
 
     func acknowledge(_ call: RoutedRequest) throws(Problem) {
-        let ack: AckRequest = try messages.ackRequest(in: call)
+        let ack = try messages.ackRequest(in: call)
         var limited = call
         if ack.next != nil, authorizer?.isInDebt(call.caller) == true {
             limited.exchange = ack.withholdingNext(from: call.exchange)

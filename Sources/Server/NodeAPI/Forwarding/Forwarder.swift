@@ -121,8 +121,8 @@ struct Forwarder: Sendable {
             if let value = request.header(name) { headers[name] = value }
         }
         // Only the primary is sure to know which headers a hook uses.
-        let isHookEvent: Bool = request.method == .post && request.path.hasPrefix("/hooks/")
-        let named: [String] =
+        let isHookEvent = request.method == .post && request.path.hasPrefix("/hooks/")
+        let named =
             isHookEvent
             ? request.headers.map(\.name.rawName)
             : request.query.filter { $0.name == KeptHeaders.parameter }.map(\.value)

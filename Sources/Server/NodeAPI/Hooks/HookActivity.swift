@@ -49,7 +49,7 @@ final class HookActivity: Sendable {
     subscript(name: ExactText) -> Counts { state.withLock { $0.byHook[name] } ?? Counts() }
 
     func record(_ result: Result, of hook: Hook, at time: Timestamp) {
-        let name: ExactText = hook.name
+        let name = hook.name
         state.withLock { state in
             if state.byHook[name] == nil {
                 // Only the primary learns of removals, so start over once most entries must be of removed hooks.
@@ -72,7 +72,7 @@ final class HookActivity: Sendable {
         metrics.add("hooks", .gauge, "Hooks in the cluster.", Double(hooks.count))
         metrics.begin("hook_requests_total", .counter, "Incoming webhooks that this node has decided.")
         let (names, others) = state.withLock { ($0.monitored.values.keys, $0.unmonitored) }
-        let series: [(String, Counts)] = names.filter { hooks[$0] != nil }.sorted().map { ($0.text, self[$0]) }
+        let series = names.filter { hooks[$0] != nil }.sorted().map { ($0.text, self[$0]) }
         for (name, counts) in [("", others)] + series {
             metrics.add("hook_requests_total", ["hook": name, "result": "accepted"], Double(counts.accepted))
             metrics.add("hook_requests_total", ["hook": name, "result": "duplicate"], Double(counts.duplicates))

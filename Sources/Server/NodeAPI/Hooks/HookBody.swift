@@ -19,11 +19,11 @@ struct HookBody: Sendable {
     private static let nameBytesMax: Int = 64
 
     init(_ body: JSONFields, name: ExactText) throws(Problem) {
-        let fields: JSONFields = body.omittingNulls
+        let fields = body.omittingNulls
         guard let recipient = try fields.party("recipient") else {
             throw .invalidField("recipient", "is missing; it names the queue that gets the webhooks")
         }
-        let secrets: [String]? = try fields.list("secrets", count: 1...2, of: "strings of 1 to 255 bytes") {
+        let secrets = try fields.list("secrets", count: 1...2, of: "strings of 1 to 255 bytes") {
             $0.text.flatMap { (1...255).contains($0.utf8.count) ? $0 : nil }
         }
         var hook = Hook(
@@ -40,7 +40,7 @@ struct HookBody: Sendable {
 
     /// The new hook. It has the current secrets unless the body has some.
     func hook(replacing current: Hook?, owner: Hook.Owner?) throws(Problem) -> Hook {
-        var hook: Hook = requested
+        var hook = requested
         hook.owner = owner
         if hook.secrets.isEmpty { hook.secrets = current?.secrets ?? [] }
         guard !hook.secrets.isEmpty else {
@@ -51,7 +51,7 @@ struct HookBody: Sendable {
     }
 
     private static func provider(in fields: JSONFields) throws(Problem) -> Hook.Provider {
-        let name: String? = try fields.string("provider")
+        let name = try fields.string("provider")
         if name == "hmac" { return .hmac(try hmac(in: fields)) }
         guard let provider = [Hook.Provider.github, .stripe, .standard].first(where: { $0.name == name }) else {
             throw .invalidField("provider", "must be github, stripe, standard or hmac")
@@ -66,10 +66,10 @@ struct HookBody: Sendable {
         guard let signatureHeader = try fields.value("signatureHeader", KeptHeaders.rule, header) else {
             throw .invalidField("signatureHeader", "is missing; it names the header that has the signature")
         }
-        let prefix: String? = try fields.value("prefix", "a string of at most \(nameBytesMax) bytes") {
+        let prefix = try fields.value("prefix", "a string of at most \(nameBytesMax) bytes") {
             $0.text.flatMap { $0.utf8.count <= nameBytesMax ? $0 : nil }
         }
-        let isBase64: Bool? = try fields.value("encoding", "hex or base64") {
+        let isBase64 = try fields.value("encoding", "hex or base64") {
             $0.text.flatMap { ["hex": false, "base64": true][$0] }
         }
         return Hook.HMAC(

@@ -33,7 +33,7 @@ struct HookEvent: Sendable {
         payload = Command.unstampedPayload(of: draft)
         key = id.flatMap { id in
             // A digest, because names and ids can be longer than a key. A name has no line break.
-            let digest: String = Crypto.hex(Crypto.sha256(Array("\(hook.name.text)\n\(id)".utf8)).prefix(16))
+            let digest = Crypto.hex(Crypto.sha256(Array("\(hook.name.text)\n\(id)".utf8)).prefix(16))
             return id.isEmpty ? nil : IdempotencyKey(digest, scope: Self.keyScope)
         }
     }
@@ -43,13 +43,13 @@ struct HookEvent: Sendable {
     {
         switch provider {
         case .github:
-            let id: String? = request.header(named: "X-GitHub-Delivery")
+            let id = request.header(named: "X-GitHub-Delivery")
             return (id, ["delivery": id, "event": request.header(named: "X-GitHub-Event")])
         case .stripe:
-            let members: [String: String] = strings(["id", "type"], in: request.body)
+            let members = strings(["id", "type"], in: request.body)
             return (members["id"], ["type": members["type"]])
         case .standard:
-            let id: String? = request.header(named: request.standardHeader("id"))
+            let id = request.header(named: request.standardHeader("id"))
             return (id, ["id": id])
         case .hmac(let hmac): return (hmac.idHeader.flatMap(request.header(named:)), [:])
         }
@@ -62,7 +62,7 @@ struct HookEvent: Sendable {
         guard scanner.isAt("{") else { return [:] }
         do throws(JSONSyntaxError) {
             try scanner.object { scanner, name throws(JSONSyntaxError) in
-                let value: JSONDocument.Value = try scanner.value()
+                let value = try scanner.value()
                 if names.contains(name) { found[name] = value.text }
             }
         } catch {

@@ -17,11 +17,11 @@ struct HookEventHandler: RouteHandler {
     let unverifiedRate = UnverifiedRate()
 
     func receive(_ received: RoutedRequest) throws(Problem) {
-        let name: ExactText = try received.name(of: Hook.kind)
-        let known: Hook? = replica.recentConsumers.state.hooks[name]
-        let verified: Result<HookEvent, Problem>? = known.map { event(in: received.exchange.request, for: $0) }
-        let localEvent: HookEvent? = try? verified?.get()
-        var call: RoutedRequest = received
+        let name = try received.name(of: Hook.kind)
+        let known = replica.recentConsumers.state.hooks[name]
+        let verified = known.map { event(in: received.exchange.request, for: $0) }
+        let localEvent = try? verified?.get()
+        var call = received
         do throws(Problem) {
             if localEvent == nil { call.exchange = try unverifiedRate.admit(call.exchange) }
         } catch {

@@ -21,7 +21,7 @@ struct HookSignature {
     /// Throws unless one of the hook's secrets has signed the request, and its time is close to `now`.
     static func verify(_ request: Request, for hook: Hook, now: Timestamp) throws(Problem) {
         let signature = try HookSignature(request, hook.provider)
-        let signed: [UInt8] = Array(signature.preamble.utf8) + request.body
+        let signed = Array(signature.preamble.utf8) + request.body
         guard hook.secrets.flatMap(hook.provider.keys).contains(where: { signature.matches(signed, key: $0) }) else {
             throw Problem(.signatureInvalid, "The signature does not match the body and a secret of the hook.")
         }
@@ -29,10 +29,10 @@ struct HookSignature {
         guard let seconds = UInt64(decimalDigits: time) else {
             throw Problem(.signatureInvalid, "The signature's time is not a number of seconds.")
         }
-        let distance: UInt64 = max(seconds, now.seconds) - min(seconds, now.seconds)
+        let distance = max(seconds, now.seconds) - min(seconds, now.seconds)
         guard distance <= toleranceSeconds else {
-            let direction: String = seconds < now.seconds ? "past" : "future"
-            let detail: String =
+            let direction = seconds < now.seconds ? "past" : "future"
+            let detail =
                 "The signature's time is \(distance) s in the \(direction); the limit is \(toleranceSeconds) s. "
                 + "Sign the request again, or correct the clocks."
             throw Problem(.signatureInvalid, detail)
@@ -56,7 +56,7 @@ struct HookSignature {
     }
 
     private init(_ request: Request, _ hmac: Hook.HMAC) throws(Problem) {
-        let candidates: [Substring] = [try request.required(hmac.signatureHeader)[...]].values(after: hmac.prefix)
+        let candidates = [try request.required(hmac.signatureHeader)[...]].values(after: hmac.prefix)
         guard !candidates.isEmpty else {
             throw Problem(.signatureInvalid, "The header \(hmac.signatureHeader) must start with \(hmac.prefix).")
         }
@@ -71,7 +71,7 @@ struct HookSignature {
     }
 
     private func matches(_ signed: [UInt8], key: [UInt8]) -> Bool {
-        let digest: [UInt8] = Crypto.hmac(signed, key: key)
+        let digest = Crypto.hmac(signed, key: key)
         let expected = Array((isBase64 ? Data(digest).base64EncodedString() : Crypto.hex(digest)).utf8)
         return candidates.contains {
             Crypto.constantTimeEqual(Array((isBase64 ? String($0) : $0.lowercased()).utf8), expected)

@@ -34,7 +34,7 @@ struct MonitoringSlots<Value: Sendable>: Sendable {
     }
 
     private mutating func evict(for holder: String?) -> Bool {
-        let own: Int = namesByHolder[holder]?.count ?? 0
+        let own = namesByHolder[holder]?.count ?? 0
         // With a difference of only one, two holders would keep taking the same slot from each other.
         guard let largest = namesByHolder.max(by: { $0.value.count < $1.value.count }), largest.value.count > own + 1,
             let newest = namesByHolder[largest.key]?.popLast()

@@ -54,7 +54,7 @@ struct AttentionCheck {
     func failureReason(of consumer: Consumer, attention: [Attention]) -> String? {
         guard attention.contains(.failing) || attention.contains(.dead) else { return nil }
         let state: OpenMessage.State = attention.contains(.failing) ? .waiting : .dead
-        let open: [OpenMessage] = snapshot.open(consumer.name, state: state, limit: Self.sampleSize)
+        let open = snapshot.open(consumer.name, state: state, limit: Self.sampleSize)
         return open.compactMap(\.visibleReason).last
             ?? histories[consumer.name]?.failures(of: consumer).first?.reason
     }

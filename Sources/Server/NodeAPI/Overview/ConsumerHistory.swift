@@ -95,7 +95,7 @@ struct ConsumerHistory: Sendable {
     private mutating func append(_ failure: Failure) {
         if failures.count == Self.failuresMax {
             // In a busy queue, passing errors would soon displace the attempts of the dead letters.
-            let older: ArraySlice<Failure> = failures.prefix(Self.failuresMax / 2)
+            let older = failures.prefix(Self.failuresMax / 2)
             failures.remove(at: older.firstIndex(where: \.isOvercome) ?? 0)
         }
         failures.append(failure)

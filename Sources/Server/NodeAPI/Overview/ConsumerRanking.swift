@@ -50,7 +50,7 @@ struct ConsumerRanking {
 
     init(_ selection: Selection, for caller: Caller, check: AttentionCheck, until deadline: MonotonicInstant) {
         self.selection = selection
-        let isVisible: (@Sendable (MessageFilter) -> Bool)? = caller.visibleFilters
+        let isVisible = caller.visibleFilters
         var last: ExactText?
         repeat {
             let consumers = check.snapshot.consumers(prefix: selection.prefix, after: last, limit: Self.scanStep)
@@ -67,8 +67,8 @@ struct ConsumerRanking {
     private func matchesSearch(_ consumer: Consumer) -> Bool {
         let search = selection.search
         guard !search.isEmpty else { return true }
-        let filter: MessageFilter = consumer.settings.filter
-        let names: [ExactText?] = [consumer.name, filter.recipient, filter.recipientPrefix] + filter.recipients
+        let filter = consumer.settings.filter
+        let names = [consumer.name, filter.recipient, filter.recipientPrefix] + filter.recipients
         return names.contains { name in
             let bytes = name?.text.asciiLowercasedBytes ?? []
             return bytes.indices.contains { bytes[$0] == search[0] && bytes[$0...].starts(with: search) }
@@ -77,7 +77,7 @@ struct ConsumerRanking {
 
     private mutating func add(_ backlog: Backlog, attention: [Attention]) {
         let settings = backlog.consumer.settings
-        let isSelected: Bool =
+        let isSelected =
             switch selection.subset {
             case .attention?: !attention.isEmpty
             case .paused?: settings.paused

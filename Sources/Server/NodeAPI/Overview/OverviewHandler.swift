@@ -16,10 +16,10 @@ struct OverviewHandler: RouteHandler {
 
     /// `GET /backlogs`.
     func rankConsumers(_ call: RoutedRequest) throws(Problem) {
-        let prefix: String = try call.caller.prefixForListing("")
+        let prefix = try call.caller.prefixForListing("")
         let selection = try ConsumerRanking.Selection(call.query, prefix: prefix, limit: messages.pageLimit(call))
         if call.caller.prefix != nil {
-            let scanned: Int = replica.recentConsumers.definitions(inside: ExactText(prefix)).count
+            let scanned = replica.recentConsumers.definitions(inside: ExactText(prefix)).count
             try authorizer?.charge(call, messages: scanned / Self.consumersPerRequest, bodyBytes: 0)
         }
         try node.serve(call) { step in

@@ -59,7 +59,7 @@ struct Rates: Sendable {
     func write(to json: inout [UInt8], at now: Timestamp) {
         let current = Self.step(at: now)
         let byAge = Dictionary(uniqueKeysWithValues: steps.map { (Int(current) - Int($0.number), $0.counts) })
-        let series: [Counts] = (1...Int(Self.stepsMax)).reversed().map { byAge[$0] ?? Counts() }
+        let series = (1...Int(Self.stepsMax)).reversed().map { byAge[$0] ?? Counts() }
         func add(_ name: String, _ count: (Counts) -> Int, to json: inout [UInt8]) {
             json.append(jsonKey: name)
             json.appendArray(series.map(count)) { $0.append(decimal: UInt64($1)) }

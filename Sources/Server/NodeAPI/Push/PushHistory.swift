@@ -23,7 +23,7 @@ final class PushHistory: Sendable {
     }
 
     func record(_ attempt: PushAttempt, of consumer: Consumer) {
-        var entry: Latest = self[consumer] ?? Latest(created: consumer.created)
+        var entry = self[consumer] ?? Latest(created: consumer.created)
         if attempt.result.kind == .accepted {
             entry.success = attempt
             totals.withLock { $0.succeeded += 1 }
@@ -91,7 +91,7 @@ struct PushAttempt: Sendable {
 extension ConsumerSettings.Push {
     /// The secrets and the headers' values, also without a scheme such as `Bearer`, and the password of `Basic`.
     var credentials: [String] {
-        var all: [String] = secrets
+        var all = secrets
         for value in headers.values {
             let token = String(value.split(separator: " ").last ?? "")
             all += [value, token]

@@ -24,7 +24,7 @@ struct PushPatch: Sendable {
     private static let signingHeaders: [HTTPField.Name] = [.webhookID, .webhookTimestamp, .webhookSignature]
 
     init(_ fields: JSONFields, origins: Set<PushOrigin>) throws(Problem) {
-        let given: JSONFields = fields.omittingNulls
+        let given = fields.omittingNulls
         secrets = try fields.list("secrets", count: Push.secretsCount, of: Webhook.secretRule) {
             $0.text.flatMap { Webhook.key(ofSecret: $0) == nil ? nil : $0 }
         }
@@ -84,9 +84,9 @@ struct PushPatch: Sendable {
         if let rate { push.rate = rate }
         push.secrets = secrets ?? current?.secrets ?? []
         push.headers = headers ?? current?.headers ?? [:]
-        let keepsHeaders: Bool =
+        let keepsHeaders =
             headers == nil && push.headers.keys.contains { authorization == nil || $0 != Self.authorizationName }
-        let changesOrigin: Bool =
+        let changesOrigin =
             url != nil && PushOrigin(ofURL: push.url) != current.flatMap { PushOrigin(ofURL: $0.url) }
         if keepsHeaders, changesOrigin {
             throw .invalidField("push.headers", "must be given again for another origin; {} removes them")

@@ -41,7 +41,7 @@ extension PushResult {
             // closed.
             let hasConnected = error.code != .refused && error.code != .couldNotConnect && error.tlsFailure == nil
             let kind: Kind = hasConnected && error.mayHaveBeenReceived ? .failed : .unreachable
-            let cause: String = usesProxy ? "through the proxy: \(error.cause)" : error.cause
+            let cause = usesProxy ? "through the proxy: \(error.cause)" : error.cause
             self.init(kind: kind, reason: error.tlsFailure.map(Self.explanation) ?? cause)
         }
     }

@@ -85,7 +85,7 @@ extension Pusher {
     /// - Parameter consumer: as it was when the request started.
     private func finish(_ lease: Lease, of consumer: Consumer, size: Int, _ attempt: PushAttempt) {
         activity.pushes.record(attempt, of: consumer)
-        let result: PushResult = attempt.result
+        let result = attempt.result
         let name = consumer.name
         budget.finish(for: name, size: size)
         // A result from a former URL must not put the current URL on hold.

@@ -23,7 +23,7 @@ enum Webhook {
 
     /// The media type of bare content. Hooks and `header=Content-Type` keep the original one as an attribute.
     static func mediaType(ofContent message: Message) -> String {
-        let kept: String? = message.attributes["content-type"].flatMap { HTTPField.isValidValue($0) ? $0 : nil }
+        let kept = message.attributes["content-type"].flatMap { HTTPField.isValidValue($0) ? $0 : nil }
         return message.contentType ?? kept ?? "\(MediaType.text); charset=utf-8"
     }
 

@@ -48,8 +48,8 @@ struct RecurringHandler: RouteHandler {
     }
 
     func show(_ call: RoutedRequest) throws(Problem) {
-        let name: ExactText = try call.name(of: Recurring.kind)
-        let preview: Timestamp? = try call.query.one("from").map { text throws(Problem) in
+        let name = try call.name(of: Recurring.kind)
+        let preview = try call.query.one("from").map { text throws(Problem) in
             guard let time = Timestamp(lenient: text) else {
                 throw Query.invalid("from", text, "a time such as 2027-03-28T00:00:00Z")
             }
@@ -87,8 +87,8 @@ struct RecurringHandler: RouteHandler {
         previewBytes: Int? = nil,
         to json: inout [UInt8]
     ) {
-        var recurring: Recurring = stored
-        let definition: Recurring.Definition = recurring.definition
+        var recurring = stored
+        let definition = recurring.definition
         // The primary records a revocation a little later, but obeys it at once.
         if stored.isRevoked(by: replica.revocations.list) { recurring.progress.state = .revoked }
         json.add("name", recurring.name.text)

@@ -14,7 +14,7 @@ struct RecurringReport {
 
     init(_ table: RecurringTable) {
         for recurring in table.all() {
-            let state: Recurring.State = recurring.progress.state
+            let state = recurring.progress.state
             counts[state, default: 0] += 1
             if state.isRunning { earliest = min(earliest, recurring.progress.next) }
             if state.isBlocked, blocked.count <= Self.namedMax { blocked.append(recurring) }
@@ -23,9 +23,9 @@ struct RecurringReport {
 
     var notices: [ReplicaStatus.Problem] {
         guard !blocked.isEmpty else { return [] }
-        let names: [String] = blocked.prefix(Self.namedMax).map { "\($0.name.text) (\($0.progress.state.name))" }
-        let others: String = blocked.count > Self.namedMax ? " and others" : ""
-        let detail: String =
+        let names = blocked.prefix(Self.namedMax).map { "\($0.name.text) (\($0.progress.state.name))" }
+        let others = blocked.count > Self.namedMax ? " and others" : ""
+        let detail =
             "Due recurring messages can't be stored: \(names.joined(separator: ", "))\(others). "
             + "See tandem recurring list."
         return [ReplicaStatus.Problem(name: .recurringBlocked, detail: detail)]
@@ -36,7 +36,7 @@ struct RecurringReport {
         for state in Recurring.State.allCases {
             metrics.add("recurring_messages", ["state": state.name], Double(counts[state] ?? 0))
         }
-        let delay: UInt64 = now.millisecondsSinceEpoch - min(now, earliest).millisecondsSinceEpoch
+        let delay = now.millisecondsSinceEpoch - min(now, earliest).millisecondsSinceEpoch
         metrics.add(
             "recurring_delay_seconds",
             .gauge,

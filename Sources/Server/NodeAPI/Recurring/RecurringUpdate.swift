@@ -51,7 +51,7 @@ struct RecurringUpdate: Sendable {
         }
         // A pause must work even if the zone is missing.
         let needsZone = !plan.onlyPauses || !plan.isPaused
-        let rules: ZoneRules = needsZone ? try Self.loadZone(of: &definition.timetable) : .utc
+        let rules = needsZone ? try Self.loadZone(of: &definition.timetable) : .utc
         let wasRevoked = current?.progress.state == .revoked
         var request = RecurringRequest(name, .set(definition, isPaused: plan.isPaused, zone: rules)) { latest in
             let isNewlyRevoked = latest?.progress.state == .revoked && !wasRevoked

@@ -10,7 +10,7 @@ extension RetentionPolicy {
 
     /// A missing or null field means no limit.
     init(_ body: JSONFields, bytesMin: UInt64) throws(Problem) {
-        let fields: JSONFields = body.omittingNulls
+        let fields = body.omittingNulls
         self.init(
             maxAge: try fields.milliseconds("maxAge", atLeast: Self.ageMin),
             maxMessages: try fields.number("maxMessages", in: 1...Int.max).map { UInt64($0) },
@@ -24,8 +24,8 @@ extension RetentionOptions {
 
     /// A missing field changes nothing, because released clients don't know it. Null restores the default.
     init(_ body: JSONFields) throws(Problem) {
-        let fields: JSONFields = body.omittingNulls
-        let time: UInt64? = try fields.milliseconds("eraseWithin", atLeast: Self.eraseWithinMin)
+        let fields = body.omittingNulls
+        let time = try fields.milliseconds("eraseWithin", atLeast: Self.eraseWithinMin)
         let whenFull: MessageRetention.WhenFull? = try fields.choice("whenFull")
         let keep: MessageRetention.Keep? = try fields.choice("keep")
         self.init()
@@ -48,7 +48,7 @@ struct RulePatch: Sendable {
     init(name: ExactText, _ body: JSONFields) throws(Problem) {
         if let rule = Draft.partyViolation(name.text) { throw .invalidField("name", "in the path \(rule)") }
         let fields = body.omittingNulls
-        let prefix: ExactText? = try fields.string("recipientPrefix") == "" ? "" : fields.party("recipientPrefix")
+        let prefix = try fields.string("recipientPrefix") == "" ? "" : fields.party("recipientPrefix")
         let recipient = try fields.party("recipient")
         guard recipient == nil || prefix == nil else {
             throw .invalidField("recipientPrefix", "can't be combined with recipient; give only one of them")
@@ -96,7 +96,7 @@ extension RetentionRule {
 
 extension JSONFields {
     fileprivate func milliseconds(_ name: String, atLeast least: Duration) throws(Problem) -> UInt64? {
-        let expected: String = "a duration such as \"7d\" or \"1h30m\", from \"\(least.shortForm)\" to \"3650d\""
+        let expected = "a duration such as \"7d\" or \"1h30m\", from \"\(least.shortForm)\" to \"3650d\""
         return try value(name, expected) { value in
             guard let time = value.text.flatMap({ Duration(shortForm: $0) }), time >= least else { return nil }
             return UInt64(time / .milliseconds(1))
@@ -113,7 +113,7 @@ extension JSONFields {
 
     fileprivate func choice<Choice: RawRepresentable<String> & CaseIterable>(_ name: String) throws(Problem) -> Choice?
     {
-        let expected: String = Choice.allCases.map { "\"\($0.rawValue)\"" }.joined(separator: " or ")
+        let expected = Choice.allCases.map { "\"\($0.rawValue)\"" }.joined(separator: " or ")
         return try value(name, expected) { $0.text.flatMap { Choice(rawValue: $0) } }
     }
 }

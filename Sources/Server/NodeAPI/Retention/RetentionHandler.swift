@@ -26,7 +26,7 @@ struct RetentionHandler: RouteHandler {
     }
 
     func setPolicy(_ call: RoutedRequest) throws(Problem) {
-        let fields: JSONFields = try messages.fields(
+        let fields = try messages.fields(
             of: call,
             RetentionPolicy.fieldNames + RetentionOptions.fieldNames,
             example: #"{"maxAge":"7d","maxMessages":1000000,"maxBytes":20000000000}"#
@@ -35,7 +35,7 @@ struct RetentionHandler: RouteHandler {
         let options = try RetentionOptions(fields)
         perform(.policy(policy, options), for: call) {
             // Use the new policy, because this node may not have applied the committed change yet.
-            var status: ReplicaStatus = replica.status
+            var status = replica.status
             status.retention = policy
             return .json(MessageRetention(status, after: options))
         }

@@ -8,8 +8,8 @@ import TandemAPI
 extension MessageRetention {
     /// Omits options that have their default value, so that the response matches that of version 0.2.0.
     init(_ status: ReplicaStatus, after change: RetentionOptions = RetentionOptions()) {
-        let policy: RetentionPolicy = status.retention
-        var options: RetentionOptions = status.compaction.options
+        let policy = status.retention
+        var options = status.compaction.options
         options.apply(change)
         self.init(
             maxAge: policy.maxAge.map { .milliseconds($0) },
@@ -18,7 +18,7 @@ extension MessageRetention {
         )
         erasure = options.eraseWithin.map { .within(.milliseconds($0)) }
         if options.refusesWhenFull == true { whenFull = .refuse }
-        let keepsPerMessage: Bool = options.keepsPerMessage ?? (policy.isUnlimited || !status.keepHoldsLog)
+        let keepsPerMessage = options.keepsPerMessage ?? (policy.isUnlimited || !status.keepHoldsLog)
         if !keepsPerMessage { keep = .log }
     }
 }

@@ -31,7 +31,7 @@ private struct WithNulls: Encodable {
 
     func encode(to encoder: any Encoder) throws {
         let mirror = Mirror(reflecting: value)
-        let children: [WithNulls] = mirror.children.map { WithNulls(value: $0.value) }
+        let children = mirror.children.map { WithNulls(value: $0.value) }
         switch mirror.displayStyle {
         case .optional: try children.first.encode(to: encoder)
         case .collection: try children.encode(to: encoder)
@@ -81,7 +81,7 @@ extension ClusterStatus {
         storage.scrubs = status.health.scrubs
         storage.damagedEntries = status.health.lost.reduce(0) { $0 + UInt64($1.count) }
         storage.repairedEntries = status.health.repaired
-        let generations: [String] = credentials.secret?.generations.map(\.fingerprint) ?? []
+        let generations = credentials.secret?.generations.map(\.fingerprint) ?? []
         security = Security(mode: credentials.mode.rawValue, generations: generations)
         problems = status.problems.map { Problem(name: $0.name.rawValue, detail: $0.detail) }
         notices = status.notices.map { Problem(name: $0.name.rawValue, detail: $0.detail) }

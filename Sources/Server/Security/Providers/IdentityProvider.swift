@@ -43,9 +43,9 @@ package final class IdentityProvider: Sendable {
 
     /// Replaces the keys. A malformed set changes nothing, but a valid one without usable keys withdraws them all.
     package func install(keySet json: [UInt8]) throws(SecurityError) {
-        let published: [PublicKey] = try PublicKey.parse(set: json)
+        let published = try PublicKey.parse(set: json)
         state.withLock { state in
-            let old: [ProviderKey] = state.keys
+            let old = state.keys
             state.keys = []
             for key in published where !state.keys.contains(where: { $0.key == key }) {
                 state.keys.append(old.first { $0.key == key } ?? ProviderKey(key))
@@ -64,12 +64,12 @@ package final class IdentityProvider: Sendable {
 
     func key(thatSigned content: [UInt8], as signature: [UInt8], header: TokenObject) throws(TokenError) -> ProviderKey
     {
-        let id: String? = header.values["kid"]?.asString
-        let keys: [ProviderKey] = state.withLock { $0.keys }
-        let named: [ProviderKey] = keys.filter { id == nil || $0.key.id == nil || $0.key.id == id }
-        let suitable: [ProviderKey] = named.filter { $0.key.algorithm.isNamed(header.values["alg"]?.asString) }
+        let id = header.values["kid"]?.asString
+        let keys = state.withLock { $0.keys }
+        let named = keys.filter { id == nil || $0.key.id == nil || $0.key.id == id }
+        let suitable = named.filter { $0.key.algorithm.isNamed(header.values["alg"]?.asString) }
         // Try only one key, to bound the cost of a forged token.
-        let chosen: ProviderKey? = suitable.first { $0.key.id == id } ?? suitable.first
+        let chosen = suitable.first { $0.key.id == id } ?? suitable.first
         if let chosen, chosen.key.verifies(content, signature: signature) { return chosen }
         // A provider may also have replaced a key without changing its id.
         state.withLock { $0.onUnknownKey.take() }?()
@@ -87,7 +87,7 @@ package final class IdentityProvider: Sendable {
     var problem: String? {
         let (failure, hasKeys) = state.withLock { ($0.failure, !$0.keys.isEmpty) }
         guard let failure else { return nil }
-        let effect: String = hasKeys ? "The last good keys stay in use." : "Its tokens are rejected."
+        let effect = hasKeys ? "The last good keys stay in use." : "Its tokens are rejected."
         return "The keys of the identity provider \(settings.name) can't be refreshed: \(failure). \(effect)"
     }
 
@@ -112,8 +112,8 @@ package final class IdentityProvider: Sendable {
     /// Installs the keys that `save` has written, if there are any.
     package func restore(from path: String) throws(SecurityError) {
         guard access(path, F_OK) == 0 else { return }
-        let saved: [UInt8] = try Self.readKeySet(at: path)
-        let header: [UInt8] = savedHeader
+        let saved = try Self.readKeySet(at: path)
+        let header = savedHeader
         if saved.starts(with: header) { try install(keySet: Array(saved.dropFirst(header.count))) }
     }
 }

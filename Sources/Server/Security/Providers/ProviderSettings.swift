@@ -74,7 +74,7 @@ package struct ProviderSettings: Sendable {
             throw SecurityError("the discovery document is for the issuer \(named.excerpt); --issuer must be the same")
         }
         // A remote provider must not direct this node to its own loopback interface.
-        let own: BaseURL = try Self.origin(of: issuer.text)
+        let own = try Self.origin(of: issuer.text)
         guard try !Self.origin(of: url).isLoopback || own.isLoopback else {
             throw SecurityError("the discovery document names a key set on loopback")
         }

@@ -68,9 +68,9 @@ struct PublicKey: Equatable, Sendable {
         default: return nil
         }
         id = fields["kid"]?.asString
-        let isForSignatures: Bool = fields["use"] == nil || fields["use"] == .string("sig")
-        let mayVerify: Bool = fields["key_ops"]?.oneOrMoreStrings.contains("verify") ?? true
-        let isForAlgorithm: Bool = fields["alg"] == nil || algorithm.isNamed(fields["alg"]?.asString)
+        let isForSignatures = fields["use"] == nil || fields["use"] == .string("sig")
+        let mayVerify = fields["key_ops"]?.oneOrMoreStrings.contains("verify") ?? true
+        let isForAlgorithm = fields["alg"] == nil || algorithm.isNamed(fields["alg"]?.asString)
         // A published private key proves nothing.
         guard isForSignatures, mayVerify, isForAlgorithm, fields["d"] == nil else { return nil }
         guard cgnutls_key_is_valid(algorithm.code, first, first.count, second, second.count) else { return nil }

@@ -25,7 +25,7 @@ struct ScopeTemplate: Sendable {
             parts.append((String(halves[0]), String(halves[1])))
         }
         guard !start.contains("}") else { throw unbalanced }
-        let example: String = parts.reduce(start) { $0 + "x" + $1.suffix }
+        let example = parts.reduce(start) { $0 + "x" + $1.suffix }
         guard let scope = Scope(example), parts.isEmpty || start.contains(":") else {
             throw SecurityError("\(text) is not a scope: use \(Scope.forms), or the limit to:NAME or to-prefix:TEXT")
         }
@@ -51,7 +51,7 @@ struct ScopeTemplate: Sendable {
 
     /// Nil if a claim has no usable value, or the result is not a valid name.
     func scope(_ value: (_ claim: String) -> String?) -> Scope? {
-        var text: String = start
+        var text = start
         for (claim, suffix) in parts {
             guard let value = value(claim) else { return nil }
             text += value + suffix

@@ -27,7 +27,7 @@ package struct Secret: Equatable, Sendable {
         /// A prefix changes the key, so a token can't drop or change its prefix, and versions that would ignore the
         /// prefix reject the token. No issuer has a colon in its name.
         package func tokenKey(issuer: String, prefix: ExactText? = nil) -> String {
-            let label: String = "issuer:\(issuer)" + (prefix.map { ":prefix:\($0.text)" } ?? "")
+            let label = "issuer:\(issuer)" + (prefix.map { ":prefix:\($0.text)" } ?? "")
             return Crypto.hex(Crypto.hmac(Array(label.utf8), key: root))
         }
     }

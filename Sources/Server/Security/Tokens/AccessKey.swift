@@ -36,7 +36,7 @@ package struct AccessKey: Sendable {
 
     private init(payload: String, prefix: ExactText?, _ generation: Secret.Generation) {
         // Versions that would ignore a prefix must not recognize the key.
-        let kind: String = prefix == nil ? "" : "confined-"
+        let kind = prefix == nil ? "" : "confined-"
         func derive(_ label: String) -> String {
             Crypto.hex(Crypto.hmac(Array("\(kind)\(label):\(payload)".utf8), key: generation.root))
         }

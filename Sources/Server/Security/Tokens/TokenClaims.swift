@@ -118,7 +118,7 @@ package struct TokenClaims: Equatable, Sendable {
             json.append("]")
         }
         if !quotas.isEmpty {
-            let members: [String] = quotas.map { "\"\($0.key.claimName)\":\($0.value)" }.sorted()
+            let members = quotas.map { "\"\($0.key.claimName)\":\($0.value)" }.sorted()
             json.append(",\"tandem_quota\":{\(members.joined(separator: ","))}")
         }
         if let prefix {

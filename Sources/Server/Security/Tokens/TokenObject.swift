@@ -22,7 +22,7 @@ struct TokenObject {
     func value(at path: String) -> JSONDocument.Value? {
         if let value = values[path] { return value }
         for dot in path.indices where path[dot] == "." {
-            let nested: TokenObject? = values[String(path[..<dot])]?.members
+            let nested = values[String(path[..<dot])]?.members
             if let value = nested?.value(at: String(path[dot...].dropFirst())) { return value }
         }
         return nil

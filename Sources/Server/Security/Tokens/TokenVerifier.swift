@@ -24,7 +24,7 @@ package final class VerifiedToken: Sendable {
         self.claims = claims
         self.signer = signer
         // No name has a line feed, and no issuer has a colon.
-        let separator: String = claims.prefix.map { "\n\($0.text)\n" } ?? ":"
+        let separator = claims.prefix.map { "\n\($0.text)\n" } ?? ":"
         let hash = Crypto.sha256(Array("\(claims.issuer)\(separator)\(claims.subject)".utf8))
         owner = JWT.base64URL(Array(hash.prefix(16)))
     }

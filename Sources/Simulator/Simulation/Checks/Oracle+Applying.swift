@@ -52,7 +52,7 @@ extension Oracle {
         guard replica.machine.kind != .witness, index > 0, index <= states.count else { return }
         let (broker, consumers) = states[Int(index) - 1]
         // A snapshot's state is complete only once its carries are applied.
-        let differs: Bool = replica.broker.awaitedCarry == nil && replica.broker.encodedAsBase != broker
+        let differs = replica.broker.awaitedCarry == nil && replica.broker.encodedAsBase != broker
         if differs || withConsumers && replica.core.applier.consumers != consumers {
             violation(.brokersDiffer, "\(replica.machine.id) has another state at \(index) than others")
         }

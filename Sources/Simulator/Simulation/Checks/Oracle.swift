@@ -93,7 +93,7 @@ final class Oracle {
 
     /// A replica may exit only after an I/O error, or because it runs on a stale copy of its directory.
     func exited(_ replica: SimulatedReplica, because reason: String) {
-        let machine: Machine = replica.machine
+        let machine = replica.machine
         if let fault = replica.node.fault {
             violation(.nodeHalts, fault.description)
         } else if !machine.hasFailingDisk, !machine.isOutdated {

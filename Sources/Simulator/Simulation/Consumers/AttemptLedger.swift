@@ -19,7 +19,7 @@ struct AttemptLedger {
     }
 
     mutating func recordFailover(at time: Timestamp) {
-        let isNoticeable: Bool =
+        let isNoticeable =
             grantedAt.millisecondsSinceEpoch + Self.failoverMillisecondsMin <= time.millisecondsSinceEpoch
         if isNoticeable { isInterrupted = true }
     }
@@ -40,15 +40,15 @@ struct AttemptLedger {
             self = AttemptLedger()
             return message.attempt == 0 ? nil : "a redrive leaves \(message.attempt) attempts"
         }
-        let lease: Lease = Lease(id: message.id, stamp: message.stamp)
+        let lease = Lease(id: message.id, stamp: message.stamp)
         // An interrupted lease does not count as an attempt, unless it was extended after the failover.
-        let isExcused: Bool = isInterrupted && !history.extensions.contains(lease)
-        let hasTimedOut: Bool = previous.state == .leased && previous.until <= time && !isExcused
+        let isExcused = isInterrupted && !history.extensions.contains(lease)
+        let hasTimedOut = previous.state == .leased && previous.until <= time && !isExcused
         if hasTimedOut || history.nacks.contains(lease) { failures.insert(lease.stamp) }
         guard message.attempt <= failures.count else {
             return "\(message.attempt) attempts count, but only \(failures.count) deliveries failed"
         }
-        let isExhausted: Bool = settings.attempts > 0 && failures.count >= settings.attempts
+        let isExhausted = settings.attempts > 0 && failures.count >= settings.attempts
         guard message.state != .dead || isExhausted || history.finalNacks.contains(lease) else {
             return "it is dead after \(failures.count) of \(settings.attempts) attempts"
         }

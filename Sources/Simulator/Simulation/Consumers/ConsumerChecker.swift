@@ -80,8 +80,8 @@ struct ConsumerChecker {
         latestTime = times.latestTime(of: entry)
         if let message = Message(entry) {
             messages[index] = message
-            let isResult: Bool = message.recipient == ConsumerHistory.resultRecipient
-            let isDeadLetter: Bool = message.recipient == ConsumerHistory.deadRecipient
+            let isResult = message.recipient == ConsumerHistory.resultRecipient
+            let isDeadLetter = message.recipient == ConsumerHistory.deadRecipient
             if isResult || isDeadLetter || message.sender == ConsumerHistory.scheduler { derived.append(message) }
         } else if entry.kind == .directive {
             switch try? Directive(payload: entry.payload) {
@@ -112,7 +112,7 @@ struct ConsumerChecker {
         require(derived.isEmpty, .notStoredOnce, "the batch has no ack, schedule or dead letter for \(derived)")
         derived = []
         for number in repeatedSchedules {
-            let isKeyKept: Bool = !isRemoved(number) || (schedules[number] != nil && logged.contains(number))
+            let isKeyKept = !isRemoved(number) || (schedules[number] != nil && logged.contains(number))
             require(!isKeyKept, .notStoredOnce, "schedule \(number) is stored again")
         }
         repeatedSchedules = []
@@ -143,7 +143,7 @@ struct ConsumerChecker {
         case .releaseHold(let name, let id): releaseHold(of: name, through: id)
         case .releaseHolds(let from, let id):
             requireFourthFormat(change)
-            let names: [ExactText] = consumers.filter { $0.value.settings.keep && $0.value.released == from }.map(\.key)
+            let names = consumers.filter { $0.value.settings.keep && $0.value.released == from }.map(\.key)
             for name in names.sorted() { releaseHold(of: name, through: id) }
         case .open(let name, let opened): for message in opened { open(message, of: name) }
         case .close(let name, let ids, let isAck): for id in ids { close(id, of: name, isAck: isAck) }
@@ -172,15 +172,15 @@ struct ConsumerChecker {
     }
 
     private mutating func remember(_ sent: SentKey, of name: ExactText) {
-        let isStored: Bool = justify { $0.id == sent.id && $0.content == ConsumerHistory.content(sentOnce: sent.key) }
-        let isNew: Bool = sentKeys[name]?.contains { $0.key == sent.key } != true
+        let isStored = justify { $0.id == sent.id && $0.content == ConsumerHistory.content(sentOnce: sent.key) }
+        let isNew = sentKeys[name]?.contains { $0.key == sent.key } != true
         require(isStored && isNew, .notStoredOnce, "\(name) remembers \(sent)")
         sentKeys[name, default: []].append(sent)
     }
 
     private mutating func forgetKeys(through id: UInt64, of name: ExactText) {
         for sent in sentKeys[name] ?? [] where sent.id <= id && hasExactClocks {
-            let end: Timestamp = Expiry.after(ConsumerLimits.deduplicationWindow).moment(since: sent.since)
+            let end = Expiry.after(ConsumerLimits.deduplicationWindow).moment(since: sent.since)
             require(end <= latestTime, .expiredEarly, "\(name) forgets \(sent)")
         }
         sentKeys[name]?.removeAll { $0.id <= id }
@@ -212,7 +212,7 @@ struct ConsumerChecker {
     private mutating func unschedule(_ number: UInt64) {
         let due = schedules.removeValue(forKey: number)?.due ?? .latest
         let isStored = justify { $0.scheduled == number && $0.timestamp >= due }
-        let mayBeLost: Bool = trimsAnywhere && logged.contains(number)
+        let mayBeLost = trimsAnywhere && logged.contains(number)
         require(
             isStored || mayBeLost || history.cancellations.contains(number),
             .notStoredOnce,
@@ -233,7 +233,7 @@ struct ConsumerChecker {
         let previous = consumer.open[message.id]
         consumers[name]?.open[id] = message
         if message.state != .leased, let previous {
-            let mistake: String? = consumers[name]?.attempts[id, default: AttemptLedger()]
+            let mistake = consumers[name]?.attempts[id, default: AttemptLedger()]
                 .recordEnd(of: previous, as: message, at: recordTime, settings, history)
             require(mistake == nil, .attemptMiscounted, "\(name) changes \(previous) to \(message): \(mistake ?? "")")
         }
@@ -241,16 +241,16 @@ struct ConsumerChecker {
         consumers[name]?.attempts[id, default: AttemptLedger()].recordGrant(at: latestTime)
         let isNew = granted.insert(Lease(id: id, stamp: message.stamp)).inserted
         require(isNew && previous?.state != .leased, .leasedTwice, "\(id) has two valid leases")
-        let isUnread: Bool = id > consumer.after && !consumer.delivered.contains(id)
+        let isUnread = id > consumer.after && !consumer.delivered.contains(id)
         require(previous != nil || isUnread, .leasedAfterAck, "\(id) was already handled")
         consumers[name]?.delivered.insert(id)
         // Only a removal by prefix may race with a lease.
         require(id <= removedThrough || !isRemoved(id), .removedReappears, "\(id) is leased")
         let others = consumer.open.values.filter { $0.id != id && !isRemoved($0.id) }
-        let group: ExactText? = messages[id]?.lane.group
+        let group = messages[id]?.lane.group
         let inGroup: [OpenMessage] = others.filter { messages[$0.id]?.lane.group == group }
-        let leasedInGroup: [OpenMessage] = inGroup.filter { $0.state == .leased }
-        let groupLimit: Int = settings.ordered ? settings.maxBatchPerGroup ?? 1 : settings.maxLeasedPerGroup ?? .max
+        let leasedInGroup = inGroup.filter { $0.state == .leased }
+        let groupLimit = settings.ordered ? settings.maxBatchPerGroup ?? 1 : settings.maxLeasedPerGroup ?? .max
         let isAllowed =
             matches(id, settings) && !deleted.contains(id) && previous?.state != .dead
             && message.attempt == (previous?.attempt ?? 0) + 1
@@ -263,8 +263,8 @@ struct ConsumerChecker {
         }
         guard settings.ordered else { return }
         // Only earlier messages of the same lease request may be leased, and no earlier one may be left behind.
-        let continuesBatch: Bool = leasedInGroup.allSatisfy { $0.stamp == message.stamp && $0.id < id }
-        let overtakesRetry: Bool = inGroup.contains { $0.state == .waiting && $0.id < id }
+        let continuesBatch = leasedInGroup.allSatisfy { $0.stamp == message.stamp && $0.id < id }
+        let overtakesRetry = inGroup.contains { $0.state == .waiting && $0.id < id }
         require(continuesBatch && !overtakesRetry, .leaseNotAllowed, "\(message) is out of order in \(name)")
         for earlier in undelivered(by: consumer, through: id - 1) where earlier.lane.group == group {
             requireGone(earlier.id, "\(id) overtakes \(earlier.id) in a group of \(name)")
@@ -275,7 +275,7 @@ struct ConsumerChecker {
         guard let message = consumers[name]?.open[id] else {
             return require(false, .deadLetterWrong, "\(id) is closed")
         }
-        let isRedriven: Bool = message.state == .waiting && message.stamp == .zero
+        let isRedriven = message.state == .waiting && message.stamp == .zero
         require(message.state == .dead || isRedriven, .deadLetterWrong, "\(name) packs \(message)")
         consumers[name]?.open[id]?.stamp = .zero
         consumers[name]?.open[id]?.reason = nil
@@ -285,8 +285,8 @@ struct ConsumerChecker {
         guard let message = consumers[name]?.open.removeValue(forKey: id) else { return }
         let lease = Lease(id: id, stamp: message.stamp)
         if isAck, !history.acks.contains(lease), let count = moveCounts[name] {
-            let content: String? = messages[id]?.content
-            let isCopied: Bool = justify {
+            let content = messages[id]?.content
+            let isCopied = justify {
                 $0.recipient == ConsumerHistory.deadRecipient && $0.dead == nil && $0.content == content
             }
             require(isCopied, .notStoredOnce, "the move task of \(name) closes \(id) without a copy")
@@ -298,9 +298,9 @@ struct ConsumerChecker {
             justify { $0.content == ConsumerHistory.result(of: lease) }
             return
         }
-        let isDead: Bool = message.state == .dead
+        let isDead = message.state == .dead
         if isDead, recordMove(of: message, from: name) { return }
-        let isDiscarded: Bool =
+        let isDiscarded =
             (isDead && history.discardingConsumers.contains(name))
             || (isDead && history.discards.contains(id))
         if !isDiscarded { requireGone(id, "\(name) closes \(id) without an ack") }
@@ -308,18 +308,18 @@ struct ConsumerChecker {
 
     /// Returns whether the batch has a copy of the dead message.
     private mutating func recordMove(of message: OpenMessage, from name: ExactText) -> Bool {
-        let content: String? = messages[message.id]?.content
+        let content = messages[message.id]?.content
         let position: Int? = derived.firstIndex {
             $0.recipient == ConsumerHistory.deadRecipient && $0.content == content
                 && ($0.dead?.id ?? message.id) == message.id
         }
         guard let position else { return false }
-        let origin: DeadLetter? = derived.remove(at: position).dead
+        let origin = derived.remove(at: position).dead
         guard format >= .fourth else {
             require(origin == nil, .formatTooNew, "a copy has an origin in format \(format.rawValue)")
             return true
         }
-        let isRight: Bool =
+        let isRight =
             origin?.consumer == name.text && origin?.attempts == message.attempt && origin?.reason == message.reason
         require(isRight, .deadLetterWrong, "the copy of \(message) has the origin \(origin as Any)")
         consumers[name]?.moved.insert(Lease(id: message.id, stamp: message.stamp))
@@ -382,7 +382,7 @@ struct ConsumerChecker {
                 && drafts.allSatisfy { scheduledContents[$0.draft.content]?.contains($0.number) == true }
         case (.consumer(let name, .ack(let leases, _), _), .success):
             isTrue = leases.allSatisfy { consumers[name]?.open[$0.id]?.stamp != $0.stamp || isRemoved($0.id) }
-            let moved: [Lease] = leases.filter { consumers[name]?.moved.contains($0) == true }
+            let moved = leases.filter { consumers[name]?.moved.contains($0) == true }
             require(moved.isEmpty, .deadLetterWrong, "\(moved) are both acknowledged and moved")
         case (.consumer(let name, _, _), .failure(.positionDiffers(let after))):
             isTrue =

@@ -59,7 +59,7 @@ final class ConsumerWorkload {
         definitions.append(("routed", drawRoutedSettings()))
         definitions.append((Self.fifoQueue, drawFIFOSettings()))
         for name in Self.idleQueues {
-            var settings: ConsumerSettings = drawSettings(recipient: name)
+            var settings = drawSettings(recipient: name)
             settings.keep = true
             definitions.append((name, settings))
         }
@@ -69,7 +69,7 @@ final class ConsumerWorkload {
     }
 
     private func drawSettings(recipient: ExactText, sender: ExactText? = nil) -> ConsumerSettings {
-        var settings: ConsumerSettings = ConsumerSettings(recipient: recipient, sender: sender)
+        var settings = ConsumerSettings(recipient: recipient, sender: sender)
         settings.lease = .milliseconds(random.pick([10, 100, 400]))
         settings.attempts = random.pick([0, 1, 3])
         settings.backoff = random.pick([[], [.milliseconds(5), .milliseconds(100)]])
@@ -84,7 +84,7 @@ final class ConsumerWorkload {
 
     /// Settings that require the fourth format.
     private func drawRoutedSettings() -> ConsumerSettings {
-        var settings: ConsumerSettings = drawSettings(recipient: "r2")
+        var settings = drawSettings(recipient: "r2")
         settings.maxLeasedPerGroup = random.pick([nil, 1, 2])
         settings.filter.match = ["kind": random.pick([["0"], ["0", "2"]])]
         switch random.next(below: 3) {
@@ -96,7 +96,7 @@ final class ConsumerWorkload {
     }
 
     private func drawFIFOSettings() -> ConsumerSettings {
-        var settings: ConsumerSettings = drawSettings(recipient: Self.fifoQueue)
+        var settings = drawSettings(recipient: Self.fifoQueue)
         settings.push = nil
         settings.ordered = true
         settings.maxBatchPerGroup = random.pick([2, 10])
@@ -119,7 +119,7 @@ final class ConsumerWorkload {
     private func sendDuringHangs() {
         guard !isDraining else { return }
         if world.machines.contains(where: \.isPaused), let primary = world.leader {
-            var attempt: Attempt = random.hits(permille: 500) ? newSchedule() : choose()
+            var attempt = random.hits(permille: 500) ? newSchedule() : choose()
             attempt.blocksWorker = false
             target = primary.number
             send(attempt)
@@ -168,7 +168,7 @@ final class ConsumerWorkload {
     /// There are few keys, so that many messages are duplicates.
     private func keyedMessage() -> (key: UInt128, payload: [UInt8]) {
         let key = UInt128(random.next(below: 200))
-        let content: String = ConsumerHistory.content(sentOnce: key)
+        let content = ConsumerHistory.content(sentOnce: key)
         var draft = Draft(sender: ConsumerHistory.scheduler, recipient: Self.fifoQueue.text, content: content)
         draft.group = random.pick(["a", "a", "b", nil])
         if random.hits(permille: 50) { draft.priority = 9 }
@@ -176,26 +176,26 @@ final class ConsumerWorkload {
     }
 
     private func newSchedule() -> Attempt {
-        let recipient: ExactText = random.pick(random.hits(permille: 150) ? Self.idleQueues : ["r0", Self.slowQueue])
-        let content: String = "schedule \(random.next())"
-        var draft: Draft = Draft(sender: ConsumerHistory.scheduler, recipient: recipient.text, content: content)
+        let recipient = random.pick(random.hits(permille: 150) ? Self.idleQueues : ["r0", Self.slowQueue])
+        let content = "schedule \(random.next())"
+        var draft = Draft(sender: ConsumerHistory.scheduler, recipient: recipient.text, content: content)
         if random.hits(permille: 600) { draft.expires = .after(Self.longDelay) }
-        let delay: Duration = random.hits(permille: 250) ? Self.longDelay : .milliseconds(random.next(in: 0...600))
+        let delay = random.hits(permille: 250) ? Self.longDelay : .milliseconds(random.next(in: 0...600))
         // Use keys even with retention, which keeps the keys of pending schedules.
-        let key: IdempotencyKey? = world.knobs.keepMessages > 0 ? IdempotencyKey(content) : newKey()
-        let attempt: Attempt = Attempt(request: .schedule([(draft, .after(delay))]), key: key)
+        let key = world.knobs.keepMessages > 0 ? IdempotencyKey(content) : newKey()
+        let attempt = Attempt(request: .schedule([(draft, .after(delay))]), key: key)
         if key != nil { keyedSchedules.append(attempt) }
         return attempt
     }
 
     private func redrive() -> ConsumerOperation {
-        let discard: Bool = random.hits(permille: 200)
+        let discard = random.hits(permille: 200)
         switch random.next(below: 3) {
         case 0 where !oldLeases.isEmpty: return .redrive(ids: oldLeases.suffix(4).map(\.lease.id), discard: discard)
         case 1:
             // Redrive only scheduled messages, because the history check expects each client message only once.
-            let recent: [Message] = world.prevailing.applied.suffix(200).compactMap(Message.init)
-            let copies: [Message] = recent.filter {
+            let recent = world.prevailing.applied.suffix(200).compactMap(Message.init)
+            let copies = recent.filter {
                 $0.dead != nil && $0.sender == ConsumerHistory.scheduler && world.prevailing.removedAt[$0.id] == nil
             }
             let readAt = UInt64(world.prevailing.applied.count)
@@ -305,7 +305,7 @@ final class ConsumerWorkload {
                 knownBefore: UInt64(attempt.known.dropFirst(line).first ?? 0)
             )
         )
-        let followUp: Attempt? = followUp(attempt.request, outcome)
+        let followUp = followUp(attempt.request, outcome)
         if attempt.isNext, var finish = followUp {
             finish.blocksWorker = false
             after(microseconds: 100) { [self, finish] in send(finish) }
@@ -340,7 +340,7 @@ final class ConsumerWorkload {
 
     /// Whether every message is handled or dead, and every schedule that is due by all clocks is delivered.
     var isDrained: Bool {
-        let now: Timestamp = world.timeBounds.earliestTime(at: world.now)
+        let now = world.timeBounds.earliestTime(at: world.now)
         return world.prevailing.state.consumers.hasNoSchedule(dueBy: now) && recurring.isDrained && backlog == nil
     }
 

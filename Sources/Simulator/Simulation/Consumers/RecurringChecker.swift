@@ -35,7 +35,7 @@ struct RecurringChecker {
             format = MembershipCoding.format(of: entry.payload)
         } else if entry.kind == .record, !Carry.isCarry(entry.payload) {
             // `ConsumerChecker` reports a record that can't be decoded.
-            let changes: [ConsumerChange]? = try? ConsumerRecord(body: RecordPayload.body(of: entry.payload)).changes
+            let changes = try? ConsumerRecord(body: RecordPayload.body(of: entry.payload)).changes
             for case .recurring(let change) in changes ?? [] { apply(change, latestTime: latestTime) }
         }
         guard !entry.continues else { return }
@@ -65,7 +65,7 @@ struct RecurringChecker {
         let (name, due) = (recurring.name, recurring.progress.next)
         guard let position = unclaimed.firstIndex(where: { $0.recurring == Occurrence(name: name.text, due: due) })
         else { return require(false, .notStoredOnce, "\(name) skips its occurrence at \(due)") }
-        let message: Message = unclaimed.remove(at: position)
+        let message = unclaimed.remove(at: position)
         require(recurring.progress.state.isRunning, .notStoredOnce, "\(name) has stopped, but stores \(message)")
         require(message.recipient == recurring.definition.draft.recipient, .notStoredOnce, "\(message) is outdated")
         require(latest[name].map { $0 < due } ?? true, .notStoredOnce, "\(name) repeats its occurrence at \(due)")

@@ -25,7 +25,7 @@ final class RecurringWorkload {
 
     private func act() {
         for request in healedAt.map(removals) ?? [change()] { world.workers.sendInBackground(.recurring(request)) }
-        let pause: Int = healedAt == nil ? random.pick([5, 100, 300, 900]) : 100
+        let pause = healedAt == nil ? random.pick([5, 100, 300, 900]) : 100
         world.schedule(.action(act), in: .milliseconds(pause))
     }
 

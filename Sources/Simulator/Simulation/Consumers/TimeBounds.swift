@@ -19,7 +19,7 @@ struct TimeBounds {
     private static let toleranceMilliseconds: Int64 = 2000
 
     mutating func recordJump(of machine: Machine) {
-        let error: Int64 = machine.clock.wallErrorMilliseconds
+        let error = machine.clock.wallErrorMilliseconds
         leads[machine.number] = max(leads[machine.number] ?? 0, error)
         lag = max(lag, -error)
         credibleLead = max(credibleLead, leads.values.sorted().dropLast().last ?? 0)
@@ -33,7 +33,7 @@ struct TimeBounds {
 
     /// Call whenever a node writes entries. The primary is the first to write each one.
     mutating func record(_ entries: [Entry], at now: Instant) {
-        let latest: Timestamp = Self.time(at: now, error: credibleLead + Self.toleranceMilliseconds)
+        let latest = Self.time(at: now, error: credibleLead + Self.toleranceMilliseconds)
         for entry in entries where latestTimes[entry.chain] == nil { latestTimes[entry.chain] = latest }
     }
 

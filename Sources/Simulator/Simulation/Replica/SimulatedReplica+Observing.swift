@@ -49,7 +49,7 @@ extension SimulatedReplica: ReplicaObserver {
     }
 
     private func describe(record entry: Entry) -> String {
-        let record: ConsumerRecord? = try? ConsumerRecord(body: RecordPayload.body(of: entry.payload))
+        let record = try? ConsumerRecord(body: RecordPayload.body(of: entry.payload))
         return "\(entry.id): \(record?.changes ?? [])"
     }
 

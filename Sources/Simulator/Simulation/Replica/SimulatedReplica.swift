@@ -47,7 +47,7 @@ final class SimulatedReplica {
         campaignsAtOnce = formed.campaignsAtOnce
         shell = SimulatedShell(process)
         lastTrim = directory.log.summary.base.index.rawValue
-        var settings: ReplicaSettings = ReplicaSettings(world, machine)
+        var settings = ReplicaSettings(world, machine)
         settings.isNewCluster = formed.isNew
         do {
             core = try ReplicaCore(

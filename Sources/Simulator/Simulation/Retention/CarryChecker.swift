@@ -20,8 +20,8 @@ struct CarryChecker {
     }
 
     private mutating func check(_ entry: Entry, at time: Timestamp) {
-        let index: UInt64 = entry.index.rawValue
-        let before: ReplicatedState = state
+        let index = entry.index.rawValue
+        let before = state
         // Ignore errors, because the oracle already reports entries that can't be applied.
         try? state.apply(entry)
         guard entry.kind == .record else { return }
@@ -51,27 +51,27 @@ struct CarryChecker {
         at time: Timestamp
     ) {
         guard !before.consumers.deleted.contains(message.id), !message.hasExpired(at: time) else { return }
-        let rule: RetentionRule? = before.broker.compaction.rules.rule(for: message.recipient)
-        let limits: RetentionPolicy = rule?.limits ?? before.broker.retention ?? RetentionPolicy()
-        let awaiting: [ExactText] = keeping.awaiting(message.id, message.envelope)
-        let hadKeeper: Bool = keepers.contains { $0.matches(message.envelope) }
+        let rule = before.broker.compaction.rules.rule(for: message.recipient)
+        let limits = rule?.limits ?? before.broker.retention ?? RetentionPolicy()
+        let awaiting = keeping.awaiting(message.id, message.envelope)
+        let hadKeeper = keepers.contains { $0.matches(message.envelope) }
         if let rule, !rule.isPaused, rule.untilHandled, hadKeeper, awaiting.isEmpty { return }
 
-        let newer: [Message] = messages.filter {
+        let newer = messages.filter {
             $0.id > message.id && (rule == nil || $0.recipient == message.recipient)
         }
-        let newerBytes: Int = newer.reduce(0) { $0 + oracle.applied[Int($1.id) - 1].payload.count }
-        let isTooMany: Bool = newer.count >= (limits.maxMessages ?? .max)
+        let newerBytes = newer.reduce(0) { $0 + oracle.applied[Int($1.id) - 1].payload.count }
+        let isTooMany = newer.count >= (limits.maxMessages ?? .max)
         // Accept any removal under the policy's size limit, which also counts records and carried copies.
-        let isTooLarge: Bool = limits.maxBytes.map { rule == nil || newerBytes >= $0 } ?? false
-        let isTooOld: Bool =
+        let isTooLarge = limits.maxBytes.map { rule == nil || newerBytes >= $0 } ?? false
+        let isTooOld =
             limits.maxAge.map { message.timestamp.millisecondsSinceEpoch + $0 < time.millisecondsSinceEpoch } ?? false
-        let overridesKeep: Bool = rule.map { $0.whenFull == .drop && (isTooMany || isTooLarge) } ?? isTooLarge
-        let isAllowed: Bool =
+        let overridesKeep = rule.map { $0.whenFull == .drop && (isTooMany || isTooLarge) } ?? isTooLarge
+        let isAllowed =
             rule?.isPaused != true && (awaiting.isEmpty ? isTooMany || isTooLarge || isTooOld : overridesKeep)
-        let place: String = "the carry at \(state.broker.appliedIndex) removes \(message)"
+        let place = "the carry at \(state.broker.appliedIndex) removes \(message)"
         if !isAllowed { oracle.violation(.removedWrongly, "\(place) under \(rule as Any), \(limits); \(awaiting)") }
-        let isReported: Bool =
+        let isReported =
             LogContents(state.broker).lastRemoved(for: message.recipient) >= message.id
             && awaiting.allSatisfy { carry.losses[$0] != nil }
         if !isReported { oracle.violation(.gapUnreported, place) }

@@ -36,17 +36,17 @@ extension Oracle {
     /// Checks that a node that serves reads finds exactly the surviving messages, no matter how it reached its state.
     func checkContents(of replica: SimulatedReplica) throws {
         let contents = LogContents(replica.broker)
-        let index: UInt64 = replica.broker.appliedIndex
+        let index = replica.broker.appliedIndex
         guard contents.isComplete, contents.isCompacted, index <= applied.count, !hasLostCarries else { return }
-        let expected: [UInt64] = applied.prefix(Int(contents.floor)).filter { $0.kind == .command }
+        let expected = applied.prefix(Int(contents.floor)).filter { $0.kind == .command }
             .map(\.index.rawValue).filter { !isRemoved($0, at: index) }
-        let log: SegmentedLog = replica.directory.log
+        let log = replica.directory.log
         guard contents.cutThrough >= log.summary.base.index.rawValue else {
             // A repair has just replaced the start of the log, and the replica learns of it in its next turn.
             guard replica.machine.scrubber?.isIntact == true, replica.core.health.isIntact else { return }
             return violation(.onlyCopyCut, "\(replica.machine.id) needs entries after \(contents.cutThrough)")
         }
-        let found: [UInt64] = try contents.directory.blocks.flatMap { try contents.read($0, in: log).items }
+        let found = try contents.directory.blocks.flatMap { try contents.read($0, in: log).items }
             .filter(\.isMessage).map(\.id)
         guard found != expected || contents.directory.messageCount != expected.count else { return }
         violation(.survivorChanged, "\(replica.machine.id) has \(found) at \(index) instead of \(expected)")
@@ -54,14 +54,14 @@ extension Oracle {
 
     /// The primary of a pair may delete the originals of carried messages only once its backup has the carries.
     func checkTrim(of state: ReplicatedState, by replica: SimulatedReplica) {
-        let membership: Membership = replica.node.membership
+        let membership = replica.node.membership
         guard replica.node.role == .leader, membership.members.contains(where: { $0.kind == .witness }),
             (committed.memberships.last?.index.rawValue ?? 0) < state.broker.floor,
             let newest = state.broker.directory.blocks.map(\.index).max()
         else { return }
         for backup in membership.voters.filter({ $0.kind == .voter }).compactMap(number) {
-            let machine: Machine = machines[backup]
-            let hasLostData: Bool = machine.isLost || machine.corruptAt != nil
+            let machine = machines[backup]
+            let hasLostData = machine.isLost || machine.corruptAt != nil
             guard !hasLostData, records[backup].stored.last.rawValue < newest else { continue }
             violation(.onlyCopyCut, "\(replica.machine.id) trims although \(machine.id) lacks the carry at \(newest)")
         }

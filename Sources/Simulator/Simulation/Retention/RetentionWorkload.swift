@@ -19,7 +19,7 @@ final class RetentionWorkload {
 
     func start() {
         guard world.knobs.compaction > 0, world.now < .zero + .microseconds(world.knobs.duration) else { return }
-        let change: RetentionChange = choose()
+        let change = choose()
         world.trace("the operator asks for \(change)")
         world.leader?.replica?.receive(.replica(.retain(change) { _ in }))
         world.schedule(.action(start), in: .milliseconds(random.pick([5, 100, 300, 900])))
@@ -46,7 +46,7 @@ final class RetentionWorkload {
         )
         // Set no limits if clients use keys. The policy removes a key with its message, so a retry would store a
         // duplicate.
-        let isUnlimited: Bool = world.knobs.keyPermille > 0 || random.hits(permille: 200)
+        let isUnlimited = world.knobs.keyPermille > 0 || random.hits(permille: 200)
         return .policy(isUnlimited ? RetentionPolicy() : chooseLimits(bytes: 10_000), options)
     }
 
@@ -61,7 +61,7 @@ final class RetentionWorkload {
 extension CleaningTuning {
     /// Uses sizes small enough that a short run has many blocks and passes.
     init(_ scenario: Scenario) {
-        var random: SplitMix64 = Seeds(seed: scenario.seed).random(.swarm, 41)
+        var random = Seeds(seed: scenario.seed).random(.swarm, 41)
         self.init()
         isEnabled = scenario.knobs.compacts
         carriesNeedlessly = scenario.knobs.compaction == 2

@@ -9,17 +9,17 @@ import Storage
 extension World {
     /// The work that retention has left; nil if there is none, or if the cluster's state may prevent the work.
     var retentionBacklog: (rule: Violation.Rule, explanation: String)? {
-        let membership: Membership = prevailing.committed.membership
-        let members: [Machine] = membership.members.compactMap(oracle.number).map { machines[$0] }
-        let isWhole: Bool = members.allSatisfy { $0.replica != nil && $0.replica?.node.divergence == nil }
+        let membership = prevailing.committed.membership
+        let members = membership.members.compactMap(oracle.number).map { machines[$0] }
+        let isWhole = members.allSatisfy { $0.replica != nil && $0.replica?.node.divergence == nil }
         guard knobs.compacts, isWhole, membership.format >= .fourth, membership.returning.isEmpty,
             !scenario.has(.clockJump), !scenario.has(.clockRate)
         else { return nil }
-        let state: ReplicatedState = prevailing.state
-        let bound: Int = 3 * liveBytes(state) + 4 * knobs.segmentBytes
+        let state = prevailing.state
+        let bound = 3 * liveBytes(state) + 4 * knobs.segmentBytes
         for machine in members where machine.kind != .witness {
             guard let log = machine.replica?.directory.log else { continue }
-            let stored: Int = log.bytes(of: log.summary.base.index...log.summary.last.index)
+            let stored = log.bytes(of: log.summary.base.index...log.summary.last.index)
             if stored > bound { return (.diskNotFreed, "\(machine.id) stores \(stored) bytes, over \(bound)") }
             // A full disk can prevent the segment break, and a repair keeps the corrupt file.
             guard state.broker.compaction.options.eraseWithin != nil, !scenario.has(.fullDisk), !hasFlips,
@@ -34,12 +34,12 @@ extension World {
     private func liveBytes(_ state: ReplicatedState) -> Int {
         let keeping = KeepingConsumers(state.consumers)
         return prevailing.applied.reduce(0) { bytes, entry in
-            let id: UInt64 = entry.index.rawValue
-            let stub: Int = entry.kind.holdsClientData && (try? Command.key(of: entry.payload)) != nil ? 200 : 0
-            var isLive: Bool = state.consumers.needsRecord(id)
+            let id = entry.index.rawValue
+            let stub = entry.kind.holdsClientData && (try? Command.key(of: entry.payload)) != nil ? 200 : 0
+            var isLive = state.consumers.needsRecord(id)
             if let message = Message(entry), prevailing.removedAt[id] == nil, !state.consumers.deleted.contains(id) {
-                let rule: RetentionRule? = state.broker.compaction.rules.rule(for: message.recipient)
-                let isHandled: Bool =
+                let rule = state.broker.compaction.rules.rule(for: message.recipient)
+                let isHandled =
                     keeping.receive(message.envelope)
                     && keeping.awaiting(id, message.envelope).isEmpty
                 isLive = !(isHandled && rule?.untilHandled == true && rule?.isPaused == false)
@@ -56,9 +56,9 @@ extension World {
             removed[message.hlc.rawValue] = message.id
         }
         for name in (try? machine.disk.list("log")) ?? [] {
-            let bytes: [UInt8] = machine.disk.bytes(of: "log/" + name) ?? []
+            let bytes = machine.disk.bytes(of: "log/" + name) ?? []
             for offset in bytes.indices.dropLast(8) where bytes[offset] == 1 {
-                let stamp: UInt64 = (1...8).reversed().reduce(0) { $0 << 8 | UInt64(bytes[offset + $1]) }
+                let stamp = (1...8).reversed().reduce(0) { $0 << 8 | UInt64(bytes[offset + $1]) }
                 if let id = removed[stamp] { return id }
             }
         }

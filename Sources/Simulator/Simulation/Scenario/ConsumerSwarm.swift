@@ -21,23 +21,23 @@ struct ConsumerSwarm {
     mutating func add(to faults: inout [TimedFault]) {
         guard knobs.workers > 0 else { return }
         // No restarts in promotion scenarios, because an operator promotes a node only while the others stay down.
-        let mayRestart: Bool = !faults.contains { $0.fault.kind == .promotion }
+        let mayRestart = !faults.contains { $0.fault.kind == .promotion }
         for _ in 0..<random.pick([0, 1, 1, 2]) { faults += drawWrongClock(mayRestart: mayRestart) }
         if mayRestart {
             for _ in 0..<random.pick([0, 0, 2, 4]) { faults += drawOverlappingOutages() }
         }
-        let mayUpgrade: Bool = !faults.contains { [.move, .copy, .release].contains($0.fault.kind) }
+        let mayUpgrade = !faults.contains { [.move, .copy, .release].contains($0.fault.kind) }
         if mayUpgrade, random.hits(permille: 200) { faults += releases.drawUpgrade(knobs, from: .third) }
         faults = faults.filter { $0.time < knobs.duration }.sorted { $0.time < $1.time }
     }
 
     /// One clock is wrong, or several are wrong by the same amount. Some are corrected later.
     private mutating func drawWrongClock(mayRestart: Bool) -> [TimedFault] {
-        let error: Int = random.pick(Self.clockErrors) * random.pick([1, 1, 1, -1])
-        let time: Int = random.hits(permille: 150) ? 0 : random.next(in: 200_000...knobs.duration)
-        var wrong: [NodeID] = [random.pick(topology.ids)]
+        let error = random.pick(Self.clockErrors) * random.pick([1, 1, 1, -1])
+        let time = random.hits(permille: 150) ? 0 : random.next(in: 200_000...knobs.duration)
+        var wrong = [random.pick(topology.ids)]
         if random.hits(permille: 200) { wrong = topology.ids.filter { _ in random.hits(permille: 600) } }
-        var faults: [TimedFault] = wrong.map { TimedFault(at: time, .jumpClock($0, error)) }
+        var faults = wrong.map { TimedFault(at: time, .jumpClock($0, error)) }
         if mayRestart, time > 0 {
             // Restart some nodes, because a node that boots with a wrong clock does not see the jump.
             for id in random.pick([[], wrong, topology.ids]) {
@@ -49,7 +49,7 @@ struct ConsumerSwarm {
             faults.append(TimedFault(at: time + random.next(in: 0...1_000_000), .transfer(first)))
         }
         if random.hits(permille: 400) {
-            let corrected: Int = time + random.next(in: 100_000...3_000_000)
+            let corrected = time + random.next(in: 100_000...3_000_000)
             faults += wrong.map { TimedFault(at: corrected, .jumpClock($0, -error)) }
         }
         return faults
@@ -58,14 +58,14 @@ struct ConsumerSwarm {
     /// Hangs or kills all nodes but the primary. The primary notices a killed node at once, but a hung node only after
     /// a timeout, so it can lose its quorum between two Raft steps.
     private mutating func drawOverlappingOutages() -> [TimedFault] {
-        let primary: NodeID = random.pick(topology.ids.filter { topology.kind(of: $0) == .voter })
-        let start: Int = random.next(in: 200_000...knobs.duration)
-        let timeout: Int = knobs.electionTimeout
-        var faults: [TimedFault] = [TimedFault(at: start - 100_000, .transfer(primary))]
-        var hangs: Bool = random.hits(permille: 500)
+        let primary = random.pick(topology.ids.filter { topology.kind(of: $0) == .voter })
+        let start = random.next(in: 200_000...knobs.duration)
+        let timeout = knobs.electionTimeout
+        var faults = [TimedFault(at: start - 100_000, .transfer(primary))]
+        var hangs = random.hits(permille: 500)
         for id in topology.ids where id != primary {
-            let from: Int = start + random.next(in: hangs ? 0...timeout / 4 : 0...timeout)
-            let until: Int = start + timeout * random.next(in: 2...5)
+            let from = start + random.next(in: hangs ? 0...timeout / 4 : 0...timeout)
+            let until = start + timeout * random.next(in: 2...5)
             faults.append(TimedFault(at: from, hangs ? .pause(id) : .crash(id, power: nil, operations: 0)))
             faults.append(TimedFault(at: until, hangs ? .resume(id) : .start(id)))
             if random.hits(permille: 850) { hangs.toggle() }

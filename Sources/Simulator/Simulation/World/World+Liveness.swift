@@ -37,9 +37,9 @@ extension World {
         let startup = formedInTime ? (machines.contains(where: \.hasMoved) ? 1_000_000 : 0) : 3_000_000
         let repairBackoff = hasFlips ? 10_000_000 : 0
         // Allow for a clock jump, after which a node delivers no scheduled message for up to 10 s.
-        let clockCheck: Int = knobs.workers > 0 && scenario.has(.clockJump) ? 10_000_000 : 0
-        let cleaning: Int = knobs.compacts ? 3_000_000 + entries : 0
-        let delays: Int = knobs.appendStall + entries + join + startup + repairBackoff + clockCheck + cleaning
+        let clockCheck = knobs.workers > 0 && scenario.has(.clockJump) ? 10_000_000 : 0
+        let cleaning = knobs.compacts ? 3_000_000 + entries : 0
+        let delays = knobs.appendStall + entries + join + startup + repairBackoff + clockCheck + cleaning
         return .microseconds(delays) + settings.electionTimeout * 20 + .seconds(1)
     }
 
@@ -260,8 +260,8 @@ extension World {
     private func keepTheSame(_ members: [Int]) -> Bool {
         guard knobs.compacts else { return true }
         // A witness does not know which messages are carried.
-        let isCompacted: Bool = prevailing.state.broker.compaction.lastCarry != nil
-        let compared: [Machine] = members.map { machines[$0] }.filter { !isCompacted || $0.kind != .witness }
+        let isCompacted = prevailing.state.broker.compaction.lastCarry != nil
+        let compared = members.map { machines[$0] }.filter { !isCompacted || $0.kind != .witness }
         return Set(compared.map { $0.replica?.broker.firstID }).count <= 1
     }
 

@@ -60,7 +60,7 @@ package final class World {
         }
         self.machines = machines
         hasFlips = scenario.has(.flip)
-        let releases: [Format] = scenario.faults.compactMap {
+        let releases = scenario.faults.compactMap {
             if case .install(_, let format) = $0.fault { format } else { nil }
         }
         // Joining nodes run the latest release, because an earlier one can't read an upgraded cluster's log.

@@ -81,8 +81,8 @@ struct RecordHeader: Hashable, Sendable {
     /// Decodes the header at `position` in `bytes`, which is `offset` in the segment. Returns nil if it is invalid.
     static func decode(_ bytes: [UInt8], at position: Int, key: UInt64, offset: Int) -> RecordHeader? {
         guard position + byteCount <= bytes.count else { return nil }
-        let lengthAndChain: UInt64 = bytes.word(at: position)
-        let last: UInt64 = bytes.word(at: position + 24)
+        let lengthAndChain = bytes.word(at: position)
+        let last = bytes.word(at: position + 24)
         guard let kind = Kind(rawValue: UInt8(truncatingIfNeeded: last)) else { return nil }
         let header = RecordHeader(
             kind: kind,

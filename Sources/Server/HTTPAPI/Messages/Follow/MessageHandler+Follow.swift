@@ -36,8 +36,8 @@ extension MessageHandler {
             if let id = read.resumed?.place(in: form, of: view) ?? (after == 0 ? view.forgottenThrough : after) {
                 let isLost = view.isUnassigned(id)
                 let place = EventID(isLost ? view.lastCertain : id, epoch: view.epoch)
-                let skipsGaps: Bool = (after == 0 || read.selection.skipsGaps) && read.resumed == nil
-                let ignored: UInt64 = skipsGaps ? view.compactedThrough : 0
+                let skipsGaps = (after == 0 || read.selection.skipsGaps) && read.resumed == nil
+                let ignored = skipsGaps ? view.compactedThrough : 0
                 return begin(StreamStart(after: place, isAfterLoss: isLost, ignoresGapsThrough: ignored))
             }
             guard case .since(let moment) = start else {

@@ -12,9 +12,9 @@ extension MessageFilter {
     /// - Throws: a problem that names the parameter, if the filter is invalid.
     init(_ query: Query) throws(Problem) {
         self.init(sender: try Self.party("sender", query))
-        let names: [String] = query.all("recipient")
+        let names = query.all("recipient")
         for name in names { try Self.requireName(name, in: "recipient") }
-        let distinct: [ExactText] = names.count > 1 ? Set(names.map { ExactText($0) }).sorted() : []
+        let distinct = names.count > 1 ? Set(names.map { ExactText($0) }).sorted() : []
         if distinct.count > 1 { recipients = distinct } else { recipient = names.first.map { ExactText($0) } }
         recipientPrefix = try query.one("recipientPrefix").map { ExactText($0) }
         for pair in query.all("attribute") {
@@ -30,7 +30,7 @@ extension MessageFilter {
             throw Self.invalid("recipientPrefix", "can't be combined with recipient; use only one of them")
         }
         if let violation {
-            let parameter: String? = ["recipients": "recipient", "match": "attribute"][violation.field]
+            let parameter = ["recipients": "recipient", "match": "attribute"][violation.field]
             throw Self.invalid(parameter ?? violation.field, violation.rule)
         }
         try requireFitsInURL()
@@ -53,15 +53,15 @@ extension MessageFilter {
 
     /// Checks that links to other pages can repeat the filter.
     package func requireFitsInURL() throws(Problem) {
-        let advice: String = "Use a simpler filter, or lease the messages from a consumer."
+        let advice = "Use a simpler filter, or lease the messages from a consumer."
         if let name = match.keys.first(where: { $0.text.utf8.contains(UInt8(ascii: "=")) }) {
             throw Problem(.invalidFilter, "A URL can't filter by \(name.text.excerpt), which contains =. \(advice)")
         }
         // The HTTP server counts each parameter after the first 100 as 64 more bytes.
-        let count: Int = match.values.reduce(recipients.count) { $0 + $1.count }
+        let count = match.values.reduce(recipients.count) { $0 + $1.count }
         var query: [UInt8] = []
         appendQuery(to: &query)
-        let size: Int = query.count + 64 * max(0, count - 100)
+        let size = query.count + 64 * max(0, count - 100)
         guard size > Self.queryBytesMax else { return }
         throw Problem(
             .invalidFilter,

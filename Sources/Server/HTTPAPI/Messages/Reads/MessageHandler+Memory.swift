@@ -25,7 +25,7 @@ extension MessageHandler {
     ) {
         let memory = configuration.server.memory
         guard size > MemoryBudget.exemptBytesMax else { return exchange.respond(render()) }
-        let share: MemoryShare? = caller.memoryShare
+        let share = caller.memoryShare
         guard let reservation = granted ?? memory.reserve(size, for: .responses, share: share) else {
             // The dropped read was work too.
             if let token = caller.token, share != nil {

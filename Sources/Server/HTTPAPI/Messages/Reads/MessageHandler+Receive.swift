@@ -30,7 +30,7 @@ extension MessageHandler {
             : [MediaType.json, MediaType.lines] + (mayStream ? [MediaType.events] : [])
         let type = try MediaType.choose(among: types, for: call.exchange.request)
         let lines: StreamFormat = selection.reportsPositions ? .linesWithPositions : .lines
-        let format: StreamFormat? = type == MediaType.events ? .events : selection.isFollowed ? lines : nil
+        let format = type == MediaType.events ? .events : selection.isFollowed ? lines : nil
         if format != nil { try selection.requireEndless() }
         selection.comesAsLines = type == MediaType.lines
         return MessageRead(
@@ -91,7 +91,7 @@ extension MessageHandler {
 
     private func page(_ read: MessageRead, in view: LogView, granted: MemoryReservation?, turn: ReadTurns?) {
         let (selection, exchange) = (read.selection, read.exchange)
-        var query: MessageQuery = selection.query(through: view.through, listLimit: configuration.listLimit)
+        var query = selection.query(through: view.through, listLimit: configuration.listLimit)
         query.allowsEncoded = !selection.embedsJSON && selection.previewBytes == nil
         log.page(query) { [self] result in
             defer { turn?.end() }

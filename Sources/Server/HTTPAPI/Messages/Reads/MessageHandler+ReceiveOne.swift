@@ -38,7 +38,7 @@ extension MessageHandler {
                 read(id, in: view, as: lookup.caller, for: exchange) { [self] in
                     // The message is missing. If the view was stale, check again with a current one.
                     if acceptsStale { return find(lookup, acceptsStale: false) }
-                    let isRemoved: Bool = id > 0 && id <= view.compactedThrough
+                    let isRemoved = id > 0 && id <= view.compactedThrough
                     exchange.refuse(
                         isRemoved ? .removedMessage(id, in: view) : Self.noSuchMessage(id, view.consistency)
                     )

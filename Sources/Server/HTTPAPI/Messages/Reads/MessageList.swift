@@ -58,7 +58,7 @@ struct MessageList: Sendable {
     var body: [UInt8] {
         var body: [UInt8] = []
         if previewBytes == nil { body.reserveCapacity(page.approximateBytes + 1024) }
-        let count: Int = page.messages.count + page.encoded.count
+        let count = page.messages.count + page.encoded.count
         if comesAsLines {
             for position in 0..<count {
                 appendMessage(at: position, to: &body)

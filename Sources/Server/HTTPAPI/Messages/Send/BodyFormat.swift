@@ -33,7 +33,7 @@ package enum BodyFormat {
             var envelope = Draft(sender: sender, recipient: recipient, content: "")
             for parameter in Draft.Parameter.allCases {
                 let name = parameter.rawValue
-                let values: [String] = try parameter.isRepeatable ? query.all(name) : query.one(name).map { [$0] } ?? []
+                let values = try parameter.isRepeatable ? query.all(name) : query.one(name).map { [$0] } ?? []
                 do { try envelope.set(parameter, to: values) } catch { throw Problem(error) }
             }
             for header in query.all(KeptHeaders.parameter) {

@@ -31,13 +31,13 @@ extension SendResponse {
 
     /// The original response if the retry has the same messages, and a problem otherwise.
     func replay(of messages: [Message], _ durability: Durability, to request: Request) -> Response {
-        let difference: String? = Self.difference(between: messages, and: body.drafts())
+        let difference = Self.difference(between: messages, and: body.drafts())
         return replay(unless: difference, to: request) { response(messages, durability) }
     }
 
     /// Like `replay(of:)`, for a write whose messages were removed. The response takes their content from the retry.
     package func replay(from stub: KeyStub, _ durability: Durability, to request: Request) -> Response {
-        let difference: String? = stub.matches(body.payloads) ? nil : "other messages, from id \(stub.ids.lowerBound)"
+        let difference = stub.matches(body.payloads) ? nil : "other messages, from id \(stub.ids.lowerBound)"
         return replay(unless: difference, to: request) {
             response(ids: stub.ids, durability) { HybridTimestamp(rawValue: stub.stamp.rawValue + UInt64($0)) }
         }
