@@ -27,7 +27,7 @@ final class PushFlowTests: XCTestCase {
     private func waitForEndOfHold() { now = flow.hold?.until ?? now }
 
     func testBackoffDoublesUpToThirtySecondsAndResetsOnSuccess() {
-        for kind in [PushResult.Kind.throttled, .unavailable, .unreachable] {
+        for kind in [PushResult.Kind.throttled, .unreachable] {
             for (id, seconds) in zip(UInt64(1)..., [1, 2, 4, 8, 16, 30, 30]) {
                 XCTAssertEqual(finish(start(id), kind), .release(delay: .seconds(seconds)))
                 XCTAssertEqual(flow.capacity(at: now), 0)
@@ -36,6 +36,14 @@ final class PushFlowTests: XCTestCase {
             }
             for id in UInt64(1)...7 { XCTAssertEqual(finish(start(id), .accepted), .ack) }
             XCTAssertNil(flow.hold)
+        }
+    }
+
+    func testBackoffAfterStatus502DoublesOnceFiftyDifferentMessagesWereRefused() {
+        let expected = Array(repeating: 1, count: 50) + [2, 4, 8, 16, 30, 30]
+        for (id, seconds) in zip(UInt64(1)..., expected) {
+            XCTAssertEqual(finish(start(id), .unavailable), .release(delay: .seconds(seconds)))
+            waitForEndOfHold()
         }
     }
 
@@ -83,18 +91,29 @@ final class PushFlowTests: XCTestCase {
         XCTAssertNotEqual(finish(start(1), .unavailable), .nack)
     }
 
-    /// Pushes one message for each group of an ordered consumer with three attempts. The lowest due id goes first.
-    private func pushGroups(_ count: UInt64, for time: Duration, respond: (UInt64) -> PushResult.Kind)
+    /// Pushes one message for each group of an ordered consumer with three attempts. The lowest due id goes first,
+    /// unless retries take turns with new messages, as those of equal priority do.
+    private func pushGroups(
+        _ count: UInt64,
+        for time: Duration,
+        takesTurns: Bool = false,
+        respond: (UInt64) -> PushResult.Kind
+    )
         -> (accepted: [UInt64], dead: [UInt64])
     {
         flow = PushFlow()
         var due = Dictionary(uniqueKeysWithValues: (1...count).map { ($0, now) })
         var attempts: [UInt64: Int] = [:]
         var accepted: [UInt64] = []
+        var lastTried: UInt64 = 0
+        var wasRetry = false
         let end = now + time
         while now < end, !due.isEmpty {
             now += .milliseconds(250)
-            guard flow.capacity(at: now) > 0, let id = due.filter({ $0.value <= now }).keys.min() else { continue }
+            guard flow.capacity(at: now) > 0, var id = due.filter({ $0.value <= now }).keys.min() else { continue }
+            if takesTurns, wasRetry, lastTried < count { id = lastTried + 1 }
+            wasRetry = id <= lastTried
+            lastTried = max(lastTried, id)
             switch finish(start(id), respond(id), isOrdered: true) {
             case .ack:
                 accepted.append(id)
@@ -116,6 +135,19 @@ final class PushFlowTests: XCTestCase {
                 XCTAssertEqual(result.dead, Array(1...bad), "\(kind)")
             }
         }
+    }
+
+    func testManyRefusedGroupsDelayTheOthersOnlyBySeconds() {
+        let result = pushGroups(40, for: .seconds(100), takesTurns: true) { $0 <= 30 ? .unavailable : .accepted }
+        XCTAssertEqual(result.accepted.sorted(), Array(31...40))
+    }
+
+    func testManyGroupsResumeSoonAfterAShortOutage() {
+        let recovery = now + .seconds(60)
+        let result = pushGroups(100, for: .seconds(160), takesTurns: true) { _ in
+            now < recovery ? .unavailable : .accepted
+        }
+        XCTAssertEqual(result.accepted.sorted(), Array(1...100))
     }
 
     func testOrderedConsumerLosesNothingInAnOutageAndResumesSoonAfterIt() {

@@ -29,9 +29,12 @@ struct PushFlow {
     private static let deferralMax: Duration = .seconds(3600)
     /// How long another group has to take the probe, before a refused message of an ordered consumer is due again.
     private static let headStart: Duration = .seconds(1)
+    /// After this many different messages got 502 or 503 in one hold, the receiver counts as down.
+    private static let quickProbesMax = 50
 
     /// The current hold. It stays set after it expires, until a probe shows that the receiver works.
     private(set) var hold: Hold?
+    private var heldSince: ContinuousClock.Instant?
     /// The requests started since the last hold. Only their results can affect the hold.
     private var inFlight: Set<Lease> = []
     private var window: Int = Self.initialWindow
@@ -77,10 +80,13 @@ struct PushFlow {
                 return fail(lease.id, with: result, isCurrent: isCurrent, at: now)
             }
             let earlier = refusals.recordRefusal(of: lease.id, isThrottled: isThrottled)
+            // A run of messages may be at fault, so get past it quickly. Throttling asks for longer pauses instead.
+            let isSearching = !isThrottled && isCurrent && earlier == 0 && refusedProbes.count < Self.quickProbesMax
+            if isSearching { backoff = Self.backoffRange.lowerBound }
             let wait = holdOff(after: result, isCurrent: isCurrent, at: now)
             if isCurrent, refusedProbes.count < Self.windowMax { refusedProbes.insert(lease.id) }
             // The delay doubles each time, so that probes don't keep using a message that always fails.
-            let delay = isOrdered ? roundOfProbes(after: wait) : wait * (1 << min(earlier, 12))
+            let delay = isOrdered ? roundOfProbes(after: wait, at: now) : wait * (1 << min(earlier, 12))
             return .release(delay: min(delay, wait + Self.deferralMax))
         case .unreachable, .gone:
             refusals.clearSuspects()
@@ -116,19 +122,22 @@ struct PushFlow {
 
     /// How long to defer a message of an ordered consumer: until each refused message has had a probe, and the next one
     /// can go to another group. A longer delay would block the message's group after the receiver has recovered.
-    private func roundOfProbes(after wait: Duration) -> Duration {
-        var round = wait + Self.headStart
+    private func roundOfProbes(after wait: Duration, at now: ContinuousClock.Instant) -> Duration {
+        var others = Duration.zero
         var next = wait
         for _ in refusedProbes.dropFirst() {
             next = max(wait, min(next * 2, Self.backoffRange.upperBound))
-            round += next
+            others += next
         }
-        return round
+        // Quick probes try many messages in a short outage, which must not delay their groups for much longer.
+        let outage = max(now - (heldSince ?? now), Self.backoffRange.upperBound * 2)
+        return wait + Self.headStart + min(others, outage)
     }
 
     private mutating func beginHold(after result: PushResult, at now: ContinuousClock.Instant) {
         let isThrottled = result.kind == .throttled
         let requested = isThrottled ? result.retryAfter : nil
+        heldSince = heldSince ?? now
         hold = Hold(cause: result, until: now + (requested ?? backoff))
         backoff = min(backoff * 2, Self.backoffRange.upperBound)
         inFlight = []
@@ -144,6 +153,7 @@ struct PushFlow {
 
     private mutating func endHold() {
         hold = nil
+        heldSince = nil
         refusedProbes = []
         backoff = Self.backoffRange.lowerBound
     }
