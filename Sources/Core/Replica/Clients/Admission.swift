@@ -52,7 +52,7 @@ struct Admission {
         case .messages: return disk.hasSpace(forMessages: bytes)
         case .followUp: return disk.hasSpace(forFollowUps: bytes)
         case .record:
-            return disk.hasCarryReserve || (requests.retention.cleaner.lendsReserve && disk.hasSpace(forRecords: 0))
+            return disk.hasCarryReserve || (requests.retention.cleaner.lendsReserve && disk.hasSpace(usingReserve: 0))
         // A release may use all remaining space, which the proposal itself checks.
         case .release: return true
         }

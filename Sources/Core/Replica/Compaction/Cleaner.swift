@@ -15,7 +15,8 @@ import Storage
 /// 3. A `Sweep` reads from `cutThrough` towards the target until its budget is spent. It packs the items that
 ///    `RetentionJudge` keeps into carries. Whatever a carry omits is removed.
 /// 4. `finish` proposes the carries. It discards them if `RemovalFence` has seen a change since step 1 that could make
-///    an omitted message live again.
+///    an omitted message live again, or if the leadership has changed. Any later change follows the carries in the log,
+///    and the dispatcher learns of each carry at once.
 /// 5. Every node applies the carries, which advances `cutThrough`. Runs repeat until it reaches the target.
 /// 6. Every node trims its own log through `cutThrough` (`RetentionController`). Only this step frees disk space.
 ///
@@ -286,7 +287,7 @@ final class Cleaner: ReplicaComponent {
         let contents = LogContents(state.broker)
         let untrimmed = log.bytes(after: 0, through: contents.cutThrough)
         let isTrimDelayed = untrimmed > 2 * log.largestSegmentBytes + 4 * state.consumerBytes
-        // Don't pause an erasure for a delayed trim: nodes are forced to trim only once the erasure has finished.
+        // Don't pause an erasure for a delayed trim, because the erasure has a deadline.
         return isTrimDelayed && !contents.isErasing ? .trimDelayed : nil
     }
 
@@ -341,7 +342,7 @@ final class Cleaner: ReplicaComponent {
     private func propose(_ carry: Carry) -> Bool {
         var payload = carry.payload
         // Skip the space check for an empty carry. Like a directive, it may use the reserve of a full disk.
-        guard carry.isEmpty || disk.hasSpace(forRecords: payload.count) else {
+        guard carry.isEmpty || disk.hasSpace(usingReserve: payload.count) else {
             term.obstacle = .diskFull
             return false
         }

@@ -102,19 +102,25 @@ package struct CleaningRun: Sendable {
         }
 
         // 2. Remove the oldest messages if they fall outside the policy's limits.
-        var last = recoveryTarget
+        var sweepTarget = recoveryTarget
         if enforcesPolicy {
             var policyJudge = judge
             policyJudge.policyThrough = try policyLimit(in: log, cutoffs, &result)
             if policyJudge.policyThrough > policyCursor { try enforcePolicy(with: policyJudge, in: log, &result) }
-            // Only the full disk has blocked that sweep, so let a sweep in log order enforce the policy instead.
-            if result.isBlocked, mayCarry { (judge, last) = (policyJudge, broker.appliedIndex) }
+            // Blocked although it may carry, so the disk is full. Let a sweep in log order enforce the policy instead,
+            // because that frees segments as it goes.
+            if result.isBlocked, mayCarry {
+                judge = policyJudge
+                sweepTarget = broker.appliedIndex
+            }
         }
         if let id = result.measured?.firstOverdue { result.policyCursor = min(result.policyCursor, id - 1) }
 
         // 3. Continue the pass. A sweep does not see the carries of another, so only one of them may produce any.
-        last = max(last, result.target)
-        if result.carries.isEmpty, last > contents.cutThrough { try compact(through: last, judge, in: log, &result) }
+        sweepTarget = max(sweepTarget, result.target)
+        if result.carries.isEmpty, sweepTarget > contents.cutThrough {
+            try compact(through: sweepTarget, judge, in: log, &result)
+        }
         return result
     }
 

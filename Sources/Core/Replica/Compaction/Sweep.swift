@@ -191,7 +191,7 @@ struct Sweep {
                 start = end + 1
                 floor = entries[end].index.rawValue
             }
-            // The rest of the batch is not applied yet.
+            // No batch was compacted: the first is not fully applied, or has survivors that may not be carried.
             if start == 0 { break }
         }
         return floor >= last

@@ -226,7 +226,7 @@ final class ConsumerSession: ReplicaComponent {
         let bytes = bytes + dispatcher.pendingBytes + Entry.overhead
         if let rejection = node.rejection(copies: copies, bytes: bytes) { return NotAccepted(rejection) ?? .noPrimary }
         guard requests.claim == nil else { return .removed }
-        return requests.disk.hasSpace(forRecords: bytes) ? nil : admission.recordLackOfSpace(bytes: bytes)
+        return requests.disk.hasSpace(usingReserve: bytes) ? nil : admission.recordLackOfSpace(bytes: bytes)
     }
 
     private func propose() {

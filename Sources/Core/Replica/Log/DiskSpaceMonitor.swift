@@ -13,8 +13,8 @@ package import Storage
 /// | Leases, nacks and other records | `carryHeadroom` |
 /// | Acks, carries and directives | Nothing |
 ///
-/// Records are garbage, so `ReserveRecovery` can always reclaim their space. Sizes are compared with
-/// `DiskSpace.proposalBytes`, so each headroom takes twice its size on disk.
+/// Leases and nacks are garbage once they are applied, so `ReserveRecovery` can always reclaim their space. Sizes are
+/// compared with `DiskSpace.proposalBytes`, so each headroom takes twice its size on disk.
 package final class DiskSpaceMonitor: ReplicaComponent {
     let context: ReplicaContext
     private let peers: RPCSender
@@ -84,7 +84,7 @@ package final class DiskSpaceMonitor: ReplicaComponent {
     var isReserveLow: Bool { !hasSpace(for: carryHeadroom + recordHeadroom / 4 * 3) }
 
     /// Whether the space for carries is untouched.
-    var hasCarryReserve: Bool { hasSpace(forRecords: carryHeadroom) }
+    var hasCarryReserve: Bool { hasSpace(usingReserve: carryHeadroom) }
 
     /// How much this node's log can still grow.
     var spareBytes: Int { 2 * diskSpace.proposalBytes }
@@ -102,13 +102,13 @@ package final class DiskSpaceMonitor: ReplicaComponent {
 
     /// Whether messages fit, counting writes in flight. A write that overflows the disk would block the writes that
     /// free space.
-    func hasSpace(forMessages bytes: Int) -> Bool { hasSpace(forRecords: bytes + headroom) }
+    func hasSpace(forMessages bytes: Int) -> Bool { hasSpace(usingReserve: bytes + headroom) }
 
     /// Whether a follow-up fits. It is not garbage, but refusing it would stop a queue from draining.
-    func hasSpace(forFollowUps bytes: Int) -> Bool { hasSpace(forRecords: bytes + headroom - recordHeadroom / 2) }
+    func hasSpace(forFollowUps bytes: Int) -> Bool { hasSpace(usingReserve: bytes + headroom - recordHeadroom / 2) }
 
     /// Whether a proposal fits if it may use all remaining space.
-    func hasSpace(forRecords bytes: Int) -> Bool { hasSpace(for: node.uncommittedBytes + bytes + Entry.overhead) }
+    func hasSpace(usingReserve bytes: Int) -> Bool { hasSpace(for: node.uncommittedBytes + bytes + Entry.overhead) }
 
     private func hasLocalSpace(for bytes: Int) -> Bool {
         diskSpace.acceptsProposals && bytes <= diskSpace.proposalBytes

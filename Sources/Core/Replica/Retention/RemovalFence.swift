@@ -5,7 +5,8 @@ import Raft
 ///
 /// The primary decides on the disk thread, from the state at one applied index: the decision's *basis*. An entry after
 /// the basis can outdate the decision. Every directive and carry is proposed through this type, which therefore sees
-/// those entries without the help of its callers.
+/// them itself. Consumer records are not: the dispatcher must set `ConsumerBatch.changesProtection` for those that make
+/// more messages needed.
 final class RemovalFence: ReplicaComponent {
     /// The indexes of this node's latest proposals of each kind in one term. A later leader may overwrite them.
     private struct Marks {

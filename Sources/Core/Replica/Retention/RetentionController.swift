@@ -162,7 +162,7 @@ final class RetentionController: ReplicaComponent {
         )
     }
 
-    /// Trims the log if that frees a segment.
+    /// Requests a trim if that frees a segment. The disk thread may decline it, and the next tick then retries.
     private func trimLog(_ state: ReplicatedState) {
         let broker = state.broker
         guard !schedule.isTrimming, node.mayTrim else { return }

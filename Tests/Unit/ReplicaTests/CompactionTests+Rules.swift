@@ -1,0 +1,23 @@
+import Messaging
+import Raft
+import XCTest
+
+@testable import Replica
+
+extension CompactionTests {
+    func testRetentionRuleIsRefusedIfItConflictsOrTheClusterFormatIsTooOld() throws {
+        let told = Told<DirectiveOutcome>()
+        let second = RetentionRule(name: "second", recipient: "jobs", isPrefix: false)
+        try setRule("jobs")
+        replica.turn(
+            .retain(.setRule(second), completion: told.record),
+            .retain(.removeRule("x"), completion: told.record)
+        )
+        try start(format: .third)
+        replica.turn(.retain(.setRule(second), completion: told.record))
+        let expected: [DirectiveOutcome] = [
+            .refused(.conflict("jobs")), .refused(.noSuchRule), .notAccepted(.notKnownToAll(.retentionRules)),
+        ]
+        XCTAssertEqual(told.all, expected)
+    }
+}
