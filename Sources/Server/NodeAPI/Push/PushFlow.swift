@@ -29,6 +29,7 @@ struct PushFlow {
     private static let deferralMax: Duration = .seconds(3600)
     /// How long another group has to take the probe, before a refused message of an ordered consumer is due again.
     private static let headStart: Duration = .seconds(1)
+    private static let roundLimits: ClosedRange<Duration> = .seconds(60) ... .seconds(300)
     /// After this many different messages got 502 or 503 in one hold, the receiver counts as down.
     private static let quickProbesMax = 50
 
@@ -129,9 +130,10 @@ struct PushFlow {
             next = max(wait, min(next * 2, Self.backoffRange.upperBound))
             others += next
         }
-        // Quick probes try many messages in a short outage, which must not delay their groups for much longer.
-        let outage = max(now - (heldSince ?? now), Self.backoffRange.upperBound * 2)
-        return wait + Self.headStart + min(others, outage)
+        // A long round would delay these groups after an outage, so the outage's own length limits it.
+        let outage = now - (heldSince ?? now)
+        let limit = min(max(outage, Self.roundLimits.lowerBound), Self.roundLimits.upperBound)
+        return wait + Self.headStart + min(others, limit)
     }
 
     private mutating func beginHold(after result: PushResult, at now: ContinuousClock.Instant) {
