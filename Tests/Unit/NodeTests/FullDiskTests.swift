@@ -62,12 +62,15 @@ final class FullDiskTests: XCTestCase {
     func testB13PreallocationIsRetriedAfterErrorOnFullDisk() throws {
         // The next segment is preallocated once this one is half full.
         let (cluster, node, disk) = try startAlone { cluster, _ in cluster.lowWaterBytes = 1 << 14 }
+        let directory = try XCTUnwrap(node.running).directory
+        // One write must fill the segment, because the node refuses all others once it has seen the full disk.
+        let filler = String(repeating: "x", count: directory.diskSpace.segmentBytes - (1 << 13))
+        guard case .committed = try cluster.send(filler, to: node) else { return XCTFail("the filler was refused") }
+        try cluster.eventually("preallocation has failed") { directory.diskSpace.acceptsProposals ? nil : true }
         let text = String(repeating: "x", count: 20_000)
-        try cluster.eventually("messages are refused") {
-            if case .notAccepted(.diskFull) = try? cluster.send(text, to: node) { true } else { nil }
-        }
+        guard case .notAccepted(.diskFull) = try cluster.send(text, to: node) else { return XCTFail("not refused") }
         // Otherwise the node would seal the log at an unpredictable time, and a failed seal is fatal.
-        try XCTUnwrap(node.running).directory.seal()
+        try directory.seal()
 
         let failing = disk.operations + 1
         disk.inject(.error, at: failing)
