@@ -233,10 +233,13 @@ package final class SegmentedLog: Sendable {
     private static let segmentsKeptMin: UInt64 = 8
     /// A new segment uses at most 1/`freeShare` of the free disk space.
     private static let freeShare = 4
+    /// It also uses at most 1/`diskShare` of the space for the whole log, because a node reserves two segments.
+    private static let diskShare = 16
 
     private func nextHeader(after header: SegmentHeader) -> SegmentHeader {
         let free = (try? disk.freeBytes()) ?? .max
-        let most = min(settings.segmentBytes, segmentBytesMax.load(ordering: .relaxed), free / Self.freeShare)
+        let affordable = min(free / Self.freeShare, free / Self.diskShare + storedBytes / Self.diskShare)
+        let most = min(settings.segmentBytes, segmentBytesMax.load(ordering: .relaxed), affordable)
         return SegmentHeader(
             cluster: header.cluster,
             incarnation: header.incarnation,
