@@ -1,7 +1,7 @@
 package import Messaging
 
 /// What consumers need to know about the applied log.
-package struct LogExtent: Hashable, Sendable {
+package struct LogExtent: Sendable {
     package var applied: UInt64
     var lastMessage: UInt64
     package var contents: LogContents

@@ -17,35 +17,66 @@ package struct Block: Hashable, Sendable {
     package var summary: Summary
 
     package var ids: ClosedRange<UInt64> { summary.ids }
+    package var hasMessages: Bool { summary.messageCount > 0 }
+    fileprivate var firstMessage: UInt64 { summary.firstMessage }
 }
 
 /// Locates the carried messages. Every node derives it from the carries in its log.
+///
+/// A large log has a million blocks, and other threads hold copies of this value, so no change visits or copies all of
+/// them.
 package struct BlockDirectory: Hashable, Sendable {
+    /// Names a block by its log entry and its last id. Neither changes if a carry replaces the start of the block.
+    private struct Reference: Hashable, Sendable {
+        let index: UInt64
+        let lastID: UInt64
+
+        init(_ block: Block) {
+            index = block.index
+            lastID = block.ids.upperBound
+        }
+    }
+
     /// The blocks in id order. Their id ranges are disjoint.
-    package private(set) var blocks: [Block] = []
+    package private(set) var blocks = ChunkedArray<Block>()
+    /// The same blocks in the order of their log entries. An entry holds at most one.
+    private var logOrder = ChunkedArray<Reference>()
     package private(set) var messageCount: UInt64 = 0
     package private(set) var byteCount: Int = 0
-    /// The first log entry that holds a block.
-    package private(set) var oldestIndex: UInt64?
     /// The id of the first carried message.
     package private(set) var firstMessage: UInt64?
 
     package init() {}
 
     package var isEmpty: Bool { blocks.isEmpty }
+    /// The first log entry that holds a block.
+    package var oldestIndex: UInt64? { logOrder.first?.index }
+    /// The last log entry that holds a block.
+    package var newestIndex: UInt64? { logOrder.last?.index }
 
     /// The position in `blocks` of the first block that ends at or after this id.
-    package func position(reaching id: UInt64) -> Int {
-        partitionPoint(blocks.count) { blocks[$0].ids.upperBound >= id }
-    }
+    package func position(reaching id: UInt64) -> Int { blocks.firstPosition { $0.ids.upperBound >= id } }
+
+    /// The blocks that end at or after this id.
+    package func blocks(reaching id: UInt64) -> Slice<ChunkedArray<Block>> { blocks[position(reaching: id)...] }
 
     package func block(containing id: UInt64) -> Block? {
-        blocks[position(reaching: id)...].first.flatMap { $0.ids.contains(id) ? $0 : nil }
+        blocks(reaching: id).first.flatMap { $0.ids.contains(id) ? $0 : nil }
+    }
+
+    /// The blocks in these log entries, in log order. Each is looked up only when it is accessed.
+    package func blocks(storedIn entries: ClosedRange<UInt64>) -> some RandomAccessCollection<Block> {
+        logOrder[logPositions(of: entries)].lazy.map { blocks[position(reaching: $0.lastID)] }
+    }
+
+    private func logPositions(of entries: ClosedRange<UInt64>) -> Range<Int> {
+        let start = logOrder.firstPosition { $0.index >= entries.lowerBound }
+        return start..<logOrder.firstPosition { $0.index > entries.upperBound }
     }
 
     mutating func apply(_ carry: Carry, at index: UInt64) {
         let start = position(reaching: carry.ids.lowerBound)
-        let end = partitionPoint(blocks.count) { blocks[$0].ids.lowerBound > carry.ids.upperBound }
+        let end = blocks.firstPosition { $0.ids.lowerBound > carry.ids.upperBound }
         var replacements = carry.summary.map { [Block(index: index, summary: $0)] } ?? []
         // A node that started from a snapshot may not know the block that the remainder belongs to.
         if let last = blocks[start..<end].last, let remainder = carry.remainder,
@@ -57,18 +88,26 @@ package struct BlockDirectory: Hashable, Sendable {
     }
 
     private mutating func replace(_ positions: Range<Int>, with replacements: [Block]) {
-        let replacesOldest = blocks[positions].contains { $0.index == oldestIndex }
         for block in blocks[positions] {
             messageCount -= UInt64(block.summary.messageCount)
             byteCount -= Int(block.summary.byteCount)
+            logOrder.replace(logPositions(of: block.index...block.index), with: [])
         }
         for block in replacements {
-            messageCount += UInt64(block.summary.messageCount)
-            byteCount += Int(block.summary.byteCount)
+            logOrder.replace(logPositions(of: block.index...block.index), with: [Reference(block)])
         }
-        blocks.replaceSubrange(positions, with: replacements)
-        if replacesOldest || oldestIndex == nil { oldestIndex = blocks.lazy.map(\.index).min() }
-        firstMessage = blocks.first { $0.summary.messageCount > 0 }?.summary.firstMessage
+        let replacesFirstMessage = blocks[positions].contains { $0.firstMessage == firstMessage && $0.hasMessages }
+        blocks.replace(positions, with: replacements)
+        if replacesFirstMessage {
+            firstMessage = blocks[positions.lowerBound...].first(where: \.hasMessages)?.firstMessage
+        }
+        for block in replacements { count(block) }
+    }
+
+    private mutating func count(_ block: Block) {
+        messageCount += UInt64(block.summary.messageCount)
+        byteCount += Int(block.summary.byteCount)
+        if block.hasMessages { firstMessage = min(firstMessage ?? .max, block.firstMessage) }
     }
 
     /// The encoded directory: a list with the log index (8 bytes) and the summary of each block.
@@ -91,7 +130,9 @@ package struct BlockDirectory: Hashable, Sendable {
             }
             decoded.append(block)
         }
-        replace(0..<0, with: decoded)
+        blocks.replace(0..<0, with: decoded)
+        logOrder.replace(0..<0, with: decoded.map(Reference.init).sorted { $0.index < $1.index })
+        for block in decoded { count(block) }
     }
 }
 

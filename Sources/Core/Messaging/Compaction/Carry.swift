@@ -72,6 +72,19 @@ package struct Carry: Equatable, Sendable {
         part.stubs = Array(stubs.drop { $0.ids.lowerBound <= id })
         return part
     }
+
+    /// One carry with the effect of this one and `next`. No block may lie between the two.
+    package func followed(by next: Carry) -> Carry {
+        var joined = Carry(ids: ids.lowerBound...next.ids.upperBound)
+        joined.items = items + next.items
+        joined.stubs = stubs + next.stubs
+        joined.remainder = next.remainder
+        joined.residue = max(residue, next.residue)
+        joined.prefixGap = max(prefixGap, next.prefixGap)
+        joined.gaps = gaps.merging(next.gaps) { max($0, $1) }
+        joined.losses = losses.merging(next.losses) { $0 + $1 }
+        return joined
+    }
 }
 
 /// The payload of a carry, part of the disk and wire formats. Numbers are little-endian, and a list has a count of 4

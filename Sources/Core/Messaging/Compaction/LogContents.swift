@@ -13,7 +13,7 @@
 ///
 /// `floor` does not mean that the messages before it are gone. Only `emptyThrough` does. While there is no block, the
 /// three positions are equal. Readers learn of gaps from `lastRemoved`, which ignores handled and expired messages.
-package struct LogContents: Hashable, Sendable {
+package struct LogContents: Sendable {
     /// Every message up to this id has been removed or copied into a block.
     package let floor: UInt64
     package let directory: BlockDirectory

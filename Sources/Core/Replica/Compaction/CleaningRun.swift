@@ -6,7 +6,7 @@ import Storage
 /// The sizes and intervals of compaction. The simulator uses smaller ones.
 package struct CleaningTuning: Sendable {
     package var isEnabled: Bool = true
-    /// The target size of a block. Reading one carried message requires reading its whole block.
+    /// The target size of a block. Without the message index, reading one carried message reads its whole block.
     package var blockBytes: Int = 128 << 10
     /// The number of bytes that one run may read. The sweep and the census each get this budget.
     package var readBytes: Int = 16 << 20
@@ -129,6 +129,7 @@ package struct CleaningRun: Sendable {
         // Copies in id order free no segment, so a full disk can't afford them.
         sweep.mayCarry = mayCarry && spareBytes == nil
         result.policyCursor = max(policyCursor, try sweep.enforcePolicy(after: policyCursor))
+        try sweep.absorbSmallBlocks()
         result.isPolicyUnfinished = result.policyCursor < judge.policyThrough
         result.take(sweep)
     }
@@ -211,13 +212,14 @@ package struct CleaningRun: Sendable {
 
     /// The last id to remove so that only `most` messages remain.
     private func cutoff(keeping most: UInt64, in log: SegmentedLog) throws -> UInt64 {
-        var newer = broker.messageCount - contents.directory.messageCount
-        guard newer < most else { return broker.excess(over: most) }
+        guard broker.messageCount - contents.directory.messageCount < most else { return broker.excess(over: most) }
         guard broker.messageCount > most else { return 0 }
-        for block in contents.directory.blocks.reversed() {
-            newer += UInt64(block.summary.messageCount)
-            guard newer > most else { continue }
-            return try contents.read(block, in: log).items.filter(\.isMessage)[Int(newer - most) - 1].id
+        // Count from the oldest block, because the excess is usually small.
+        var excess = Int(broker.messageCount - most)
+        for block in contents.directory.blocks {
+            let count = Int(block.summary.messageCount)
+            if excess <= count { return try contents.read(block, in: log).items.filter(\.isMessage)[excess - 1].id }
+            excess -= count
         }
         return 0
     }
@@ -250,7 +252,8 @@ package struct CleaningRun: Sendable {
         // space becomes garbage for a later pass.
         var liveExcess = estimate.liveBytes - budget / 8 * 7
         var last: UInt64 = 0
-        for block in blocksAfterCursor where liveExcess > 0 {
+        for block in blocksAfterCursor {
+            guard liveExcess > 0 else { break }
             liveExcess -= Int(block.summary.byteCount)
             last = block.ids.upperBound
         }

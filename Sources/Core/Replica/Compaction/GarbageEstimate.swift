@@ -60,16 +60,13 @@ struct GarbageEstimate: Sendable {
             liveBytes = storedBytes
             return
         }
-        let blocks = Dictionary(contents.directory.blocks.map { ($0.index, $0) }) { first, _ in first }
         let size = storedBytes / sampleCount
         var previous: (index: UInt64, sample: Sample)?
         for part in 0..<sampleCount {
             // Vary the offset, because a fixed one could coincide with a pattern in the log.
             let offset = Int(((last &+ UInt64(part)) &* 0x9E37_79B9_7F4A_7C15) >> 24) % size
             let index = log.index(beyond: part * size + offset, after: first, through: last)
-            if previous?.index != index {
-                previous = (index, try Self.sample(index, blocks[index], contents, log, judge))
-            }
+            if previous?.index != index { previous = (index, try Self.sample(index, contents, log, judge)) }
             let sample = previous?.sample ?? Sample()
             func scaled(_ bytes: Int) -> Int { size * min(bytes, sample.total) / max(sample.total, 1) }
             liveBytes += scaled(sample.live)
@@ -84,13 +81,12 @@ struct GarbageEstimate: Sendable {
 
     private static func sample(
         _ index: UInt64,
-        _ block: Block?,
         _ contents: LogContents,
         _ log: SegmentedLog,
         _ judge: RetentionJudge
     ) throws -> Sample {
         var sample = Sample()
-        if let block {
+        if let block = contents.directory.blocks(storedIn: index...index).first {
             let carry = try Carry(payload: log.entry(at: LogIndex(index)).payload)
             var survivors: Set<UInt64> = []
             for item in carry.items {

@@ -37,11 +37,6 @@ extension LogContents {
     }
 }
 
-extension BlockDirectory {
-    /// The blocks that end at or after this id.
-    func blocks(reaching id: UInt64) -> ArraySlice<Block> { blocks[position(reaching: id)...] }
-}
-
 /// Reads payloads by id. Consecutive ids in the same block need only one read.
 package struct PayloadReader {
     private let contents: LogContents

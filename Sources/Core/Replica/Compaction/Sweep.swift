@@ -55,9 +55,8 @@ struct Sweep {
 
     /// Carries the live items out of the entries up to `target`, oldest entry first.
     mutating func compact(through target: UInt64) throws {
-        let blocks = contents.directory.blocks.filter { $0.index <= target }.sorted { $0.index < $1.index }
         defer { closeBlock(at: floor) }
-        for block in blocks where !replaced.contains(block.index) {
+        for block in contents.directory.blocks(storedIn: 0...target) where !replaced.contains(block.index) {
             // `cutThrough` can pass a block's entry only once the floor has passed all entries before it.
             guard try compactOriginals(through: block.index - 1), mayContinue else { return }
             try rewrite(from: block)
@@ -75,7 +74,12 @@ struct Sweep {
             guard mayCarry, isSmall, bytes <= blockBytes, !replaced.contains(next.index) else { break }
             group.append(next)
         }
-        var carry = Carry(ids: block.ids.lowerBound...group[group.count - 1].ids.upperBound)
+        try rewrite(group)
+    }
+
+    /// Replaces adjacent blocks with one.
+    private mutating func rewrite(_ group: [Block]) throws {
+        var carry = Carry(ids: group[0].ids.lowerBound...group[group.count - 1].ids.upperBound)
         var removed = 0
         for member in group {
             readBudget -= Int(member.summary.byteCount)
@@ -132,6 +136,25 @@ struct Sweep {
         start.stubs.removeAll { $0.ids.lowerBound > last }
         let removed = try filter(start, at: block.index, into: &carry)
         if removed > 0 { addReplacement(carry, removing: removed) }
+    }
+
+    /// Extends the first carry over the small blocks before it. The policy advances every second, and would otherwise
+    /// leave one block for the survivors of each second.
+    mutating func absorbSmallBlocks() throws {
+        guard let first = carries.first, var bytes = first.summary.map({ Int($0.byteCount) }) else { return }
+        let directory = contents.directory
+        var group: [Block] = []
+        for block in directory.blocks[..<directory.position(reaching: first.ids.lowerBound)].reversed() {
+            let size = Int(block.summary.byteCount)
+            // Each copy grows a block by at least half, so a survivor is copied only a few times.
+            guard size <= 2 * bytes, size + bytes <= blockBytes else { break }
+            group.insert(block, at: 0)
+            bytes += size
+        }
+        guard !group.isEmpty else { return }
+        try rewrite(group)
+        let earlier = carries.removeLast()
+        carries[0] = earlier.followed(by: first)
     }
 
     // MARK: Blocks

@@ -177,7 +177,7 @@ final class RetentionController: ReplicaComponent {
     /// Whether to delay a trim for a peer's sake. A peer that needs trimmed entries gets a snapshot, and then discards
     /// its own copies of the carried messages.
     private func isNeededByPeer(_ index: LogIndex, _ broker: Broker) -> Bool {
-        guard let newestBlock = broker.directory.blocks.lazy.map(\.index).max() else { return false }
+        guard let newestBlock = broker.directory.newestIndex else { return false }
         let membership = node.membership
         let isPair = membership.members.contains { $0.kind == .witness }
         // In a pair, a commit does not prove that a second copy exists. A backup can rely on its primary's copy.
