@@ -1,4 +1,5 @@
 import Messaging
+import Raft
 import XCTest
 
 @testable import Replica
