@@ -3,7 +3,7 @@ import GRDB
 /// Why index files were discarded. Their entries are indexed again from the log.
 package struct IndexLoss: Error, Equatable, Sendable {
     package let reason: String
-    /// False for the expected causes: an upgrade, a reboot, a crash, or a replaced log.
+    /// False for the expected causes: an upgrade, a power failure, a crash, or a replaced log.
     package let isCorruption: Bool
 
     static func expected(_ reason: String) -> IndexLoss { IndexLoss(reason: reason, isCorruption: false) }

@@ -120,6 +120,7 @@ package struct IndexMatches {
     /// The last id that was checked, if the search ran out of budget.
     package var stoppedAt: UInt64?
     var rowsRead = 0
+    var shardsRead = 0
 }
 
 /// Iterates over the unexpired messages of one name, a few rows at a time.

@@ -1,7 +1,5 @@
-import CIndexVFS
 import GRDB
 import GRDBSQLite
-import Synchronization
 
 /// A read-only connection to an index file, with its prepared statements. It runs on the calling thread, because GRDB's
 /// dispatch queue and transaction cost more than a search.
@@ -9,11 +7,13 @@ import Synchronization
 /// Searches need no transaction: rows are only added, and each search ignores the ids beyond its range.
 final class IndexReader {
     enum Statement: Int, CaseIterable {
-        case party, names, lanes, allSent
+        case version, header, party, names, lanes, allSent
         case received, receivedBackwards, sent, sentBackwards
 
         fileprivate var sql: String {
             switch self {
+            case .version: "PRAGMA user_version"
+            case .header: "SELECT applied, chain, names FROM position"
             case .party: "SELECT id FROM party WHERE name = ?"
             case .names: "SELECT name FROM party WHERE name >= ? ORDER BY name"
             case .lanes: "SELECT items FROM lanes WHERE last > ? ORDER BY last"
@@ -57,11 +57,17 @@ final class IndexReader {
     private var connection: OpaquePointer?
     private var statements = [OpaquePointer?](repeating: nil, count: Statement.allCases.count)
 
-    init(path: String) throws {
-        try check(sqlite3_open_v2(path, &connection, SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX, nil))
+    /// - Parameter isImmutable: whether the file has no writer. SQLite then needs neither locks nor a WAL.
+    init(path: String, isImmutable: Bool) throws {
+        try IndexVFS.register()
+        let escaped = path.utf8.map { ($0 < 16 ? "%0" : "%") + String($0, radix: 16) }.joined()
+        let uri = "file:\(escaped)?immutable=\(isImmutable ? 1 : 0)"
+        let code = sqlite3_open_v2(uri, &connection, SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_URI, nil)
+        // Opening reads the first page, and only the extended code says that it is corrupt.
+        if code != SQLITE_OK { try check(sqlite3_extended_errcode(connection)) }
         try check(sqlite3_extended_result_codes(connection, 1))
         try check(sqlite3_busy_timeout(connection, 5000))
-        try check(cindexvfs_configure(connection))
+        try IndexVFS.configure(connection)
     }
 
     deinit {
@@ -111,46 +117,5 @@ final class IndexReader {
             resultCode: ResultCode(rawValue: code),
             message: String(cString: sqlite3_errmsg(connection))
         )
-    }
-}
-
-/// The readers of one file. Each is opened when concurrent reads first need it.
-final class IndexReaders: Sendable {
-    private final class Slot: Sendable {
-        let reader = Mutex<IndexReader?>(nil)
-    }
-
-    private let path: String
-    private let slots: [Slot] = (0..<4).map { _ in Slot() }
-    private let isClosed = Atomic<Bool>(false)
-
-    init(path: String) { self.path = path }
-
-    func read(_ body: (IndexReader) throws -> Void) throws {
-        for slot in slots {
-            let hasRun = try slot.reader.withLockIfAvailable { reader in
-                try body(open(&reader))
-                return true
-            }
-            if hasRun != nil { return }
-        }
-        try slots[Int.random(in: slots.indices)].reader.withLock { try body(open(&$0)) }
-    }
-
-    private func open(_ reader: inout IndexReader?) throws -> IndexReader {
-        if let reader { return reader }
-        // Another file may have the path by now.
-        guard !isClosed.load(ordering: .sequentiallyConsistent) else {
-            throw DatabaseError(resultCode: .SQLITE_MISUSE, message: "the file is closed")
-        }
-        let opened = try IndexReader(path: path)
-        reader = opened
-        return opened
-    }
-
-    /// Waits for the reads in progress. Later reads fail.
-    func close() {
-        isClosed.store(true, ordering: .sequentiallyConsistent)
-        for slot in slots { slot.reader.withLock { $0 = nil } }
     }
 }

@@ -1,12 +1,17 @@
-import FoundationEssentials
 import GRDB
 import Glibc
 import Raft
 
+/// What a shard keeps in memory.
+struct ShardHeader: Sendable {
+    let position: IndexPosition
+    var names = NameFilter()
+}
+
 /// The SQLite schema of the message index.
 enum IndexSchema {
     /// An index of another version is rebuilt from the log.
-    private static let version: Int = 6
+    private static let version: Int64 = 7
     private static let headerBytes: Int = 100
 
     /// Whether the file predates page checksums. SQLite can't tell, because it can't read such a file.
@@ -28,25 +33,26 @@ enum IndexSchema {
         return Array(header.prefix(max(count, 0)))
     }
 
-    /// Checks that an existing file is usable, and returns its position.
-    static func position(in database: Database) throws -> IndexPosition {
-        let found = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
+    /// Checks that an existing file has this schema, and reads its header.
+    static func header(from reader: IndexReader) throws -> ShardHeader {
+        var found: Int64 = 0
+        try reader.select(.version, []) { row in
+            found = row.number(0)
+            return false
+        }
         guard found != 0 else { throw IndexLoss.corruption("the file is empty") }
         guard found == version else { throw IndexLoss.expected("the file has version \(found), not \(version)") }
-        guard let row = try Row.fetchOne(database, sql: "SELECT applied, chain, boot FROM position") else {
-            throw IndexLoss.corruption("the file has no position")
+        var header: ShardHeader?
+        try reader.select(.header, []) { row in
+            let position = IndexPosition(
+                index: LogIndex(UInt64(bitPattern: row.number(0))),
+                chain: ChainValue(UInt32(truncatingIfNeeded: row.number(1)))
+            )
+            header = ShardHeader(position: position, names: NameFilter(bytes: Array(row.bytes(2))))
+            return false
         }
-        let applied: Int64 = row["applied"]
-        let chain: Int64 = row["chain"]
-        let boot: String = row["boot"]
-        // The file is never synced, so it is valid only until the machine reboots and the page cache is lost.
-        guard try boot == KernelBootID.current() else {
-            throw IndexLoss.expected("the file predates the last reboot and may be incomplete")
-        }
-        return IndexPosition(
-            index: LogIndex(UInt64(bitPattern: applied)),
-            chain: ChainValue(UInt32(truncatingIfNeeded: chain))
-        )
+        guard let header else { throw IndexLoss.corruption("the file has no position") }
+        return header
     }
 
     static func create(_ database: Database, after start: IndexPosition) throws {
@@ -64,12 +70,11 @@ enum IndexSchema {
                 CREATE TABLE lanes (last INTEGER PRIMARY KEY, items BLOB NOT NULL);
                 CREATE TABLE position (
                     only INTEGER PRIMARY KEY CHECK (only = 1), applied INTEGER NOT NULL, chain INTEGER NOT NULL,
-                    boot TEXT NOT NULL);
+                    names BLOB);
                 PRAGMA user_version = \(version);
                 """
         )
         let (applied, chain) = (Int64(bitPattern: start.index.rawValue), Int64(start.chain.rawValue))
-        let boot = try KernelBootID.current()
-        try database.execute(literal: "INSERT INTO position VALUES (1, \(applied), \(chain), \(boot))")
+        try database.execute(literal: "INSERT INTO position VALUES (1, \(applied), \(chain), NULL)")
     }
 }

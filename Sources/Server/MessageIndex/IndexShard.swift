@@ -1,101 +1,118 @@
-import CIndexVFS
-import FoundationEssentials
 import GRDB
 import Messaging
 import Raft
 import Synchronization
 
-/// One file of the message index, covering a range of the log. Never synced. One thread writes; any thread may read.
+/// One file of the message index, covering a range of the log. One thread writes; any thread may read.
 ///
 /// The WAL exists only so that reads can continue during a write. It is never recovered, because SQLite would silently
-/// drop a corrupt frame even if the file already had later pages. Instead, a marker file flags a database file that may
-/// be inconsistent without its WAL.
+/// drop a corrupt frame even if the file already had later pages. `ShardFile` flags a file that may be inconsistent.
 final class IndexShard: Sendable {
-    let path: String
+    private struct Writing {
+        /// Connected from the first write until the shard is sealed.
+        var writer: IndexWriter?
+        /// Whether the WAL has changes that the file lacks.
+        var needsCheckpoint = false
+        var isSynced: Bool
+    }
+
     /// The entry before the first one in this shard.
     let start: LogIndex
-    private let pool: DatabasePool
+    private let file: ShardFile
     private let readers: IndexReaders
-    private let reached: Mutex<IndexPosition>
-    private let writer = Mutex(IndexWriter())
+    private let header: Mutex<ShardHeader>
+    private let writing: Mutex<Writing>
 
-    private static let cacheKiB = 16 << 10
-    private static let markerSuffix: String = "-incomplete"
-    private static let journalSuffixes: [String] = ["-wal", "-shm", "-journal"]
-    private static let registration: Int32 = cindexvfs_register()
+    var path: String { file.path }
 
     /// The shard has every message after `start` up to this position.
-    var position: IndexPosition { reached.withLock { $0 } }
+    var position: IndexPosition { header.withLock { $0.position } }
 
-    /// Opens an existing file at its last checkpoint.
-    init(opening path: String, after start: LogIndex) throws {
-        if IndexSchema.lacksChecksums(path) { throw IndexLoss.expected("the file is from an earlier version") }
-        if FileManager.default.fileExists(atPath: path + Self.markerSuffix) {
-            throw IndexLoss.expected("a write to the file was interrupted")
-        }
-        try Self.remove(path, suffixes: Self.journalSuffixes)
-        let pool = try Self.connect(to: path)
-        reached = Mutex(try pool.writeWithoutTransaction(IndexSchema.position))
-        self.pool = pool
-        readers = IndexReaders(path: path)
-        self.path = path
+    /// Whether the shard would survive a power failure. Only the writing thread may ask.
+    var isSynced: Bool { writing.withLock { $0.isSynced && !$0.needsCheckpoint } }
+
+    /// Opens an existing file at its last checkpoint. No file descriptor stays open.
+    init(opening files: IndexFiles, after start: LogIndex) throws {
+        let file = files.file(after: start)
+        writing = Mutex(Writing(isSynced: try file.verify()))
+        if IndexSchema.lacksChecksums(file.path) { throw IndexLoss.expected("the file is from an earlier version") }
+        try file.removeJournals()
+        header = Mutex(try IndexSchema.header(from: IndexReader(path: file.path, isImmutable: true)))
+        readers = IndexReaders(path: file.path, openReaders: files.openReaders)
+        self.file = file
         self.start = start
     }
 
     /// Creates an empty file in place of any existing one.
-    init(creating path: String, after start: IndexPosition) throws {
-        try Self.removeFiles(path)
-        try Self.markIncomplete(path)
-        pool = try Self.connect(to: path)
-        reached = Mutex(start)
-        readers = IndexReaders(path: path)
-        self.path = path
+    init(creating files: IndexFiles, after start: IndexPosition) throws {
+        file = files.file(after: start.index)
+        writing = Mutex(Writing(isSynced: false))
+        header = Mutex(ShardHeader(position: start))
+        readers = IndexReaders(path: file.path, openReaders: files.openReaders)
         self.start = start.index
-        try pool.write { try IndexSchema.create($0, after: start) }
+        try file.remove()
+        try file.markUnsynced()
+        try write { try $0.createTables(after: start) }
         try checkpoint()
-    }
-
-    private static func connect(to path: String) throws -> DatabasePool {
-        guard registration == 0 else { throw DatabaseError(resultCode: ResultCode(rawValue: registration)) }
-        var configuration = Configuration()
-        configuration.busyMode = .timeout(5)
-        configuration.prepareDatabase { database in
-            let code = cindexvfs_configure(database.sqliteConnection)
-            guard code == 0 else { throw DatabaseError(resultCode: ResultCode(rawValue: code)) }
-        }
-        let pool = try DatabasePool(path: path, configuration: configuration)
-        // GRDB sets `synchronous` to NORMAL with the WAL; the index needs no sync at all. The cache, in KiB, holds the
-        // pages that one batch changes. Only `checkpoint` may write to the file.
-        let settings = "PRAGMA synchronous = OFF; PRAGMA cache_size = -\(cacheKiB); PRAGMA wal_autocheckpoint = 0"
-        try pool.writeWithoutTransaction { try $0.execute(sql: settings) }
-        return pool
-    }
-
-    /// Moves the inserted messages from the WAL into the file, where they survive a restart.
-    func checkpoint() throws {
-        try Self.markIncomplete(path)
-        _ = try pool.writeWithoutTransaction { try $0.checkpoint(.truncate) }
-        try Self.remove(path, suffixes: [Self.markerSuffix])
-    }
-
-    private static func markIncomplete(_ path: String) throws {
-        try Data().write(to: URL(filePath: path + markerSuffix))
     }
 
     /// Atomically adds messages and advances the position.
     func insert(_ messages: RecentMessages) throws {
-        try writer.withLock { writer in
-            do {
-                try pool.write { try writer.insert(messages, into: $0) }
-            } catch {
-                writer.forgetParties()
-                throw error
-            }
+        try write { try $0.insert(messages) }
+        header.withLock { $0 = ShardHeader(position: messages.position) }
+    }
+
+    /// Changes only the WAL, unless the file is new.
+    private func write<Value>(_ body: (IndexWriter) throws -> Value) throws -> Value {
+        let writer = try writing.withLock { $0.writer } ?? connect()
+        writing.withLock { $0.needsCheckpoint = true }
+        return try body(writer)
+    }
+
+    private func connect() throws -> IndexWriter {
+        let writer = try IndexWriter(path: path)
+        readers.change(to: .besideWriter)
+        writing.withLock { $0.writer = writer }
+        return writer
+    }
+
+    /// Moves the inserted messages from the WAL into the file, where they survive a restart of the process.
+    func checkpoint() throws {
+        try writing.withLock { writing in
+            guard writing.needsCheckpoint, let writer = writing.writer else { return }
+            if writing.isSynced { try file.markUnsynced() } else { try file.markIncomplete() }
+            writing.isSynced = false
+            try writer.checkpoint()
+            try file.markComplete()
+            writing.needsCheckpoint = false
         }
-        reached.withLock { $0 = messages.position }
+    }
+
+    /// Makes the inserted messages survive a power failure.
+    func sync() throws {
+        try checkpoint()
+        guard !isSynced else { return }
+        try file.sync()
+        writing.withLock { $0.isSynced = true }
+    }
+
+    /// Syncs a full shard, and frees the memory and file descriptors of its writer. A later `insert` undoes this.
+    func seal() throws {
+        let names = try write { try $0.storeNameFilter() }
+        try sync()
+        header.withLock { $0.names = names }
+        readers.change(to: .immutable)
+        try disconnect()
+    }
+
+    private func disconnect() throws {
+        try writing.withLock { $0.writer.take() }?.close()
+        try file.removeJournals()
     }
 
     func search(_ query: IndexQuery, into result: inout IndexMatches) throws {
+        guard header.withLock({ $0.names }).mayMatch(query) else { return }
+        result.shardsRead += 1
         try readers.read { try query.run(in: $0, into: &result) }
     }
 
@@ -120,60 +137,15 @@ final class IndexShard: Sendable {
         }
     }
 
+    /// Waits for reads in progress. Messages that were inserted after the last checkpoint are lost.
     func close() throws {
-        readers.close()
-        try pool.close()
-        try Self.remove(path, suffixes: Self.journalSuffixes)
+        readers.change(to: .closed)
+        try disconnect()
     }
 
-    /// Closing waits for reads in progress. If it fails, the file is closed when its last reference is released.
+    /// If closing fails, the file is closed when its last reference is released.
     func remove() throws {
-        readers.close()
-        try? pool.close()
-        try Self.removeFiles(path)
-    }
-
-    /// Removes the database file before its marker, so that an incomplete file is never unmarked.
-    static func removeFiles(_ path: String) throws {
-        try remove(path, suffixes: [""] + journalSuffixes + [markerSuffix])
-    }
-
-    private static func remove(_ path: String, suffixes: [String]) throws {
-        for suffix in suffixes where FileManager.default.fileExists(atPath: path + suffix) {
-            try FileManager.default.removeItem(atPath: path + suffix)
-        }
-    }
-}
-
-/// The file names of the shards: `view.db` starts at the first entry, `view-1234.db` after entry 1234.
-struct IndexFiles: Sendable {
-    private let stem: String
-    private static let ending = ".db"
-
-    /// - Parameter path: the first file.
-    init(path: String) {
-        stem = path.hasSuffix(Self.ending) ? String(path.dropLast(Self.ending.count)) : path
-    }
-
-    func path(after start: LogIndex) -> String { stem + (start == .zero ? "" : "-\(start)") + Self.ending }
-
-    /// The start indexes of the existing shards, in ascending order.
-    var starts: [LogIndex] {
-        let directory = stem.lastIndex(of: "/").map { String(stem[..<$0]) } ?? "."
-        let name = stem.lastIndex(of: "/").map { stem[stem.index(after: $0)...] } ?? stem[...]
-        let files = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
-        return files.compactMap { file -> LogIndex? in
-            guard file.hasPrefix(name), file.hasSuffix(Self.ending) else { return nil }
-            let middle = file.dropFirst(name.count).dropLast(Self.ending.count)
-            if middle.isEmpty { return .zero }
-            return middle.hasPrefix("-") ? UInt64(middle.dropFirst()).map { LogIndex($0) } : nil
-        }.sorted()
-    }
-
-    /// Removes the newest file first, so that the files left after a crash still form a contiguous index.
-    func removeAll(from first: LogIndex = .zero) throws {
-        for start in ([.zero] + starts).reversed() where start >= first {
-            try IndexShard.removeFiles(path(after: start))
-        }
+        try? close()
+        try file.remove()
     }
 }

@@ -1,5 +1,6 @@
 import Coding
 package import Messaging
+package import Storage
 
 /// The lanes, other than the plain one, that occur in a range of ids. A million messages of one group take one item.
 struct LaneSummary: Sendable {
@@ -58,7 +59,9 @@ package struct LaneSearch {
     private let filter: MessageFilter
     private let limit: Int
     private var known: Set<LaneKey> = []
-    private var itemsRead: Int = 0
+    private(set) var itemsRead: Int = 0
+    /// The value of `itemsRead` at which to look for the next matching message again.
+    private var pause = Int.max
 
     private static let itemsReadMax: Int = 100_000
 
@@ -70,6 +73,25 @@ package struct LaneSearch {
 
     /// Whether the search should end. A summary is added as a whole, so `found` can exceed the limit.
     package var isFull: Bool { found.count >= limit || itemsRead >= Self.itemsReadMax }
+
+    var isPaused: Bool { isFull || itemsRead >= pause }
+
+    /// Continues the search in the index. It reads summaries only near matching messages, so the lanes of other
+    /// recipients and senders cost nothing elsewhere.
+    ///
+    /// - Parameter messages: a query with a name that finds all messages of the filter. It sets the end of the search.
+    package mutating func run(in index: MessageIndexStore, near messages: IndexQuery) throws(StorageError) {
+        defer { pause = .max }
+        var query = messages
+        query.limit = 1
+        while checked < query.through, !isFull {
+            query.after = checked
+            let next = try index.search(query)
+            skip(to: next.ids.first.map { $0 - 1 } ?? next.stoppedAt ?? query.through)
+            pause = itemsRead + LaneSummary.itemsMax
+            try index.findLanes(&self, through: query.through)
+        }
+    }
 
     /// Records that no further message up to `id` matters.
     package mutating func skip(to id: UInt64) { checked = max(checked, id) }
@@ -87,7 +109,7 @@ package struct LaneSearch {
         }
         itemsRead += summary.items.count
         skip(to: min(summary.last, end))
-        return checked < end && !isFull
+        return checked < end && !isPaused
     }
 
     private mutating func add(_ lane: LaneKey, first: UInt64) {

@@ -3,12 +3,15 @@ package import Raft
 package import Storage
 import Synchronization
 
-/// An index of messages by recipient and sender. It is derived from the log and never synced, so it may lag. It is
-/// rebuilt if it is missing, corrupt or from another history. On a full disk it stays empty until `restore` succeeds.
+/// An index of messages by recipient and sender. It is derived from the log, so it may lag. It is rebuilt if it is
+/// missing, corrupt or from another history. On a full disk it stays empty until `restore` succeeds.
 /// Every page has a checksum (see `CIndexVFS.h`), so a search either returns the correct result or throws.
 ///
 /// Each of its files (shards) covers a range of the log, so retention frees space by deleting files, which works even
 /// on a full disk. The newest messages are only in memory, and are reindexed after a crash.
+///
+/// Only the last shard changes, and each shard is synced before the next one is created. So a power failure costs at
+/// most the last shard, and nothing after `sync` or `close`.
 ///
 /// One thread writes, and any thread may read concurrently.
 package final class MessageIndexStore: Sendable {
@@ -64,6 +67,12 @@ package final class MessageIndexStore: Sendable {
     /// The last entry in the files. Later entries must be reindexed after a crash.
     package var writtenPosition: IndexPosition { state.withLock { $0.parts.last?.position } ?? .start }
 
+    /// The entries of the last shard, if a power failure would lose it. Called by the indexer thread.
+    package var unsyncedEntries: ClosedRange<LogIndex>? {
+        guard let last = state.withLock({ $0.parts.last }), !last.isSynced else { return nil }
+        return last.start < last.position.index ? last.start.next...last.position.index : nil
+    }
+
     /// How often corruption was found, including by `open`.
     package var corruptionCount: Int { state.withLock { $0.corruptionCount } }
 
@@ -76,14 +85,13 @@ package final class MessageIndexStore: Sendable {
     ///   - path: the first database file. All other files are in the same directory.
     ///   - isOfThisLog: whether the log has an entry with this index and chain value.
     package static func open(path: String, isOfThisLog: (IndexPosition) -> Bool) -> MessageIndexStore {
-        let files = IndexFiles(path: path)
-        var state = open(files)
-        if let position = state.parts.last?.position {
-            state.recent = RecentMessages(after: position)
-            if position != .start, !isOfThisLog(position) {
-                state.discardParts(after: state.loss ?? .expected("the index does not match the log"))
-            }
-        }
+        open(IndexFiles(path: path), isOfThisLog: isOfThisLog)
+    }
+
+    static func open(_ files: IndexFiles, isOfThisLog: (IndexPosition) -> Bool) -> MessageIndexStore {
+        let (shards, loss) = files.openShards(isOfThisLog: isOfThisLog)
+        var state = State(parts: shards, recent: RecentMessages(after: shards.last?.position ?? .start))
+        if let loss { state.record(loss) }
         let view = MessageIndexStore(files, state)
         // On failure, the indexer thread retries and reports the error.
         try? view.restore()
@@ -93,26 +101,6 @@ package final class MessageIndexStore: Sendable {
     private init(_ files: IndexFiles, _ state: State) {
         self.files = files
         self.state = Mutex(state)
-    }
-
-    /// Opens the shards up to the first unusable one, and removes the rest.
-    private static func open(_ files: IndexFiles) -> State {
-        var state = State()
-        for start in files.starts {
-            let path = files.path(after: start)
-            do {
-                let end = state.parts.last?.position.index ?? start
-                guard end == start else { throw IndexLoss.corruption("the preceding file is missing") }
-                state.parts.append(try IndexShard(opening: path, after: start))
-            } catch {
-                let loss = IndexLoss(error, in: path)
-                let isRemoved = (try? files.removeAll(from: start)) != nil
-                // If removal failed, discard all shards. `restore` then retries it and reports the error.
-                if isRemoved { state.record(loss) } else { state.discardParts(after: loss) }
-                break
-            }
-        }
-        return state
     }
 
     /// Creates an empty index if there is no usable one. The indexer thread calls this before it reads the position.
@@ -126,7 +114,7 @@ package final class MessageIndexStore: Sendable {
         do {
             try closeDiscarded()
             try files.removeAll()
-            let part = try IndexShard(creating: files.path(after: start.index), after: start)
+            let part = try IndexShard(creating: files, after: start)
             state.withLock { state in
                 state.parts = [part]
                 state.recent = RecentMessages(after: start)
@@ -186,6 +174,12 @@ package final class MessageIndexStore: Sendable {
         }
     }
 
+    /// Makes the messages that are in the files survive a power failure. Called by the indexer thread.
+    package func sync() throws(StorageError) {
+        guard let last = state.withLock({ $0.parts.last }) else { return }
+        try access(last, to: "synced", last.sync)
+    }
+
     /// The number of entries at which a shard is full.
     private static func entriesPerPart(_ state: State) -> Int {
         guard state.forgotten > .zero else { return entriesMax }
@@ -205,8 +199,9 @@ package final class MessageIndexStore: Sendable {
         guard let last else { throw Self.building }
         let position = last.position
         guard last.start.distance(to: position.index) >= most else { return last }
+        try access(last, to: "synced", last.seal)
         do {
-            let part = try IndexShard(creating: files.path(after: position.index), after: position)
+            let part = try IndexShard(creating: files, after: position)
             let isNext = state.withLock { state in
                 // Stop if a reader has discarded the files as corrupt.
                 guard state.parts.last === last else { return false }
@@ -257,7 +252,7 @@ package final class MessageIndexStore: Sendable {
             // Exclude the in-memory messages, which may be written to the last shard concurrently.
             query.through = min(query.through, start.rawValue, part.position.index.rawValue)
             guard query.after < query.through else { continue }
-            try read(part) { try part.search(query, into: &result) }
+            try access(part) { try part.search(query, into: &result) }
             if result.stoppedAt != nil { return result }
         }
         if !query.newestFirst { result.ids += recentIDs.prefix(query.limit - result.ids.count) }
@@ -282,13 +277,13 @@ package final class MessageIndexStore: Sendable {
             if names.count > limit { return nil }
         }
         for part in parts where part.start.rawValue < through && part.position.index.rawValue > after {
-            try read(part) { names.formUnion(try part.names(from: first, withPrefix: prefix, limit: limit + 1)) }
+            try access(part) { names.formUnion(try part.names(from: first, withPrefix: prefix, limit: limit + 1)) }
             if names.count > limit { return nil }
         }
         return Array(names)
     }
 
-    /// Continues a search for lanes up to `end`, or until it is full.
+    /// Continues a search for lanes up to `end`, or until it is full or paused.
     package func findLanes(_ search: inout LaneSearch, through end: UInt64) throws(StorageError) {
         let after = LogIndex(search.checked)
         let (parts, start, summaries) = try state.withLock { state throws(StorageError) in
@@ -298,8 +293,8 @@ package final class MessageIndexStore: Sendable {
         for part in parts {
             let last = min(end, start.rawValue, part.position.index.rawValue)
             guard search.checked < last else { continue }
-            try read(part) { try part.findLanes(&search, through: last) }
-            if search.isFull { return }
+            try access(part) { try part.findLanes(&search, through: last) }
+            if search.isPaused { return }
             search.skip(to: last)
         }
         for summary in summaries {
@@ -308,19 +303,21 @@ package final class MessageIndexStore: Sendable {
         search.skip(to: end)
     }
 
-    private func read(_ part: IndexShard, _ body: () throws -> Void) throws(StorageError) {
+    private func access(_ part: IndexShard, to action: String = "read", _ body: () throws -> Void) throws(StorageError)
+    {
         do {
             try body()
         } catch {
             discard(part, after: error)
-            throw StorageError(.ioError, "The index can't be read: \(error)")
+            throw StorageError(.ioError, "The index can't be \(action): \(error)")
         }
     }
 
-    /// Writes the in-memory messages and closes the databases. The store can't be used afterwards.
+    /// Writes the in-memory messages, then syncs and closes the databases. The store can't be used afterwards.
     package func close() throws(StorageError) {
         let written = Result { () throws(StorageError) in
             if state.withLock({ !$0.parts.isEmpty }) { try write() }
+            try sync()
         }
         do {
             try closeDiscarded()

@@ -58,7 +58,7 @@ final class IndexCorruptionTests: XCTestCase {
     }
 
     func testACorruptPageInTheWALFailsSearchesAndCheckpoints() throws {
-        let shard = try IndexShard(creating: path, after: .start)
+        let shard = try IndexShard(creating: IndexFiles(path: path), after: .start)
         try shard.insert(recent(1...4000))
         XCTAssertFalse(FileManager.default.fileExists(atPath: path + "-shm"), "the WAL index has no checksums")
         let wal = try FileHandle(forUpdating: URL(filePath: path + "-wal"))
@@ -79,7 +79,7 @@ final class IndexCorruptionTests: XCTestCase {
 
     func testAfterACrashTheIndexResumesAtItsLastCheckpoint() throws {
         _ = try makeFile(through: 2000)
-        let shard = try IndexShard(opening: path, after: .zero)
+        let shard = try IndexShard(opening: IndexFiles(path: path), after: .zero)
         try shard.insert(recent(2001...4000))
         let wal = try Data(contentsOf: URL(filePath: path + "-wal"))
         try shard.close()

@@ -59,6 +59,21 @@ final class LaneIndexTests: XCTestCase {
         }
     }
 
+    func testSearchForLanesSkipsTheGroupsOfOtherRecipients() throws {
+        var records = (1...6000).map { IndexedMessage(id: $0, sender: "s", recipient: "other", lane: lane(Int($0))) }
+        // One is in a file and one is in memory.
+        for position in [1500, 5500] { records[position].recipient = "rare" }
+        let index = try index(records)
+        for (recipient, ids) in [("idle", []), ("rare", [1501, 5501])] as [(String, [UInt64])] {
+            var search = LaneSearch(MessageFilter(recipient: recipient), after: 0, limit: 200)
+            let messages = IndexQuery(recipient: recipient, sender: nil, after: 0, through: 6000, limit: 1)
+            try search.run(in: index, near: messages)
+            XCTAssertEqual(search.checked, 6000)
+            XCTAssertEqual(search.found.map { $0.first }, ids)
+            XCTAssertLessThanOrEqual(search.itemsRead, 2 * ids.count * LaneSummary.itemsMax)
+        }
+    }
+
     func testMessagesBehindAnotherGroupsBacklogAreFoundInFewRows() throws {
         var records: [IndexedMessage] = (1...6000).map {
             IndexedMessage(id: $0, sender: "s", recipient: "q", lane: lane(1))

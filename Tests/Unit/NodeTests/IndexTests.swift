@@ -126,6 +126,18 @@ final class IndexTests: XCTestCase {
         XCTAssertEqual(counts.map(\.stoppedAt), [counts[0].emptyThrough, nil])
     }
 
+    func testLastShardIsSyncedOnceItStopsChanging() {
+        var schedule = IndexSyncSchedule()
+        let (start, quiet) = (Clocks.monotonic(), IndexSyncSchedule.quietTime)
+        XCTAssertFalse(schedule.isDue(unsynced: nil, at: start))
+        XCTAssertNil(schedule.deadline, "an idle indexer sets no timer")
+        XCTAssertFalse(schedule.isDue(unsynced: 5, at: start))
+        XCTAssertFalse(schedule.isDue(unsynced: 9, at: start + quiet))
+        XCTAssertFalse(schedule.isDue(unsynced: 9, at: start + quiet * 1.5))
+        XCTAssertTrue(schedule.isDue(unsynced: 9, at: start + quiet * 2))
+        XCTAssertNil(schedule.deadline)
+    }
+
     /// Creates a log that exceeds one page's scan budget. Only the last message is for bob.
     private func makeLog() throws -> SegmentedLog {
         directory = FileManager.default.temporaryDirectory.path + "/tandem-index-\(UUID().uuidString)"

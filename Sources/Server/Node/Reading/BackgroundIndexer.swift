@@ -31,12 +31,16 @@ final class BackgroundIndexer: Sendable {
     private let initialEnd: LogIndex
     private let isRebuilding = Atomic(false)
     private let failure = Mutex<String?>(nil)
+    private let syncSchedule = Mutex(IndexSyncSchedule())
     private let thread = WorkerThread(name: "view")
 
     /// A batch of this size is indexed immediately. A smaller one waits up to `timeout` for more entries.
     private static let batchEntries = 8192
     private static let batchBytes = 16 << 20
     private static let timeout = Duration.milliseconds(250)
+    /// A shard covers at most this much of the log, which bounds the rebuild after a power failure. The index's own
+    /// limit counts entries, and one entry can hold a whole block of messages.
+    private static let shardBytesMax = 512 << 20
     /// The initial backoff after a failure. It doubles with each further failure.
     private static let pauseMin = Duration.milliseconds(250)
     private static let pauseMax = Duration.seconds(5)
@@ -114,7 +118,7 @@ final class BackgroundIndexer: Sendable {
     private func run() {
         var pause: Duration?
         while !mustStop {
-            if let pause { wait(pause) } else { wakeUp.wait() }
+            if let pause { wait(pause) } else { waitForWork() }
             isAsked.store(false, ordering: .sequentiallyConsistent)
             do {
                 try feed()
@@ -144,6 +148,11 @@ final class BackgroundIndexer: Sendable {
         }
     }
 
+    private func waitForWork() {
+        guard let deadline = syncSchedule.withLock({ $0.deadline }) else { return wakeUp.wait() }
+        _ = wakeUp.wait(until: deadline.nanoseconds)
+    }
+
     /// Sleeps for the full duration, unless the node stops.
     private func wait(_ time: Duration) {
         let end = Clocks.monotonic() + time
@@ -157,9 +166,7 @@ final class BackgroundIndexer: Sendable {
             try view.restore()
             try releaseIndex()
             recordDistance()
-            // Write the in-memory entries to disk before they exceed one page's scan budget, because a crash loses
-            // them.
-            if log.isFar(from: view.writtenPosition.index, to: view.position.index) { try view.write() }
+            try persist()
             let position = view.position.index
             guard position < appliedIndex else { return }
             waitForBatch(after: position)
@@ -186,6 +193,15 @@ final class BackgroundIndexer: Sendable {
             }
             try view.feed(records, through: last.index, chain: last.chain)
         }
+    }
+
+    private func persist() throws {
+        let position = view.position.index
+        // A crash loses the in-memory entries, so write them before they exceed one page's scan budget.
+        if log.isFar(from: view.writtenPosition.index, to: position) { try view.write() }
+        if let unsynced = view.unsyncedEntries, log.bytes(of: unsynced) > Self.shardBytesMax { try view.startShard() }
+        let written = view.unsyncedEntries?.upperBound
+        if syncSchedule.withLock({ $0.isDue(unsynced: written, at: Clocks.monotonic()) }) { try view.sync() }
     }
 
     /// Checks that the oldest index file exists. The check waits until the log is replayed, because only then is it

@@ -17,6 +17,8 @@ struct IndexPlan {
 
     /// A prefix with more names is not looked up, because each name takes a search.
     static let namesMax: Int = 256
+    /// In a range of up to this many ids, reading all lane summaries is about as cheap as a search.
+    static let unsearchedIDsMax: UInt64 = 1024
 
     /// Whether the index has lists for the conditions. Only then does it return ids in order.
     var hasLists: Bool { recipients != nil || sender != nil || lane?.isPlain == false }
@@ -83,6 +85,17 @@ extension MessageReader {
         do { try view?.view.findLanes(&search, through: end) } catch { view?.recheck() }
     }
 
+    /// Skips the messages of other recipients and senders, if the range is long enough to repay a search.
+    private func findLanes(_ search: inout LaneSearch, matching filter: MessageFilter, through end: UInt64) {
+        let query = MessageQuery(filter, after: search.checked, through: end, limit: 1)
+        let isLong = end - search.checked > IndexPlan.unsearchedIDsMax
+        guard isLong, let view, let plan = plan(query, above: search.checked), plan.hasLists else {
+            return findLanes(&search, through: end)
+        }
+        let messages = plan.search(search.checked + 1...end, limit: 1, now: nil)
+        do { try search.run(in: view.view, near: messages) } catch { view.recheck() }
+    }
+
     /// Finds the lanes, other than the plain one, that may have matching messages in a range. The work is bounded, so
     /// the result may cover only the start of the range. Only compacted and unindexed messages are read from the log.
     ///
@@ -102,7 +115,7 @@ extension MessageReader {
             guard search.checked == carried else { return (search.found, search.checked) }
         }
         if case let indexed = min(view?.position.rawValue ?? 0, through), search.checked < indexed, !search.isFull {
-            findLanes(&search, through: indexed)
+            findLanes(&search, matching: filter, through: indexed)
         }
         var budget = ScanBudget()
         while search.checked < through, !search.isFull, !budget.isSpent {

@@ -52,9 +52,9 @@ extension ProblemType {
         "indexing",
         .serviceUnavailable,
         "Index rebuild in progress",
-        means: "The node rebuilds its message index (`view.db`) from the log if the file is missing or corrupt, or "
-            + "after a machine crash. A few million messages take about ten seconds. Only reads that filter by "
-            + "`recipient` or `sender` are affected.",
+        means: "The node rebuilds its message index (`view.db`) from the log if the file is missing or corrupt. "
+            + "After a machine crash, it rebuilds at most the newest part. A few million messages take about ten "
+            + "seconds. Only reads that filter by `recipient` or `sender` are affected.",
         remedy: "Retry, or use another node. Operators: if this persists, check `problems` in `GET /status`."
     )
 
