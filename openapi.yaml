@@ -3773,7 +3773,11 @@ components:
         delay:
           $ref: '#/components/schemas/Duration'
           description: Lease a message only this long after it was stored, up to 12 hours.
-        keep: { type: boolean, description: Protect unhandled and dead messages from `maxAge` and `maxMessages`. }
+        keep:
+          type: boolean
+          description: >-
+            Protect unhandled and dead messages from `maxAge` and `maxMessages`. A cluster can have 20,000 consumers
+            with `keep`, and 1,000 with `push`.
         paused: { type: boolean, description: Lease and push nothing. }
         deadTo:
           $ref: '#/components/schemas/Party'

@@ -19,7 +19,7 @@ extension SQSCall {
         if let destination { try call.caller.requireRedirect(to: destination) }
         let snapshot = try await call.snapshot()
         let source = try consumer(name, in: snapshot)
-        guard snapshot.monitored.contains(where: { $0.settings.deadTo == name }) else {
+        guard snapshot.monitored().contains(where: { snapshot[$0]?.settings.deadTo == name }) else {
             throw SQSError(.invalidParameterValue, "The source must be the dead-letter queue of a RedrivePolicy.")
         }
         if let destination {

@@ -115,8 +115,11 @@ extension SQSCall {
         let snapshot = try await call.snapshot()
         if let target { _ = try queue(target, snapshot[target]?.settings) }
         // Every queue has `keep`, so only the monitored consumers need to be checked.
-        let queues = snapshot.monitored.compactMap { visibleQueue($0.name, $0.settings) }
-        let names = queues.filter { $0.name > after && matches($0) }.map(\.name)
+        var names: [ExactText] = []
+        for name in snapshot.monitored(after: after) {
+            guard names.count <= limit else { break }
+            if let queue = visibleQueue(name, snapshot[name]?.settings), matches(queue) { names.append(name) }
+        }
         return .sqs { json in
             if !names.isEmpty || target != nil { json.add(member, names.prefix(limit).map(url)) }
             if names.count > limit { json.add("NextToken", tokenPrefix + names[limit - 1].text) }

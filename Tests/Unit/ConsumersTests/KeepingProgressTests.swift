@@ -33,7 +33,7 @@ final class KeepingProgressTests: XCTestCase {
     }
 
     func testLookupVisitsOnlyTheConsumersOfItsRecipient() {
-        let names = (1...ConsumerLimits.monitoredMax).map { ExactText("q\($0)") }
+        let names = (1...1000).map { ExactText("q\($0)") }
         for name in names { define(name, after: 5) { $0.filter.recipient = name } }
         for name in names {
             XCTAssertEqual(state.keepingByRecipient.candidatesByFilter(recipient: name.text), [[name]])

@@ -129,13 +129,17 @@ final class RecordStorageTests: XCTestCase {
     }
 
     func testRetentionRespectsAConsumerCreatedDuringItsCheck() throws {
-        var replica = try primary()
-        replica.append([draft, draft], [])
-        try replica.settle()
-        replica.append([], [keeper])
-        replica.turn(.diskWork(.excess(4)))
-        try replica.settle()
-        XCTAssertEqual(replica.applied.broker.messageCount, 2)
+        let queue = try ConsumerFixture(retention: RetentionPolicy(maxMessages: 1))
+        for _ in 1...2 { try queue.send(1) }
+        queue.replica.turn(after: .seconds(1))
+        let outcome = try XCTUnwrap(queue.replica.shell.work.popLast()).run(in: queue.replica.directory) {}
+        guard case .excess(.some, _) = outcome else { return XCTFail("the check found \(outcome)") }
+        var settings = ConsumerSettings(recipient: "q")
+        settings.keep = true
+        _ = queue.start(.put(settings))
+        queue.replica.turn(.diskWork(outcome))
+        try queue.settle()
+        XCTAssertEqual(queue.replica.applied.broker.messageCount, 2)
     }
 
     func testLogWithOnlyConsumerRecordsIsTrimmedAndStopsGrowing() throws {

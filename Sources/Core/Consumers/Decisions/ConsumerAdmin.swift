@@ -24,12 +24,12 @@ final class ConsumerAdmin: DispatcherPart {
         if !context.writesFourthFormat, let setting = settings.settingOfFourthFormat {
             throw .invalid(field: setting, rule: "requires data format 4; upgrade every node")
         }
-        let becomesMonitored = settings.isMonitored && previous?.isMonitored != true
-        if becomesMonitored, context.state.monitored.count >= ConsumerLimits.monitoredMax {
-            throw .invalid(
-                field: settings.keep ? "keep" : "push",
-                rule: "exceeds the limit of \(ConsumerLimits.monitoredMax) consumers with keep or push; remove one"
-            )
+        if settings.keep, previous?.keep != true {
+            let limit = context.writesFourthFormat ? ConsumerLimits.keepingMax : ConsumerLimits.keepingMaxOfThirdFormat
+            try require(context.state.keeping.count, below: limit, with: "keep")
+        }
+        if settings.push != nil, previous?.push == nil {
+            try require(context.state.pushing.count, below: ConsumerLimits.pushingMax, with: "push")
         }
         if settings != previous {
             // When the state is full, allow only updates that don't grow it, so that an operator can drain consumers.
@@ -50,11 +50,16 @@ final class ConsumerAdmin: DispatcherPart {
         return .consumer(stored ?? consumer, isNew: previous == nil)
     }
 
+    private func require(_ count: Int, below limit: Int, with setting: String) throws(ConsumerError) {
+        guard count >= limit else { return }
+        throw .invalid(field: setting, rule: "exceeds the limit of \(limit) consumers with \(setting); remove one")
+    }
+
     func remove(_ name: ExactText) {
         reset(name, by: .remove(name))
         guard let queue = queues[name] else { return }
         context.batch.replies += queue.takeWaiters().map { ($0, .failure(.noSuchConsumer)) }
-        queues.remove { $0 === queue }
+        queues.remove([queue])
     }
 
     func seek(_ name: ExactText, after id: UInt64) { reset(name, by: .seek(name, after: id)) }

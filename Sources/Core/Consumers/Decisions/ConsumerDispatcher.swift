@@ -96,7 +96,7 @@ package final class ConsumerDispatcher {
     /// How long until `advance` has work; nil if it has none.
     package var idleTime: Duration? {
         guard context.batch.isEmpty, !server.hasWork, !deadLetters.hasWork else { return .zero }
-        let hasSweepWork = holds.hasWork || deduplicator.hasWork || hooks.hasWork
+        let hasSweepWork = holds.hasWork || deduplicator.hasWork || hooks.hasWork || mover.hasWork || positions.hasWork
         guard !hasSweepWork, !removals.hasWork, !timers.hasWork, !tracker.hasWork else { return .zero }
         let untilRetry = lesser(timers.timeUntilDue, selector.timeUntilDue)
         return lesser(untilRetry, lesser(scheduler.timeUntilDue, recurring.timeUntilDue))
@@ -112,7 +112,7 @@ package final class ConsumerDispatcher {
             selector.endDelays(through: .latest, limit: .max)
         }
         // The time is trusted again, so wake the requests that waited to learn whether a message has expired.
-        if context.trustedNow == nil, trusted != nil { for queue in context.queues.all { context.queues.wake(queue) } }
+        if context.trustedNow == nil, trusted != nil { context.queues.wakeAll() }
         context.now = time
         context.trustedNow = trusted
         context.latestNow = latest ?? time
@@ -141,6 +141,8 @@ package final class ConsumerDispatcher {
         deadLetters.advance()
         tracker.advance()
         holds.advance()
+        mover.advance()
+        positions.advance()
         server.advance()
         scheduler.advance()
     }
@@ -170,13 +172,13 @@ package final class ConsumerDispatcher {
     // MARK: The log
 
     /// Whether `observe` needs the applied messages.
-    package var wantsMessages: Bool { !context.queues.all.isEmpty }
+    package var wantsMessages: Bool { !context.queues.isEmpty }
 
     /// Offers an applied message to the active consumers. Messages must be observed in order.
     package func observe(_ payload: [UInt8], id: UInt64) { reader.observe(payload, id: id) }
 
     /// Reports that messages up to this id were applied without being observed.
-    package func missed(through id: UInt64) { reader.missed(through: id) }
+    package func missed(through id: UInt64) { context.queues.missed(through: id) }
 
     /// Updates the state for a carry that was just appended to the log.
     package func remove(_ removal: Removal, at index: UInt64) { removals.remove(removal, at: index) }

@@ -42,6 +42,12 @@ final class DeliveryQueue {
     var hasLeasedRetries = false
     /// The progress of `LanePositions.checkCursors`; nil if no check is due.
     var cursorCheck: CursorCheck?
+    /// The queue's place in the order of creation.
+    fileprivate let number: Int
+    fileprivate var isRemoved = false
+    /// The values of `DeliveryQueues` with the same names, when the queue last caught up with them.
+    fileprivate var missedThrough: UInt64
+    fileprivate var removalCount: Int
     private let usage: CacheUsage
     private unowned let queues: DeliveryQueues
 
@@ -50,6 +56,9 @@ final class DeliveryQueue {
         filter = consumer.settings.filter
         usage = CacheUsage(partOf: queues.usage)
         lanes = LaneSet(stored, lastMessage: lastMessage, usage: usage)
+        number = queues.createdCount
+        missedThrough = queues.missedThrough
+        removalCount = queues.removalCount
         self.queues = queues
     }
 
@@ -69,7 +78,14 @@ final class DeliveryQueue {
         if !loaded.isEmpty { usage.bytes -= loaded.removeValue(forKey: id)?.cachedBytes ?? 0 }
     }
 
-    func evict(_ removal: Removal) {
+    fileprivate func missed(through id: UInt64) {
+        missedThrough = id
+        lanes.plain.lastMatch = id
+        lanes.offer(lanes.plain)
+        lanes.recordUnobserved(through: id)
+    }
+
+    fileprivate func evict(_ removal: Removal) {
         for id in loaded.keys where removal.contains(id) { unload(id) }
         lanes.evict(removal)
     }
@@ -94,15 +110,32 @@ final class DeliveryQueue {
 }
 
 /// The queues of all active consumers. Idle consumers have none, so they add no cost to a send.
+///
+/// An event that concerns all queues visits none of them. Each catches up when `activate` or `nextPending` returns it,
+/// so only such a queue's cached messages may be used.
 final class DeliveryQueues {
+    /// A queue that has missed more carries than this drops its whole cache.
+    static let removalsMax = 64
+
     fileprivate let usage = CacheUsage()
-    /// The queues in creation order, because decisions must not depend on the order of a dictionary.
-    private(set) var all: [DeliveryQueue] = []
+    /// The queues by their numbers, because decisions must not depend on the order of a dictionary.
+    private var names = SortedMap<Int, ExactText>()
     private var byName: [ExactText: DeliveryQueue] = [:]
     private var byFilter = FilterIndex<DeliveryQueue>()
     private var pending: Deque<DeliveryQueue> = []
+    fileprivate private(set) var createdCount = 0
 
-    var hasPending: Bool { !pending.isEmpty }
+    /// The last message that was applied without being observed.
+    fileprivate private(set) var missedThrough: UInt64 = 0
+    /// The latest of the `removalCount` carries so far.
+    private var removals: Deque<Removal> = []
+    fileprivate private(set) var removalCount = 0
+    private var waking = Traversal<Int>()
+    /// Whether `wakeAll` was called after `waking` had passed some queues.
+    private var wakesAgain = false
+
+    var isEmpty: Bool { names.isEmpty }
+    var hasPending: Bool { !pending.isEmpty || waking.isRunning }
     var isCacheFull: Bool { usage.bytes > 32 << 20 }
 
     subscript(name: ExactText) -> DeliveryQueue? { byName[name] }
@@ -112,25 +145,30 @@ final class DeliveryQueues {
         let existing = byName[consumer.name]
         let queue = existing ?? DeliveryQueue(consumer, lanes[consumer.name], lastMessage: lastMessage, in: self)
         if existing == nil {
-            all.append(queue)
+            createdCount += 1
+            names.set(queue.number, queue.name)
             byName[queue.name] = queue
             byFilter.insert(queue, for: queue.filter)
         }
+        catchUp(queue)
         queue.wasUsed = true
         wake(queue)
         return queue
     }
 
-    func remove(where isRemoved: (DeliveryQueue) -> Bool) {
-        var filters: Set<MessageFilter> = []
-        for queue in all where isRemoved(queue) {
+    func remove(_ queues: [DeliveryQueue]) {
+        for queue in queues {
             queue.clearCache()
+            queue.isRemoved = true
+            names.remove(queue.number)
             byName[queue.name] = nil
-            filters.insert(queue.filter)
         }
-        all.removeAll(where: isRemoved)
-        pending.removeAll(where: isRemoved)
-        for filter in filters { byFilter.removeAll(for: filter, where: isRemoved) }
+        for filter in Set(queues.map(\.filter)) { byFilter.removeAll(for: filter, where: \.isRemoved) }
+    }
+
+    /// The queues of a traversal's next step, in the order of their creation.
+    func next(in traversal: inout Traversal<Int>) -> [DeliveryQueue] {
+        traversal.next(in: names).compactMap { byName[$0.value] }
     }
 
     /// Marks a queue as possibly able to make progress.
@@ -141,12 +179,59 @@ final class DeliveryQueues {
     }
 
     func nextPending() -> DeliveryQueue? {
-        let queue = pending.popFirst()
-        queue?.isPending = false
-        return queue
+        while let queue = pending.popFirst() {
+            queue.isPending = false
+            guard !queue.isRemoved else { continue }
+            catchUp(queue)
+            return queue
+        }
+        return nil
     }
 
     func forEach(matching envelope: Envelope, _ body: (DeliveryQueue) -> Void) {
-        byFilter.forEach(matching: envelope, body)
+        byFilter.forEach(matching: envelope) { queue in
+            catchUp(queue)
+            body(queue)
+        }
+    }
+
+    // MARK: Events for all queues
+
+    /// Wakes the first queues. `continueWaking` wakes the others.
+    func wakeAll() {
+        wakesAgain = waking.isRunning
+        waking.start()
+        continueWaking()
+    }
+
+    func continueWaking() {
+        guard waking.isRunning else { return }
+        for queue in next(in: &waking) { wake(queue) }
+        guard wakesAgain, !waking.isRunning else { return }
+        wakesAgain = false
+        waking.start()
+    }
+
+    /// Records that messages up to this id were applied without being observed.
+    func missed(through id: UInt64) {
+        missedThrough = id
+        wakeAll()
+    }
+
+    /// Removes the messages that a carry omits from all caches.
+    func evict(_ removal: Removal) {
+        if removals.count == Self.removalsMax { removals.removeFirst() }
+        removals.append(removal)
+        removalCount += 1
+    }
+
+    private func catchUp(_ queue: DeliveryQueue) {
+        if queue.missedThrough != missedThrough { queue.missed(through: missedThrough) }
+        let lag = removalCount - queue.removalCount
+        guard lag > 0 else { return }
+        queue.removalCount = removalCount
+        guard queue.byteCount > 0 else { return }
+        guard lag <= removals.count else { return queue.clearCache() }
+        for removal in removals.suffix(lag) { queue.evict(removal) }
     }
 }

@@ -12,6 +12,9 @@ final class LanePositions: DispatcherPart {
     /// How far the stored position of an idle consumer may fall behind, if the index can't check its filter.
     private static let unsavedIDsMax: UInt64 = 1000
 
+    /// Visits the consumers whose check of the cursors has yet to start.
+    private var checking = Traversal<ExactText>()
+
     private let reader: QueueReader
 
     init(_ reader: QueueReader) {
@@ -119,7 +122,8 @@ final class LanePositions: DispatcherPart {
     /// Makes the next `savePosition` remove the cursor of a lane that has ended without a lease.
     func retire(_ lane: Lane, of queue: DeliveryQueue) {
         queue.lanes.markChanged(lane)
-        let mayMissErasure = context.erasure.isRunning || context.erasure.needsCheck || queue.cursorCheck != nil
+        let isChecking = context.erasure.needsCheck || checking.isRunning || queue.cursorCheck != nil
+        let mayMissErasure = context.erasure.isRunning || isChecking
         guard mayMissErasure, !lane.key.group.text.isEmpty else { return }
         if context.state.lanes[queue.name]?.byLane[lane.key] != nil { context.requestErasure() }
     }
@@ -128,7 +132,16 @@ final class LanePositions: DispatcherPart {
     override func sweep() {
         guard context.erasure.needsCheck else { return }
         context.erasure.needsCheck = false
-        for (name, _) in context.state.lanes {
+        checking = Traversal()
+        checking.start()
+        advance()
+    }
+
+    override var hasWork: Bool { checking.isRunning }
+
+    override func advance() {
+        guard hasWork else { return }
+        for (name, _) in checking.next(in: context.state.lanes) {
             if let consumer = context.state[name] { context.activate(consumer).cursorCheck = CursorCheck() }
         }
     }

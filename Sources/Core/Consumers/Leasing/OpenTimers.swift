@@ -81,7 +81,7 @@ final class OpenTimers: DispatcherPart {
 
     /// Repairs open messages that were left by an earlier primary, or written before a clock change.
     private func adopt(_ messages: [OpenMessage], of name: ExactText) {
-        let isPushed = context.state.monitored[name] != nil && context.state[name]?.settings.push != nil
+        let isPushed = context.state.pushing[name] != nil
         let changed = messages.compactMap { message -> OpenMessage? in
             let isLeased = message.state == .leased
             // The earlier primary was the worker for these push leases, so they will never be acknowledged.

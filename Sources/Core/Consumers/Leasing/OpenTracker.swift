@@ -28,7 +28,7 @@ final class OpenTracker: DispatcherPart {
 
     /// Writes a change that closes all messages up to `last`.
     func close(through last: UInt64, of name: ExactText, by change: ConsumerChange) {
-        unindex(context.state.open[name]?.detailed.prefix { $0.key <= last }.map { $0.key } ?? [], of: name)
+        unindex(context.state.open[name]?.detailedIDs(through: last) ?? [], of: name)
         context.write(change)
     }
 

@@ -17,7 +17,7 @@ final class QueueReader: DispatcherPart {
 
     func observe(_ payload: [UInt8], id: UInt64) {
         // Skip a payload that can't be decoded. A later `CandidateRead` reports the error.
-        guard let envelope = try? Command.envelope(of: payload) else { return missed(through: id) }
+        guard let envelope = try? Command.envelope(of: payload) else { return queues.missed(through: id) }
         var decoded: Message?
         func message() -> Message? {
             if decoded == nil, case .message(let draft, let hlc)? = try? Command(payload: payload) {
@@ -37,15 +37,6 @@ final class QueueReader: DispatcherPart {
             }
             lane.lastMatch = id
             queue.lanes.offer(lane)
-        }
-    }
-
-    func missed(through id: UInt64) {
-        for queue in queues.all {
-            queue.lanes.plain.lastMatch = id
-            queue.lanes.offer(queue.lanes.plain)
-            queue.lanes.recordUnobserved(through: id)
-            queues.wake(queue)
         }
     }
 

@@ -5,6 +5,7 @@ import Messaging
 /// that work on one queue at a time.
 final class QueueServer: DispatcherPart {
     private var emptyLeases: [UInt64] = []
+    private var sweeping = Traversal<Int>()
 
     private let reader: QueueReader
     private let positions: LanePositions
@@ -54,9 +55,11 @@ final class QueueServer: DispatcherPart {
         return emptyLeases
     }
 
-    override var hasWork: Bool { queues.hasPending }
+    override var hasWork: Bool { queues.hasPending || sweeping.isRunning }
 
     override func advance() {
+        if sweeping.isRunning { sweep() }
+        queues.continueWaking()
         for _ in 0..<Self.stepsPerTurn {
             guard !context.batch.isFull, let queue = queues.nextPending() else { break }
             serve(queue)
@@ -99,12 +102,15 @@ final class QueueServer: DispatcherPart {
 
     /// Drops idle queues, and retries blocked work.
     override func sweep() {
-        // Keep a queue that has cursors or retries. Otherwise the same ones would go first for each slow worker.
-        queues.remove { queue in
+        sweeping.start()
+        var idle: [DeliveryQueue] = []
+        for queue in queues.next(in: &sweeping) {
+            // Keep a queue that has cursors or retries. Otherwise the same ones would go first for each slow worker.
             let hasRetries = queue.hasLeasedRetries && context.state.open[queue.name] != nil
-            return queue.isUnused && !hasRetries && context.state.lanes[queue.name] == nil
-        }
-        for queue in queues.all {
+            if queue.isUnused, !hasRetries, context.state.lanes[queue.name] == nil {
+                idle.append(queue)
+                continue
+            }
             if queue.isUnused, queue.byteCount > 0 { queue.clearCache() }
             queue.wasUsed = false
             // A failed read or a full disk may have blocked maintenance, and a full state may have blocked leasing.
@@ -112,5 +118,6 @@ final class QueueServer: DispatcherPart {
             let couldLease = !queue.lanes.isIdle && !queue.waiters.isEmpty
             if hasMaintenance || couldLease { queues.wake(queue) }
         }
+        queues.remove(idle)
     }
 }

@@ -13,8 +13,9 @@ final class DeadLetters: DispatcherPart {
     }
 
     private var redrives: Deque<Redrive> = []
-    /// `ConsumerState.retentionHold` at its first use in this turn. Finding it visits every `keep` consumer.
-    private var retentionHoldOfTurn: UInt64?
+    /// With many `keep` consumers, its result may be that of the previous sweep, which only delays a move.
+    private var holdSearch = HoldSearch()
+    private var hasSearchedInTurn = false
     private(set) var copiedBytes = CopiedBytes()
 
     private let tracker: OpenTracker
@@ -28,7 +29,13 @@ final class DeadLetters: DispatcherPart {
         super.init(tracker.context)
     }
 
-    func beginTurn() { retentionHoldOfTurn = nil }
+    func beginTurn() { hasSearchedInTurn = false }
+
+    private func searchHold() {
+        guard !hasSearchedInTurn else { return }
+        hasSearchedInTurn = true
+        holdSearch.advance(in: context.state)
+    }
 
     private func deadIDs(of name: ExactText, after: UInt64 = 0, limit: Int) -> [UInt64] {
         let detailed = Array((tracker.index.dead[name] ?? IDSet()).ids(after: after).prefix(limit))
@@ -40,9 +47,10 @@ final class DeadLetters: DispatcherPart {
         redrives.append(Redrive(call: call, consumer: name, discard: discard))
     }
 
-    override var hasWork: Bool { !redrives.isEmpty }
+    override var hasWork: Bool { !redrives.isEmpty || holdSearch.isRunning }
 
     override func advance() {
+        if holdSearch.isRunning { searchHold() }
         guard var next = redrives.popFirst() else { return }
         let ids = deadIDs(of: next.consumer, after: next.after, limit: Self.stepsPerTurn)
         next.count += redrive(ids, of: next.consumer, discard: next.discard)
@@ -100,9 +108,9 @@ final class DeadLetters: DispatcherPart {
             guard context.state.keeping[queue.name] != nil, let open = context.state.open[queue.name] else {
                 return false
             }
-            retentionHoldOfTurn = retentionHoldOfTurn ?? context.state.retentionHold?.after
+            searchHold()
             let isFirstOpen = open.ids(limit: moved.count + 1).last == id
-            return isFirstOpen && retentionHoldOfTurn.map { $0 + 1 } == open.firstID
+            return isFirstOpen && holdSearch.found.map { $0 + 1 } == open.firstID
         }
         for id in ids {
             guard !context.batch.isFull else {

@@ -2,8 +2,8 @@ import Messaging
 
 /// Stores messages at most once for each key. A key is in the same atomic batch as its message.
 final class Deduplicator: DispatcherPart {
-    /// Whether the next turn looks for keys to forget.
-    private var checksKeys = false
+    /// Looks for keys to forget.
+    private var checking = Traversal<ExactText>()
 
     /// Returns the id of each message, or of its original.
     func sendOnce(_ messages: [(key: UInt128, payload: [UInt8])], to name: ExactText) throws(ConsumerError) -> [UInt64]
@@ -26,27 +26,31 @@ final class Deduplicator: DispatcherPart {
         return ids
     }
 
-    override var hasWork: Bool { checksKeys }
+    override var hasWork: Bool { checking.isRunning }
 
-    override func sweep() { checksKeys = !context.state.sentKeys.byConsumer.isEmpty }
+    override func sweep() { if !context.state.sentKeys.byConsumer.isEmpty { checking.start() } }
 
     /// Forgets a bounded number of keys whose time is over. That can't be undone, so it uses the trusted time.
     override func advance() {
-        guard checksKeys else { return }
-        checksKeys = false
-        guard let trustedNow else { return }
+        guard hasWork else { return }
+        guard let trustedNow else {
+            checking = Traversal()
+            return
+        }
         let window = ConsumerLimits.deduplicationWindow
         var budget = Self.stepsPerTurn
         // Keys from a clock that was far ahead would otherwise drop new messages until that time.
         func isOver(_ sent: SentKey) -> Bool {
             sent.since.adding(window) <= trustedNow || sent.since > trustedNow.adding(window)
         }
-        let ends = context.state.sentKeys.byConsumer.compactMap { name, keys in
+        var advanced = checking
+        let ends = advanced.next(in: context.state.sentKeys.byConsumer).compactMap { name, keys in
             let over = keys.byID.prefix(budget).prefix { isOver($0.value) }.map { $0.key }
             budget -= over.count
             return over.last.map { (name, $0) }
         }
         for (name, id) in ends { context.write(.forgetKeys(name, through: id)) }
-        checksKeys = budget == 0
+        // Without any budget left, the same consumers may have more keys to forget.
+        if budget > 0 { checking = advanced }
     }
 }

@@ -5,6 +5,8 @@ import Messaging
 final class MoveTaskRunner: DispatcherPart {
     private static let movesPerStep = 20
 
+    private var sweeping = Traversal<ExactText>()
+
     private let tracker: OpenTracker
     private let positions: LanePositions
     private let selector: LeaseSelector
@@ -38,7 +40,16 @@ final class MoveTaskRunner: DispatcherPart {
 
     /// Wakes the tasks that wait for their rate or for disk space, or that an earlier primary started.
     override func sweep() {
-        for (name, tasks) in context.state.moveTasks.byConsumer where tasks.first?.status == .running {
+        sweeping.start()
+        advance()
+    }
+
+    override var hasWork: Bool { sweeping.isRunning }
+
+    override func advance() {
+        guard hasWork else { return }
+        for (name, tasks) in sweeping.next(in: context.state.moveTasks.byConsumer) where tasks.first?.status == .running
+        {
             if let consumer = context.state[name] { _ = context.activate(consumer) }
         }
     }

@@ -36,7 +36,7 @@ final class Removals: DispatcherPart {
     func remove(_ removal: Removal, at index: UInt64) {
         for (name, ids) in context.state.openIDs(in: removal) { tracker.unindex(ids, of: name) }
         if context.erasure.leavesText(of: removal) { context.requestErasure() }
-        for queue in queues.all { queue.evict(removal) }
+        queues.evict(removal)
         context.state.remove(removal)
         carries.append((index, removal))
     }
@@ -73,7 +73,6 @@ final class Removals: DispatcherPart {
 
     func delete(_ id: UInt64) {
         context.write(.deleteMessage(id))
-        let holders = context.state.open.compactMap { $0.value[id] == nil ? nil : $0.key }
-        for name in holders { tracker.close([id], of: name) }
+        for name in context.state.consumers(withOpen: id) { tracker.close([id], of: name) }
     }
 }

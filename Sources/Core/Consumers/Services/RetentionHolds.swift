@@ -10,8 +10,11 @@ import Messaging
 /// Idle consumers share one change, so that the record's size is constant: `releaseHolds` advances every hold that
 /// equals `sharedHold`. A consumer joins them when its own hold reaches the last message.
 final class RetentionHolds: DispatcherPart {
-    /// Whether a sweep has asked the next turn to advance the holds.
-    private var isDue = false
+    /// A round visits every `keep` consumer. Each sweep starts one.
+    private var round = Traversal<ExactText>()
+    /// The last message at the first step of the round; nil between rounds.
+    private var target: UInt64?
+    private var isSharedHoldUsed = false
     /// The last message when the holds were last advanced. Nil before the fourth format, which adds `releaseHolds`.
     private var sharedHold: UInt64?
 
@@ -24,16 +27,15 @@ final class RetentionHolds: DispatcherPart {
         super.init(reader.context)
     }
 
-    override var hasWork: Bool { isDue }
+    override var hasWork: Bool { round.isRunning }
 
-    override func sweep() { isDue = context.log.keepHoldsLog && context.state.hasKeepingConsumer }
+    override func sweep() { if context.log.keepHoldsLog, context.state.hasKeepingConsumer { round.start() } }
 
     override func advance() {
-        guard isDue else { return }
-        isDue = false
-        let last = context.log.lastMessage
-        var isSharedHoldUsed = false
-        for (name, hold) in context.state.keeping {
+        guard hasWork else { return }
+        let last = target ?? context.log.lastMessage
+        target = last
+        for (name, hold) in round.next(in: context.state.keeping) {
             // Keep the queue cached. Without it, only a read could show that the consumer has no messages.
             queues[name]?.wasUsed = true
             guard hold < last, var consumer = context.state[name] else { continue }
@@ -51,8 +53,11 @@ final class RetentionHolds: DispatcherPart {
             guard let shared = sharedHold, shared < last, context.state.keeping[name] == shared else { continue }
             context.write(.releaseHold(name, through: shared - 1))
         }
+        guard !round.isRunning else { return }
         if isSharedHoldUsed, let shared = sharedHold { context.write(.releaseHolds(from: shared, through: last)) }
         if context.writesFourthFormat, last > 0 { sharedHold = last }
+        isSharedHoldUsed = false
+        target = nil
     }
 
     /// Advances one consumer's hold. If that requires a read, `queue.checksHold` stays set for the turn after it.
@@ -69,11 +74,19 @@ final class RetentionHolds: DispatcherPart {
         // Without a cached message, the lane's position is only a lower bound of its first unread one.
         if let first, first.unread.isEmpty { return reader.readUnread(of: first, for: queue) }
         queue.checksHold = false
-        let hold = min(first?.position ?? context.log.lastMessage, queue.lanes.frontier)
+        let hold = limitedByRound(min(first?.position ?? context.log.lastMessage, queue.lanes.frontier))
         guard hold > context.unreadAfter(consumer) else { return }
         // A gap is derived from the hold, so store the gap before the hold moves past the removed messages.
         if hasMissedMessages(consumer, queue) { context.write(.advance(consumer.name, to: consumer.after, gap: true)) }
         context.write(.releaseHold(consumer.name, through: hold))
+    }
+
+    /// During a round, a hold stops at the target, so that it joins the next shared hold. It must not join the current
+    /// one, which the end of the round advances without visiting the consumer again.
+    private func limitedByRound(_ hold: UInt64) -> UInt64 {
+        guard let target else { return hold }
+        guard hold < target else { return target }
+        return hold == sharedHold ? hold - 1 : hold
     }
 
     /// Keeps the lanes of expired messages from accumulating in a consumer without workers.

@@ -31,11 +31,6 @@ extension ConsumerSnapshot {
     }
 }
 
-extension Consumer {
-    /// Whether the consumer is in `ConsumerSnapshot.monitored`.
-    package var isMonitored: Bool { settings.isMonitored }
-}
-
 extension ConsumerState {
     package enum Part: Sendable { case consumers, openMessages, schedules, deletions }
 
@@ -53,19 +48,13 @@ extension ConsumerState {
 /// Finds the consumers with `keep` that have not handled a message.
 package struct KeepingConsumers {
     private let state: ConsumerState
-    private var consumers = FilterIndex<Consumer>()
 
-    package init(_ state: ConsumerState) {
-        self.state = state
-        for consumer in state.keeping.compactMap({ state.table[$0.key] }) {
-            consumers.insert(consumer, for: consumer.settings.filter)
-        }
-    }
+    package init(_ state: ConsumerState) { self.state = state }
 
     /// Whether any `keep` consumer receives the message.
     package func receive(_ envelope: Envelope) -> Bool {
         var isReceived = false
-        consumers.forEach(matching: envelope) { _ in isReceived = true }
+        state.keepingByFilter.forEach(matching: envelope) { _ in isReceived = true }
         return isReceived
     }
 
@@ -73,9 +62,9 @@ package struct KeepingConsumers {
     package func awaiting(_ id: UInt64, _ envelope: Envelope) -> [ExactText] {
         guard !state.deleted.contains(id) else { return [] }
         var names: [ExactText] = []
-        consumers.forEach(matching: envelope) { consumer in
-            let isUnread = id > state.unreadAfter(consumer, in: envelope.lane)
-            if isUnread || state.open[consumer.name]?[id] != nil { names.append(consumer.name) }
+        state.keepingByFilter.forEach(matching: envelope) { name in
+            let isUnread = id > state.unreadAfter(name, at: state.table.position(of: name), in: envelope.lane)
+            if isUnread || state.open[name]?[id] != nil { names.append(name) }
         }
         return names
     }

@@ -5,6 +5,9 @@ extension ConsumerSnapshot {
     /// Their number, and the size of their names and settings.
     package func definitions(inside prefix: ExactText) -> (count: Int, bytes: Int) { state.table.usage(inside: prefix) }
 
+    /// The number of those with `keep` or `push`. Takes time in proportion to it.
+    package func monitoredCount(inside prefix: ExactText) -> Int { state.monitored.sum(inside: prefix) { _ in 1 } }
+
     /// The size of a consumer's open messages and cursors, and of the moves that it remembers.
     package func progressBytes(of name: ExactText) -> Int {
         let open = state.open[name]?.progressBytes ?? 0

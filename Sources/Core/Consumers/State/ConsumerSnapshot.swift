@@ -45,8 +45,13 @@ package struct ConsumerSnapshot: Sendable {
         state.table.list(prefix: prefix, after: after, limit: limit).map(complete)
     }
 
-    /// The consumers with `keep` or `push`.
-    package var monitored: [Consumer] { state.monitored.compactMap { self[$0.key] } }
+    /// The names of the consumers with `keep` or `push`, in byte order.
+    package func monitored(after name: ExactText? = nil) -> some Sequence<ExactText> {
+        state.monitored.elements(after: name).lazy.map { $0.key }
+    }
+
+    /// The consumers with `push`.
+    package var pushing: [Consumer] { state.pushing.compactMap { self[$0.key] } }
 
     /// The consumers that get no new messages because too many are open.
     package var heldBack: [ExactText] { state.open.compactMap { state.isHeldBack($0.value) ? $0.key : nil } }

@@ -7,12 +7,17 @@ package struct ConsumerState: Sendable {
     private(set) var table = ConsumerTable()
     /// The open messages by consumer. A consumer without any has no entry.
     private(set) var open = SortedMap<ExactText, OpenMessages>()
+    private(set) var locator = OpenLocator()
     /// The cursors of the consumers whose lanes are at different positions. `after` is then the lowest of them.
     private(set) var lanes = SortedMap<ExactText, LaneCursors>()
     /// The consumers with `keep`, each with the id of its latest `releaseHold`.
     private(set) var keeping = SortedMap<ExactText, UInt64>()
+    /// The same consumers, by their filters.
+    private(set) var keepingByFilter = ConsumerIndex()
     /// The same consumers, by the recipients of their filters alone.
-    private(set) var keepingByRecipient = FilterIndex<ExactText>()
+    private(set) var keepingByRecipient = ConsumerIndex()
+    /// The consumers with `push`.
+    private(set) var pushing = SortedMap<ExactText, Void>()
     /// The consumers with `keep` or `push`.
     private(set) var monitored = SortedMap<ExactText, Void>()
     /// The messages that each consumer has most recently moved to `deadTo`, oldest first.
@@ -50,30 +55,40 @@ package struct ConsumerState: Sendable {
     }
 
     /// The id after which the consumer's unread messages begin.
-    func unreadAfter(_ consumer: Consumer) -> UInt64 { max(consumer.after, keeping[consumer.name] ?? 0) }
+    func unreadAfter(_ consumer: Consumer) -> UInt64 { unreadAfter(consumer.name, at: consumer.after) }
 
     /// The id after which the consumer's unread messages in one lane begin.
     func unreadAfter(_ consumer: Consumer, in lane: LaneKey) -> UInt64 {
-        max(unreadAfter(consumer), lanes[consumer.name]?.unreadAfter(in: lane) ?? 0)
+        unreadAfter(consumer.name, at: consumer.after, in: lane)
     }
+
+    /// The same for a consumer that is not decoded. `position` is its `after`.
+    func unreadAfter(_ name: ExactText, at position: UInt64, in lane: LaneKey) -> UInt64 {
+        max(unreadAfter(name, at: position), lanes[name]?.unreadAfter(in: lane) ?? 0)
+    }
+
+    private func unreadAfter(_ name: ExactText, at position: UInt64) -> UInt64 { max(position, keeping[name] ?? 0) }
 
     /// The consumer has leased no message after this id.
     func frontier(of consumer: Consumer) -> UInt64 { max(consumer.after, lanes[consumer.name]?.frontier ?? 0) }
 
     /// The `keep` consumer that is furthest behind. `maxAge` and `maxMessages` may only remove entries up to `after`.
+    ///
+    /// It visits every `keep` consumer, so the replica's thread uses `HoldSearch` instead.
     package var retentionHold: (name: ExactText, after: UInt64)? {
-        keeping.compactMap { table[$0.key] }.map { consumer in
-            let firstOpen = open[consumer.name]?.firstID ?? .max
-            return (name: consumer.name, after: min(unreadAfter(consumer), max(firstOpen, 1) - 1))
-        }.min { $0.after < $1.after }
+        keeping.lazy.map { (name: $0.key, after: retentionHold(of: $0.key)) }.min { $0.after < $1.after }
+    }
+
+    /// The id through which a `keep` consumer has handled all its messages.
+    func retentionHold(of name: ExactText) -> UInt64 {
+        let firstOpen = open[name]?.firstID ?? .max
+        return min(unreadAfter(name, at: table.position(of: name)), max(firstOpen, 1) - 1)
     }
 
     /// The record that pauses every active push consumer; nil if there is none.
     package var recordPausingPushes: ConsumerRecord? {
-        let changes = monitored.compactMap { name, _ -> ConsumerChange? in
-            guard var consumer = table[name], consumer.settings.push != nil, !consumer.settings.paused else {
-                return nil
-            }
+        let changes = pushing.compactMap { name, _ -> ConsumerChange? in
+            guard var consumer = table[name], !consumer.settings.paused else { return nil }
             consumer.settings.paused = true
             return .define(consumer)
         }
@@ -95,7 +110,7 @@ package struct ConsumerState: Sendable {
             monitor(consumer.name, consumer.settings)
             table.set(consumer.name, consumer)
         case .remove(let name):
-            updateOpen(name) { $0 = OpenMessages() }
+            closeAll(of: name)
             updateLanes(name) { $0 = LaneCursors() }
             monitor(name, nil)
             table.set(name, nil)
@@ -103,13 +118,13 @@ package struct ConsumerState: Sendable {
             sentKeys.remove(name)
             moveTasks.remove(name)
         case .seek(let name, let id):
-            updateOpen(name) { $0 = OpenMessages() }
+            closeAll(of: name)
             updateLanes(name) { $0 = LaneCursors() }
             table.update(name) { after, gap in (after, gap) = (id, false) }
             if keeping[name] != nil { keeping.set(name, 0) }
             setMoved([], of: name)
         case .ackThrough(let name, let id):
-            updateOpen(name) { $0.remove(through: id) }
+            close(through: id, of: name)
             if let frontier = lanes[name]?.frontier, frontier <= id { updateLanes(name) { $0 = LaneCursors() } }
             table.update(name) { after, gap in (after, gap) = (max(after, id), false) }
         case .advance(let name, let id, let isGap):
@@ -120,15 +135,14 @@ package struct ConsumerState: Sendable {
             let position = lanes[name]?.position ?? frontier
             table.update(name) { after, gap in (after, gap) = (max(after, position), gap || isGap) }
         case .releaseHold(let name, let id): if keeping[name] != nil { keeping.set(name, id) }
-        case .releaseHolds(let from, let through):
-            for (name, released) in keeping where released == from { keeping.set(name, through) }
+        case .releaseHolds(let from, let through): keeping.replace(from, with: through)
         case .open(let name, let messages):
             guard table.contains(name) else { return }
-            updateOpen(name) { for message in messages { $0.set(message) } }
+            updateOpen(name, affecting: { _ in messages.map(\.id) }, { for message in messages { $0.set(message) } })
         case .close(let name, let ids, let isAck):
-            updateOpen(name) { for id in ids { $0.remove(id) } }
+            close(ids, of: name)
             if isAck { table.update(name) { _, gap in gap = false } }
-        case .pack(let name, let ids): updateOpen(name) { for id in ids { $0.pack(id) } }
+        case .pack(let name, let ids): updateOpen(name, affecting: { _ in ids }, { for id in ids { $0.pack(id) } })
         case .moved(let name, let ids):
             guard table.contains(name) else { return }
             setMoved(((moved[name] ?? []) + ids).suffix(ConsumerLimits.rememberedMoves), of: name)
@@ -144,11 +158,11 @@ package struct ConsumerState: Sendable {
         }
     }
 
-    /// Applies a retention directive. It visits only the consumers that have open messages.
+    /// Applies a retention directive.
     package mutating func forget(through index: UInt64) {
         deleted.remove(through: index)
         for name in consumers(withOpenThrough: index) {
-            updateOpen(name) { $0.remove(through: index) }
+            close(through: index, of: name)
             table.update(name) { _, gap in gap = true }
         }
     }
@@ -158,7 +172,7 @@ package struct ConsumerState: Sendable {
         let inRange = deleted.ids(after: removal.ids.lowerBound - 1).prefix { $0 <= removal.ids.upperBound }
         for id in inRange where removal.contains(id) { deleted.remove(id) }
         for (name, ids) in openIDs(in: removal) {
-            updateOpen(name) { for id in ids { $0.remove(id) } }
+            close(ids, of: name)
             // A `keep` consumer gets a gap only if it is in `losers`. Otherwise its removed messages have expired.
             if keeping[name] == nil { table.update(name) { _, gap in gap = true } }
         }
@@ -172,19 +186,28 @@ package struct ConsumerState: Sendable {
     package var needsRecords: Bool { !schedules.logged.isEmpty }
 
     func consumers(withOpenThrough index: UInt64) -> [ExactText] {
-        open.compactMap { ($0.value.firstID ?? .max) <= index ? $0.key : nil }
+        locator.candidates(for: 0...index).filter { (open[$0]?.firstID ?? .max) <= index }
+    }
+
+    func consumers(withOpen id: UInt64) -> [ExactText] {
+        locator.candidates(for: id...id).filter { open[$0]?[id] != nil }
     }
 
     /// Call this while the table still has the consumer's previous settings.
     private mutating func monitor(_ name: ExactText, _ settings: ConsumerSettings?) {
         let size = 10 + name.text.utf8.count
         let released = keeping.remove(name)
-        let before = released == nil ? nil : table[name]?.settings.filter.recipientsOnly
-        let after = settings?.keep == true ? settings?.filter.recipientsOnly : nil
-        if before != after {
-            if let before { keepingByRecipient.removeAll(for: before) { $0 == name } }
-            if let after { keepingByRecipient.insert(name, for: after) }
+        let before = released == nil ? nil : table[name]?.settings.filter
+        let after = settings?.keep == true ? settings?.filter : nil
+        if let before, before != after {
+            keepingByFilter.remove(name, for: before)
+            keepingByRecipient.remove(name, for: before.recipientsOnly)
         }
+        if let after, before != after {
+            keepingByFilter.insert(name, for: after)
+            keepingByRecipient.insert(name, for: after.recipientsOnly)
+        }
+        if settings?.push == nil { pushing.remove(name) } else { pushing.set(name, ()) }
         if monitored.remove(name) != nil { variableBytes -= size }
         guard let settings, settings.isMonitored else { return }
         monitored.set(name, ())
@@ -198,7 +221,23 @@ package struct ConsumerState: Sendable {
         variableBytes += size(ids) - size(previous ?? [])
     }
 
-    private mutating func updateOpen(_ name: ExactText, _ body: (inout OpenMessages) -> Void) {
+    private mutating func close(_ ids: [UInt64], of name: ExactText) {
+        updateOpen(name, affecting: { _ in ids }, { for id in ids { $0.remove(id) } })
+    }
+
+    private mutating func close(through last: UInt64, of name: ExactText) {
+        updateOpen(name, affecting: { $0.detailedIDs(through: last) }, { $0.remove(through: last) })
+    }
+
+    private mutating func closeAll(of name: ExactText) {
+        updateOpen(name, affecting: { $0.detailedIDs() }, { $0 = OpenMessages() })
+    }
+
+    private mutating func updateOpen(
+        _ name: ExactText,
+        affecting affected: (OpenMessages) -> [UInt64],
+        _ body: (inout OpenMessages) -> Void
+    ) {
         func size(_ messages: OpenMessages) -> Int {
             let packedBytes = messages.packed.isEmpty ? 0 : 2 + name.text.utf8.count + messages.packed.encodedSize
             return messages.isEmpty ? 0 : 6 + name.text.utf8.count + messages.detailedBytes + packedBytes
@@ -206,7 +245,7 @@ package struct ConsumerState: Sendable {
         var growth = 0
         open.update(name, default: OpenMessages()) { messages in
             growth -= size(messages)
-            body(&messages)
+            locator.update(&messages, of: name, affecting: affected, body)
             growth += size(messages)
             return !messages.isEmpty
         }
@@ -306,7 +345,7 @@ package struct ConsumerState: Sendable {
             for _ in try reader.items() {
                 let name = try reader.name()
                 let packed = try PackedMessages(from: &reader)
-                updateOpen(name) { $0.packed = packed }
+                updateOpen(name, affecting: { _ in [] }, { $0.packed = packed })
             }
             try schedules.decodeLogged(from: &reader)
             for _ in try reader.items() {

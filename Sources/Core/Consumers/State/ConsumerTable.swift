@@ -74,6 +74,12 @@ struct ConsumerTable: Sendable {
         return isFound ? consumer(chunk, row) : nil
     }
 
+    /// A consumer's `after`, without decoding the settings; 0 if the consumer is missing.
+    func position(of name: ExactText) -> UInt64 {
+        let (chunk, row, isFound) = locate(name)
+        return isFound ? chunks[chunk].bytes.littleEndian(at: chunks[chunk].name(row).endIndex) : 0
+    }
+
     func list(prefix: String, after: ExactText?, limit: Int) -> [Consumer] {
         let first = max(ExactText(prefix), after ?? "")
         var (chunk, row, isFound) = locate(first)

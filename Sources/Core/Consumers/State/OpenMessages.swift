@@ -26,6 +26,8 @@ struct OpenMessages: Sendable {
     private(set) var detailedBytes = 0
     private var detailedCounts = OpenCounts()
     var packed = PackedMessages()
+    /// Whether `OpenLocator` lists the detailed messages.
+    var isListed = false
     /// Both are derived from the detailed messages. An idle group has no entry.
     private var ungrouped = GroupActivity()
     private(set) var groups = SortedMap<ExactText, GroupActivity>()
@@ -52,6 +54,8 @@ struct OpenMessages: Sendable {
         let ids = matches.prefix(limit).map { $0.key } + packed.ids(state, after: after, limit: limit)
         return Array(ids.sorted().prefix(limit))
     }
+
+    func detailedIDs(through last: UInt64 = .max) -> [UInt64] { detailed.prefix { $0.key <= last }.map { $0.key } }
 
     /// The ids are not sorted.
     func ids(in range: ClosedRange<UInt64>) -> [UInt64] {

@@ -22,10 +22,10 @@ package struct Removal: Sendable {
 }
 
 extension ConsumerState {
-    /// The open messages that a carry omits. It visits only the consumers that have open messages.
+    /// The open messages that a carry omits.
     func openIDs(in removal: Removal) -> [(name: ExactText, ids: [UInt64])] {
-        open.compactMap { name, messages in
-            let ids = messages.ids(in: removal.ids).filter(removal.contains)
+        locator.candidates(for: removal.ids).compactMap { name in
+            let ids = open[name]?.ids(in: removal.ids).filter(removal.contains) ?? []
             return ids.isEmpty ? nil : (name, ids)
         }
     }

@@ -131,6 +131,15 @@ struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable, Sequenc
     }
 }
 
+extension SortedMap where Value == UInt64 {
+    /// Replaces every occurrence of a value. It searches for no key, so it costs about as much as copying the values.
+    mutating func replace(_ old: UInt64, with new: UInt64) {
+        for chunk in chunks.indices where chunks[chunk].values.contains(old) {
+            chunks[chunk].values = chunks[chunk].values.map { $0 == old ? new : $0 }
+        }
+    }
+}
+
 /// An ordered set of message ids that is cheap to copy.
 package struct IDSet: Sendable {
     private var ids = SortedMap<UInt64, Void>()

@@ -47,6 +47,10 @@ package struct FilterIndex<Value> {
     package init() {}
 
     package var isEmpty: Bool { positions.isEmpty }
+    /// The number of distinct filters.
+    package var filterCount: Int { positions.count }
+
+    package func contains(_ filter: MessageFilter) -> Bool { positions[filter] != nil }
 
     package mutating func insert(_ value: Value, for filter: MessageFilter) {
         if let position = positions[filter] {

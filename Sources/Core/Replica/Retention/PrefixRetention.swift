@@ -30,8 +30,8 @@ final class PrefixRetention: ReplicaComponent {
     let context: ReplicaContext
     private let clock: ClockMonitor
     private let fence: RemovalFence
-    /// The applied index at which the latest check began, and its `RetentionCheck.heldAfter`.
-    private var checked = (basis: UInt64.max, heldAfter: UInt64.max)
+    /// The applied index at which the latest check began.
+    private var basis = UInt64.max
     /// The last entry whose deletion this node has proposed.
     private(set) var proposed: UInt64 = 0
 
@@ -44,17 +44,17 @@ final class PrefixRetention: ReplicaComponent {
     func beginCheck(_ state: ReplicatedState, scope: Scope) {
         let broker = state.broker
         let policy = scope == .policyAndExpiry ? broker.retention : nil
-        checked = (broker.appliedIndex, state.consumers.retentionHold?.after ?? .max)
+        basis = broker.appliedIndex
         var check = RetentionCheck(
             log: log,
             broker: broker,
             policy: policy ?? RetentionPolicy(),
             now: clock.retentionTime,
-            expiredGracePeriod: settings.tuning.expiredGracePeriod,
-            heldAfter: checked.heldAfter
+            expiredGracePeriod: settings.tuning.expiredGracePeriod
         )
+        if policy?.isUnlimited == false { check.consumers = state.consumers }
         if policy?.maxBytes != nil {
-            let countedThrough = max(checked.heldAfter, broker.floor, proposed)
+            let countedThrough = max(broker.floor, proposed)
             check.unhandledScan = UnhandledScan(consumers: state.consumers, after: countedThrough, now: clock.time)
         }
         shell.begin(.findExcess(check))
@@ -62,23 +62,10 @@ final class PrefixRetention: ReplicaComponent {
 
     /// Proposes the deletion that the latest check has found, if it is still safe. Returns whether it was appended.
     func forget(through last: UInt64, _ state: ReplicatedState) -> Bool {
-        guard last > max(state.broker.floor, proposed), fence.isCurrent(checked.basis) else { return false }
-        // Skip the deletion if a consumer was created or rewound during the check. The next check accounts for it.
-        guard latestHold(state) >= min(last, checked.heldAfter) else { return false }
+        // The fence also stops the deletion if a consumer was created or rewound during the check.
+        guard last > max(state.broker.floor, proposed), fence.isCurrent(basis) else { return false }
         proposed = last
         return fence.propose(.forget(through: last))
-    }
-
-    /// The retention hold that `keep` consumers will have once the records in flight are applied.
-    private func latestHold(_ applied: ReplicatedState) -> UInt64 {
-        var state = applied
-        let (first, last) = (LogIndex(state.broker.appliedIndex).next, node.status.last.index)
-        if first <= last, let entries = node.entries(in: first...last), entries.contains(where: { $0.kind == .record })
-        {
-            // If an entry is invalid, hold all messages. The applier reports the error.
-            do { for entry in entries { try state.apply(entry) } } catch { return 0 }
-        }
-        return state.consumers.retentionHold?.after ?? .max
     }
 
     /// If this node's own proposal was rejected or overwritten, the next check proposes it again.

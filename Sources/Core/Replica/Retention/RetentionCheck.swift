@@ -1,4 +1,5 @@
 import Coding
+import Consumers
 package import Messaging
 package import Raft
 package import Storage
@@ -13,23 +14,27 @@ package struct RetentionCheck: Sendable {
     let now: Timestamp?
     /// How long expired messages stay in the log.
     var expiredGracePeriod = Duration.zero
-    /// Consumers with `keep` need the messages after this entry. Only `maxBytes` and expiry may delete those.
-    var heldAfter = UInt64.max
+    /// Set if the policy has limits. Finding the retention hold visits every `keep` consumer, so the check does that.
+    var consumers: ConsumerState?
     /// Set if `maxBytes` may delete messages that a `keep` consumer still needs.
     var unhandledScan: UnhandledScan?
 
     /// Finds the messages to delete, and counts those that a `keep` consumer has not handled.
     func run() throws(StorageError) -> DiskWork.Outcome {
-        let last = try excess()
-        guard let last, let unhandledScan else { return .excess(last) }
-        let unhandled = try UnhandledMessages(unhandledScan, in: log, through: last)
+        let heldAfter = consumers?.retentionHold?.after ?? .max
+        let last = try excess(heldAfter: heldAfter)
+        guard let last, var scan = unhandledScan else { return .excess(last) }
+        scan.after = max(scan.after, heldAfter)
+        let unhandled = try UnhandledMessages(scan, in: log, through: last)
         return .excess(unhandled.stoppedAt ?? last, unhandled: unhandled)
     }
 
     /// The last entry to delete; nil if there is none. Reads a few entries of the log.
     ///
+    /// - Parameter heldAfter: consumers with `keep` need the messages after this entry. Only `maxBytes` and expiry may
+    ///   delete those.
     /// - Throws: `StorageError` if an entry can't be read.
-    func excess() throws(StorageError) -> UInt64? {
+    func excess(heldAfter: UInt64 = .max) throws(StorageError) -> UInt64? {
         var last = broker.floor
         if let most = policy.maxMessages { last = max(last, min(heldAfter, broker.excess(over: most))) }
         if let most = policy.maxBytes { last = max(last, excess(overBytes: most)) }

@@ -17,7 +17,7 @@ package struct UnhandledMessages: Sendable {
 struct UnhandledScan: Sendable {
     let consumers: ConsumerState
     /// Scanning starts after this entry. Earlier ones are handled by all `keep` consumers, or were already counted.
-    let after: UInt64
+    var after: UInt64
     let now: Timestamp
     /// Bounds the time for which one check delays other disk work.
     var bytesMax = 128 << 20

@@ -25,9 +25,7 @@ extension Caller {
         in snapshot: ConsumerSnapshot
     ) throws(Problem) {
         let limit = Self.consumersMax
-        if let prefix, new.keep, old?.keep != true,
-            snapshot.monitored.count(where: { $0.name.hasPrefix(prefix) }) >= limit
-        {
+        if let prefix, new.keep, old?.keep != true, snapshot.monitoredCount(inside: prefix) >= limit {
             let detail = "The token's prefix already has \(limit) consumers with keep. Remove one."
             throw .rateLimited(detail, policy: "consumers", limit: limit, retryAfter: 60)
         }

@@ -36,7 +36,7 @@ struct ConsumerReport: RouteHandler {
         var status = replica.measuredStatus()
         let snapshot = replica.recentConsumers
         var stuck = snapshot.heldBack.prefix(Self.namedMax).map(Self.explanation(ofHeldBack:))
-        for consumer in snapshot.monitored where !consumer.settings.paused && status.kind == .voter {
+        for consumer in snapshot.pushing where !consumer.settings.paused && status.kind == .voter {
             guard let origin = consumer.settings.push.flatMap({ PushOrigin(ofURL: $0.url) }),
                 !configuration.pushOrigins.contains(origin)
             else { continue }

@@ -6,6 +6,8 @@ import Messaging
 struct BacklogSeries: Sendable {
     /// How many consumers are selected by each ranking: backlog age, backlog size, and open messages.
     static let rankedMax = 100
+    /// How many of the consumers with `keep` or `push` are always selected. The others compete in the rankings.
+    static let monitoredMax = 1000
 
     /// The consumers that keep their series even if they are idle.
     private var permanent: Set<ExactText> = []

@@ -54,7 +54,7 @@ final class BacklogSurvey: Sendable {
         guard let deadline = beginRound() else { return completion() }
         Task.immediate { [self] in
             let snapshot = await snapshot()
-            let permanent = activity.histories.workQueues.union(snapshot.monitored.map(\.name))
+            let permanent = activity.histories.workQueues.union(snapshot.monitored().prefix(BacklogSeries.monitoredMax))
             measurements.withLock { $0.series.setPermanent(permanent) }
             let names = measurements.withLock { $0.series.names }
             // If a read fails, the series keep their last measurement.

@@ -27,7 +27,7 @@ struct PushBudget {
     var isUnused: Bool { total.requests == 0 }
 
     /// The size limit of a small request. One such request from every possible consumer would use half of the memory.
-    private var smallBytesMax: Int { max(Self.overheadBytes, bytesMax / 2 / ConsumerLimits.monitoredMax) }
+    private var smallBytesMax: Int { max(Self.overheadBytes, bytesMax / 2 / ConsumerLimits.pushingMax) }
 
     /// How many more requests of this size a consumer may start.
     func allowance(for name: ExactText, size: Int) -> Int {

@@ -10,7 +10,7 @@ import Synchronization
 /// connection, while it loads the system's trust store.
 final class PushClients: Sendable {
     /// The connection limit. It exceeds what `PushBudget` admits, so that no request waits for a connection.
-    private static let requestsMax: Int = PushBudget.requestsMax + ConsumerLimits.monitoredMax
+    private static let requestsMax: Int = PushBudget.requestsMax + ConsumerLimits.pushingMax
 
     private let clients: Mutex<[PushOrigin: HTTPClient]> = Mutex([:])
     private let tls: HTTPClientTLS?

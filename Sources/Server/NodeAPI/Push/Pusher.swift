@@ -133,7 +133,7 @@ actor Pusher {
     private func check() {
         let now = ContinuousClock.now
         suspensions.removeAll { $0.end <= now }
-        let pushing = isPrimary ? replica.recentConsumers.monitored.filter { $0.settings.push != nil } : []
+        let pushing = isPrimary ? replica.recentConsumers.pushing : []
         activity.pushes.forget(allExcept: Set(pushing.map(\.name)).contains)
         let consumers = pushing.filter { origin(of: $0) != nil }
         let names = Set(consumers.map(\.name))
