@@ -9,11 +9,16 @@ final class IndexReader {
     enum Statement: Int, CaseIterable {
         case version, header, party, names, lanes, allSent
         case received, receivedBackwards, sent, sentBackwards
+        case carried, carriedBackwards
 
         fileprivate var sql: String {
             switch self {
             case .version: "PRAGMA user_version"
-            case .header: "SELECT applied, chain, names FROM position"
+            case .header:
+                """
+                SELECT applied, chain, names, (SELECT MIN(last) \(Self.allItems)), (SELECT MAX(last) \(Self.allItems))
+                FROM position
+                """
             case .party: "SELECT id FROM party WHERE name = ?"
             case .names: "SELECT name FROM party WHERE name >= ? ORDER BY name"
             case .lanes: "SELECT items FROM lanes WHERE last > ? ORDER BY last"
@@ -29,8 +34,15 @@ final class IndexReader {
             case .receivedBackwards: Self.rows(of: .received, order: "DESC")
             case .sent: Self.rows(of: .sent, order: "ASC")
             case .sentBackwards: Self.rows(of: .sent, order: "DESC")
+            case .carried: Self.carriedRows
+            case .carriedBackwards: Self.carriedRows + " DESC"
             }
         }
+
+        private static let allItems =
+            "FROM carried WHERE party = (SELECT id FROM party WHERE name = '\(IndexedBlock.List.all.rawValue)')"
+        private static let carriedRows =
+            "SELECT entry, last, slices FROM carried WHERE party = ? AND last BETWEEN ? AND ? ORDER BY last"
 
         /// The rows of party 1 with ids after 2 and through 3 that outlive time 4, and have a plain message if 5 is 1.
         private static func rows(of table: IndexTable, order: String) -> String {

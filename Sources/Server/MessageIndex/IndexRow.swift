@@ -36,19 +36,11 @@ struct IndexRow {
     /// traits differ from the previous message's. In that case, the XOR of the two follows.
     var steps: Data {
         var bytes: [UInt8] = []
-        func append(_ number: UInt64) {
-            var rest = number
-            while rest > 0x7F {
-                bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
-                rest >>= 7
-            }
-            bytes.append(UInt8(rest))
-        }
         var previous = Posting(id: last)
         for posting in postings.reversed() {
             let change = posting.traits ^ previous.traits
-            append(UInt64(previous.id - posting.id) * 2 + change.signum())
-            if change != 0 { append(change) }
+            bytes.append(leb128: UInt64(previous.id - posting.id) * 2 + change.signum())
+            if change != 0 { bytes.append(leb128: change) }
             previous = posting
         }
         return Data(bytes)
@@ -63,21 +55,12 @@ struct IndexRow {
 
     init(last: Int64, steps: some Collection<UInt8>) {
         var rest = steps.makeIterator()
-        func number() -> UInt64? {
-            var (number, shift) = (0 as UInt64, 0)
-            while let byte = rest.next() {
-                number |= UInt64(byte & 0x7F) << shift
-                if byte < 0x80 { return number }
-                shift += 7
-            }
-            return nil
-        }
         var postings: [Posting] = []
         postings.reserveCapacity(min(steps.count, Self.idsMax))
         var posting = Posting(id: last)
-        while let step = number() {
+        while let step = rest.nextLEB128() {
             posting.id -= Int64(step / 2)
-            if step % 2 == 1, let change = number() { posting.traits ^= change }
+            if step % 2 == 1, let change = rest.nextLEB128() { posting.traits ^= change }
             postings.append(posting)
         }
         postings.reverse()

@@ -4,14 +4,16 @@ import Raft
 
 /// What a shard keeps in memory.
 struct ShardHeader: Sendable {
-    let position: IndexPosition
+    var position: IndexPosition
     var names = NameFilter()
+    /// From the lowest to the highest last id of the rows that list all items of a block; nil if there is no block.
+    var carried: ClosedRange<UInt64>?
 }
 
 /// The SQLite schema of the message index.
 enum IndexSchema {
     /// An index of another version is rebuilt from the log.
-    private static let version: Int64 = 7
+    private static let version: Int64 = 8
     private static let headerBytes: Int = 100
 
     /// Whether the file predates page checksums. SQLite can't tell, because it can't read such a file.
@@ -49,6 +51,8 @@ enum IndexSchema {
                 chain: ChainValue(UInt32(truncatingIfNeeded: row.number(1)))
             )
             header = ShardHeader(position: position, names: NameFilter(bytes: Array(row.bytes(2))))
+            // NULL reads as 0, which is no id.
+            if row.number(3) > 0 { header?.carried = UInt64(row.number(3))...UInt64(row.number(4)) }
             return false
         }
         guard let header else { throw IndexLoss.corruption("the file has no position") }
@@ -66,6 +70,10 @@ enum IndexSchema {
                 CREATE TABLE sent (
                     party INTEGER NOT NULL, last INTEGER NOT NULL, expires INTEGER NOT NULL, plain INTEGER NOT NULL,
                     steps BLOB NOT NULL, PRIMARY KEY (party, last)
+                ) WITHOUT ROWID;
+                CREATE TABLE carried (
+                    party INTEGER NOT NULL, last INTEGER NOT NULL, entry INTEGER NOT NULL, slices BLOB NOT NULL,
+                    PRIMARY KEY (party, last, entry)
                 ) WITHOUT ROWID;
                 CREATE TABLE lanes (last INTEGER PRIMARY KEY, items BLOB NOT NULL);
                 CREATE TABLE position (

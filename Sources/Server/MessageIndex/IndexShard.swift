@@ -28,6 +28,11 @@ final class IndexShard: Sendable {
     /// The shard has every message after `start` up to this position.
     var position: IndexPosition { header.withLock { $0.position } }
 
+    /// The shard's log entries and `ShardHeader.carried`; nil if it has no block.
+    var blockExtent: (entries: ClosedRange<UInt64>, lastItems: ClosedRange<UInt64>)? {
+        header.withLock { header in header.carried.map { (start.next.rawValue...header.position.index.rawValue, $0) } }
+    }
+
     /// Whether the shard would survive a power failure. Only the writing thread may ask.
     var isSynced: Bool { writing.withLock { $0.isSynced && !$0.needsCheckpoint } }
 
@@ -59,7 +64,13 @@ final class IndexShard: Sendable {
     /// Atomically adds messages and advances the position.
     func insert(_ messages: RecentMessages) throws {
         try write { try $0.insert(messages) }
-        header.withLock { $0 = ShardHeader(position: messages.position) }
+        header.withLock { header in
+            header.position = messages.position
+            header.names = NameFilter()
+            guard let added = messages.blocks.extent else { return }
+            let known = header.carried ?? added
+            header.carried = min(known.lowerBound, added.lowerBound)...max(known.upperBound, added.upperBound)
+        }
     }
 
     /// Changes only the WAL, unless the file is new.
@@ -114,6 +125,12 @@ final class IndexShard: Sendable {
         guard header.withLock({ $0.names }).mayMatch(query) else { return }
         result.shardsRead += 1
         try readers.read { try query.run(in: $0, into: &result) }
+    }
+
+    func findSlices(_ search: inout SliceSearch) throws {
+        let names = header.withLock { $0.names }
+        guard search.conditions.allSatisfy({ $0.contains(where: names.mayContain) }) else { return }
+        try readers.read { try search.add(from: $0) }
     }
 
     /// The first `limit` names from `first` on that have the prefix.

@@ -65,6 +65,9 @@ final class IndexWriter: Sendable {
         }
         try IndexTable.received.insert(messages.postings(ofRecipients: parties), into: database)
         try IndexTable.sent.insert(messages.postings(ofSenders: parties), into: database)
+        try self.parties.withLock { cache in
+            try messages.blocks.insert(into: database) { try Self.party($0, cache: &cache, in: database) }
+        }
         for summary in messages.laneSummaries {
             let insertion = try database.cachedStatement(sql: "INSERT INTO lanes VALUES (?, ?)")
             try insertion.execute(arguments: [Int64(summary.last), Data(summary.bytes)])

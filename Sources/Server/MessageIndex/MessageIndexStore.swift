@@ -73,6 +73,8 @@ package final class MessageIndexStore: Sendable {
         return last.start < last.position.index ? last.start.next...last.position.index : nil
     }
 
+    var shards: [IndexShard] { state.withLock { $0.parts } }
+
     /// How often corruption was found, including by `open`.
     package var corruptionCount: Int { state.withLock { $0.corruptionCount } }
 
@@ -139,8 +141,14 @@ package final class MessageIndexStore: Sendable {
     ///
     /// - Parameters:
     ///   - records: every message after the position up to `index`.
+    ///   - blocks: the carries among these entries.
     ///   - chain: the chain value of the entry at `index`.
-    package func feed(_ records: [IndexedMessage], through index: LogIndex, chain: ChainValue) throws(StorageError) {
+    package func feed(
+        _ records: [IndexedMessage],
+        blocks: [IndexedBlock] = [],
+        through index: LogIndex,
+        chain: ChainValue
+    ) throws(StorageError) {
         let isFull = state.withLock { $0.recent.count >= min(Self.recentMax, Self.entriesPerPart($0)) }
         if isFull { try write() }
         let isMade = state.withLock { state in
@@ -149,7 +157,7 @@ package final class MessageIndexStore: Sendable {
                 index >= state.recent.position.index,
                 "the index is at \(state.recent.position), past \(index)"
             )
-            state.recent.append(records, through: IndexPosition(index: index, chain: chain))
+            state.recent.append(records, blocks: blocks, through: IndexPosition(index: index, chain: chain))
             return true
         }
         guard isMade else { throw Self.building }
@@ -265,13 +273,13 @@ package final class MessageIndexStore: Sendable {
     package func names(withPrefix prefix: ExactText, after: UInt64, through: UInt64, limit: Int) throws(StorageError)
         -> [ExactText]?
     {
-        let (parts, recentNames) = try state.withLock { state throws(StorageError) in
+        let (parts, recentNames, blockNames) = try state.withLock { state throws(StorageError) in
             try state.require(after: LogIndex(after), through: through)
-            return (state.parts, state.recent.names)
+            return (state.parts, state.recent.names, state.recent.blocks.names(withPrefix: prefix))
         }
         // Names that start with a control character are internal.
         let first = prefix.text.isEmpty ? " " : prefix
-        var names: Set<ExactText> = []
+        var names = Set(blockNames)
         for name in recentNames where name.hasPrefix(prefix) && name >= first {
             names.insert(name)
             if names.count > limit { return nil }
@@ -280,7 +288,27 @@ package final class MessageIndexStore: Sendable {
             try access(part) { names.formUnion(try part.names(from: first, withPrefix: prefix, limit: limit + 1)) }
             if names.count > limit { return nil }
         }
-        return Array(names)
+        return names.count > limit ? nil : Array(names)
+    }
+
+    /// Adds the slices of the indexed blocks to a search. If that fails, the search treats all blocks as unindexed.
+    package func findSlices(_ search: inout SliceSearch) throws(StorageError) {
+        guard let oldest = search.directory.oldestIndex, oldest <= search.indexed else { return }
+        var result = search
+        search.indexed = 0
+        let indexed = result.indexed
+        let (parts, written) = try state.withLock { state throws(StorageError) in
+            try state.require(after: LogIndex(oldest - 1), through: indexed)
+            state.recent.blocks.run(&result)
+            return (state.parts, state.recent.start.index.rawValue)
+        }
+        // Exclude the in-memory rows, which may be written to the last shard concurrently.
+        result.indexed = min(indexed, written)
+        for part in result.shardsInOrder(parts) where result.needs(part) {
+            try access(part) { try part.findSlices(&result) }
+        }
+        result.indexed = indexed
+        search = result
     }
 
     /// Continues a search for lanes up to `end`, or until it is full or paused.

@@ -29,7 +29,7 @@ struct NameFilter: Sendable {
         query.recipients?.contains(where: mayContain) != false && query.sender.map(mayContain) != false
     }
 
-    private func mayContain(_ name: ExactText) -> Bool {
+    func mayContain(_ name: ExactText) -> Bool {
         guard !bytes.isEmpty, !Self.omitted.contains(name) else { return true }
         return bits(of: name).allSatisfy { bytes[$0 / 8] & (1 << ($0 % 8)) != 0 }
     }

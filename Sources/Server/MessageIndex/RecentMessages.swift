@@ -62,6 +62,7 @@ struct RecentMessages: Sendable {
     /// The last indexed entry, including these messages.
     private(set) var position: IndexPosition
     private(set) var laneSummaries: [LaneSummary] = []
+    private(set) var blocks = RecentBlocks()
     private var table = NameTable()
     /// The lists of each name. That of a lane is `received`.
     private var lists: [(received: List, sent: List)] = []
@@ -74,11 +75,12 @@ struct RecentMessages: Sendable {
         position = start
     }
 
-    var count: Int { messages.count }
+    var count: Int { messages.count + blocks.sliceCount }
     var names: [ExactText] { table.names }
 
     /// Adds messages in order, skipping those that are already indexed.
-    mutating func append(_ records: [IndexedMessage], through end: IndexPosition) {
+    mutating func append(_ records: [IndexedMessage], blocks: [IndexedBlock] = [], through end: IndexPosition) {
+        for block in blocks where block.index > position.index.rawValue { self.blocks.append(block) }
         for record in records where record.id > position.index.rawValue {
             let expires = record.expires.map { Int64(clamping: $0.millisecondsSinceEpoch) } ?? Posting.never
             var message = Message(id: record.id, expires: expires)

@@ -124,6 +124,9 @@ final class CarriedReadTests: XCTestCase {
             let part = try reader.count(rest, carriedBytesMax: 1)
             rest.after = try XCTUnwrap(part.stoppedAt, "the count read only one block")
             XCTAssertEqual(try part.count + reader.count(rest).count, survivors.count)
+            let fifth = MessageQuery(MessageFilter(sender: "sender 2"), after: 0, through: last, limit: 999)
+            let cheap = try reader.count(fifth, carriedBytesMax: survivors.count * 4096 / 4)
+            XCTAssertNil(cheap.stoppedAt, "the count read the messages of other senders")
             let some = survivors[77]
             XCTAssertEqual(try cluster.wait { reader.message(id: some.id, completion: $0) }.get(), some)
             XCTAssertNil(try cluster.wait { reader.message(id: some.id + 1, completion: $0) }.get())
@@ -135,6 +138,26 @@ final class CarriedReadTests: XCTestCase {
                 return try cluster.wait { reader.page(query, completion: $0) }.get().forgottenThrough != nil
             }
             XCTAssertEqual(gaps, [true, false])
+        }
+        try assertCorruptionIsNotServed(of: survivors[9], by: late)
+    }
+
+    /// Changes a carried message on disk. Reading it alone must detect that.
+    private func assertCorruptionIsNotServed(of message: Message, by node: LocalCluster.Node) throws {
+        let content = Data(message.content.utf8)
+        for name in FileManager.default.subpaths(atPath: node.path) ?? [] {
+            let path = node.path + "/" + name
+            guard let range = FileManager.default.contents(atPath: path)?.range(of: content) else { continue }
+            let file = try XCTUnwrap(FileHandle(forWritingAtPath: path))
+            try file.seek(toOffset: UInt64(range.upperBound - 1))
+            try file.write(contentsOf: Data("y".utf8))
+            try file.close()
+        }
+        let reader = try XCTUnwrap(node.running?.replica.reader)
+        switch try cluster.wait({ reader.message(id: message.id, completion: $0) }) {
+        case .failure(.repairing): break
+        // The scrub may have repaired it first.
+        case let result: XCTAssertEqual(try result.get(), message)
         }
     }
 

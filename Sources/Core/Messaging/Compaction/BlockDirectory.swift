@@ -64,6 +64,17 @@ package struct BlockDirectory: Hashable, Sendable {
         blocks(reaching: id).first.flatMap { $0.ids.contains(id) ? $0 : nil }
     }
 
+    /// The positions in `blocks` of the blocks that overlap these ids.
+    package func positions(overlapping ids: ClosedRange<UInt64>) -> Range<Int> {
+        position(reaching: ids.lowerBound)..<blocks.firstPosition { $0.ids.lowerBound > ids.upperBound }
+    }
+
+    /// False if these log entries certainly hold no block that overlaps the ids. Only a short range of ids is checked.
+    package func mayHaveBlock(overlapping ids: ClosedRange<UInt64>, storedIn entries: ClosedRange<UInt64>) -> Bool {
+        let overlapping = blocks[positions(overlapping: ids)]
+        return overlapping.count > 256 || overlapping.contains { entries.contains($0.index) }
+    }
+
     /// The blocks in these log entries, in log order. Each is looked up only when it is accessed.
     package func blocks(storedIn entries: ClosedRange<UInt64>) -> some RandomAccessCollection<Block> {
         logOrder[logPositions(of: entries)].lazy.map { blocks[position(reaching: $0.lastID)] }
@@ -75,16 +86,15 @@ package struct BlockDirectory: Hashable, Sendable {
     }
 
     mutating func apply(_ carry: Carry, at index: UInt64) {
-        let start = position(reaching: carry.ids.lowerBound)
-        let end = blocks.firstPosition { $0.ids.lowerBound > carry.ids.upperBound }
+        let replaced = positions(overlapping: carry.ids)
         var replacements = carry.summary.map { [Block(index: index, summary: $0)] } ?? []
         // A node that started from a snapshot may not know the block that the remainder belongs to.
-        if let last = blocks[start..<end].last, let remainder = carry.remainder,
+        if let last = blocks[replaced].last, let remainder = carry.remainder,
             last.ids.upperBound == remainder.ids.upperBound, remainder.ids.lowerBound > carry.ids.upperBound
         {
             replacements.append(Block(index: last.index, summary: remainder))
         }
-        replace(start..<end, with: replacements)
+        replace(replaced, with: replacements)
     }
 
     private mutating func replace(_ positions: Range<Int>, with replacements: [Block]) {

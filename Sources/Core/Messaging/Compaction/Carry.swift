@@ -20,6 +20,8 @@ package struct Carry: Equatable, Sendable {
         package var payload: [UInt8] { Array(bytes) }
         package var isMessage: Bool { bytes.first == Command.messageKind }
         package var byteCount: Int { bytes.count + Self.overhead }
+        /// Where a decoded item is in its carry's payload, including its id and length.
+        package var location: Range<Int> { bytes.startIndex - Self.overhead..<bytes.endIndex }
         /// The sender and recipient of a message; nil if the item is a schedule record.
         package var parties: (sender: String, recipient: String)? {
             get throws(ByteCodingError) { try Command.parties(of: Array(bytes.prefix(13 + 2 * Draft.partyBytesMax))) }
@@ -140,16 +142,39 @@ extension Carry {
             stubs.append(stub)
         }
         for _ in 0..<(try reader.number(bytes: 4)) {
-            let id = try reader.index()
-            try requireNext(id, after: items.last?.id)
-            let length = Int(try reader.number(bytes: 4))
-            items.append(Item(id: id, bytes: try reader.take(length)))
+            let item = try Item(from: &reader)
+            try requireNext(item.id, after: items.last?.id)
+            items.append(item)
         }
         try reader.skipExtensions()
     }
 
+    /// Decodes a part of a payload that consists of whole items.
+    package static func items(in bytes: [UInt8]) throws(ByteCodingError) -> [Item] {
+        var reader = ByteReader(bytes[...])
+        var items: [Item] = []
+        while !reader.isAtEnd { items.append(try Item(from: &reader)) }
+        return items
+    }
+
     private func requireNext(_ id: UInt64, after previous: UInt64?) throws(ByteCodingError) {
         guard ids.contains(id), id > (previous ?? 0) else { throw ByteCodingError("carried id \(id) is out of order") }
+    }
+}
+
+extension Carry.Item {
+    fileprivate init(from reader: inout ByteReader) throws(ByteCodingError) {
+        id = try reader.index()
+        let length = Int(try reader.number(bytes: 4))
+        bytes = try reader.take(length)
+    }
+}
+
+extension [Carry.Item] {
+    /// The payload of the item with this id. The items must be in ascending order.
+    package func payload(of id: UInt64) -> [UInt8]? {
+        let position = partitionPoint(count) { self[$0].id >= id }
+        return position < count && self[position].id == id ? self[position].payload : nil
     }
 }
 

@@ -57,9 +57,7 @@ package struct PayloadReader {
         }
         guard let block = contents.directory.block(containing: id) else { return nil }
         if cached?.index != block.index { cached = (block.index, try contents.read(block, in: log).items) }
-        let items = cached?.items ?? []
-        let position = partitionPoint(items.count) { items[$0].id >= id }
-        return items[position...].first.flatMap { $0.id == id ? $0.payload : nil }
+        return cached?.items.payload(of: id)
     }
 }
 

@@ -54,6 +54,30 @@ extension SegmentedLog {
         }
     }
 
+    /// Reads a part of an entry's payload, and verifies it with a CRC-32C that the caller computed from the intact
+    /// entry. Returns nil on any failure; `entry(at:)` then finds and records the cause.
+    package func payload(at index: LogIndex, bytes: Range<Int>, checksum: UInt32) -> [UInt8]? {
+        guard let (file, start) = locatePayload(at: index),
+            let part = try? file.read(at: start + bytes.lowerBound, count: bytes.count)
+        else { return nil }
+        var actual = CRC32C()
+        actual.update(part)
+        return part.count == bytes.count && actual.value == checksum ? part : nil
+    }
+
+    /// Prefetches a part of an entry's payload.
+    package func willRead(_ bytes: Range<Int>, of index: LogIndex) {
+        guard let (file, start) = locatePayload(at: index) else { return }
+        file.willRead(at: start + bytes.lowerBound, count: bytes.count)
+    }
+
+    private func locatePayload(at index: LogIndex) -> (file: any DiskFile, offset: Int)? {
+        positions.withLock { positions in
+            guard index > positions.summary.base.index, index <= positions.summary.last.index else { return nil }
+            return positions.record(of: index).map { ($0.file, $1 + RecordHeader.byteCount) }
+        }
+    }
+
     private static let readBytesMin = 64 << 10
 
     /// Returns nil if the log was truncated concurrently or corruption was found. The caller then retries.

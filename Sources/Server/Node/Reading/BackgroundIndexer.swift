@@ -182,16 +182,16 @@ final class BackgroundIndexer: Sendable {
             if let next = entries.dropFirst().firstIndex(where: Self.beginsErasure) { entries.removeSubrange(next...) }
             guard let last = entries.last else { return }
             var records: [IndexedMessage] = []
+            var blocks: [IndexedBlock] = []
             records.reserveCapacity(entries.count)
             for index in entries.indices {
                 if let record = try Self.record(entries[index]) {
                     records.append(record)
                 } else if entries[index].kind == .record, Carry.isCarry(entries[index].payload) {
-                    let carry = try Carry(payload: entries[index].payload)
-                    records += try IndexedMessage.postings(of: carry, at: entries[index].index.rawValue)
+                    blocks.append(try IndexedBlock(payload: entries[index].payload, at: entries[index].index.rawValue))
                 }
             }
-            try view.feed(records, through: last.index, chain: last.chain)
+            try view.feed(records, blocks: blocks, through: last.index, chain: last.chain)
         }
     }
 

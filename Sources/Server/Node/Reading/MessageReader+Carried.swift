@@ -2,7 +2,6 @@ import MessageIndex
 import MessageQueries
 import Messaging
 import Raft
-import Replica
 import Storage
 
 // Reads the messages that compaction has moved into blocks.
@@ -20,8 +19,8 @@ extension MessageReader {
             page.skip(to: isAscending ? item.id - 1 : item.id + 1)
             _ = try page.offer(item.payload, id: item.id)
             return !page.isDone
-        } didFinish: { block in
-            checked = isAscending ? min(block.ids.upperBound, ids.upperBound) : block.ids.lowerBound
+        } didCheck: { id in
+            checked = id
         }
         guard !page.isDone else { return false }
         page.skip(to: stop ?? (isAscending ? ids.upperBound : ids.lowerBound))
@@ -30,7 +29,7 @@ extension MessageReader {
 
     /// Visits the carried messages that match the query's filter and lane, in its order, until `visit` returns false.
     ///
-    /// - Parameter didFinish: called for each block whose matching messages were all visited.
+    /// - Parameter didCheck: called with an id once all matching messages up to it were visited.
     /// - Returns: the last id that was checked, if the budget ran out.
     func visitCarried(
         _ ids: ClosedRange<UInt64>,
@@ -38,87 +37,63 @@ extension MessageReader {
         in snapshot: Snapshot,
         bytesMax: Int = ScanBudget.bytesMax,
         visit: (Carry.Item) throws -> Bool,
-        didFinish: (Block) -> Void = { _ in }
+        didCheck: (UInt64) -> Void = { _ in }
     ) throws -> UInt64? {
-        let order = query.order
-        let directory = snapshot.contents.directory
-        let first = directory.position(reaching: ids.lowerBound)
-        let end = min(directory.position(reaching: ids.upperBound) + 1, directory.blocks.count)
-        var mayMatch: ((Block) -> Bool)?
+        guard !snapshot.contents.directory.positions(overlapping: ids).isEmpty else { return nil }
+        let isAscending = query.order == .ascending
+        func end(of ids: ClosedRange<UInt64>) -> UInt64 { isAscending ? ids.upperBound : ids.lowerBound }
+        let reader = CarriedReader(snapshot.contents, in: log, view: view)
+        let conditions = lists(of: query, after: snapshot.contents.cutThrough, through: reader.indexed)
+        var rest = ids
+        var limit = min(query.limit, Self.slicesMax) + 1
         var bytes = 0
-        for step in 0..<end - first {
-            let block = directory.blocks[order == .ascending ? first + step : end - 1 - step]
-            // Query the index only after the first block. For a busy recipient, that block fills the page, and the
-            // index would list every block.
-            if bytes > 0, mayMatch == nil { mayMatch = blockFilter(query, snapshot.contents) }
-            guard block.ids.overlaps(ids), block.summary.messageCount > 0, mayMatch?(block) ?? true else { continue }
-            guard bytes < bytesMax else {
-                return order == .ascending ? block.summary.firstMessage - 1 : block.ids.upperBound + 1
-            }
-            bytes += Int(block.summary.byteCount)
-            let items = try snapshot.contents.read(block, in: log).items
-            for item in order == .ascending ? items : items.reversed() where ids.contains(item.id) {
-                guard let envelope = try item.envelope, query.filter.matches(envelope) else { continue }
-                guard query.lane == nil || query.lane == envelope.lane else { continue }
-                guard try visit(item) else { return nil }
-            }
-            didFinish(block)
-        }
-        return nil
-    }
-
-    /// Asks the index which blocks contain the query's recipients, sender and lane. Unindexed blocks count as matches.
-    private func blockFilter(_ query: MessageQuery, _ contents: LogContents) -> (Block) -> Bool {
-        guard let view else { return { _ in true } }
-        let indexed = view.position.rawValue
-        let filter = query.filter
-        let prefix = filter.recipientPrefix.map { IndexedMessage.blockKey(recipient: $0) }
-        let conditions: [[ExactText]?] = [
-            filter.recipientNames.isEmpty ? nil : filter.recipientNames.map { IndexedMessage.blockKey(recipient: $0) },
-            prefix.flatMap { names(withPrefix: $0, after: contents.cutThrough, through: indexed) },
-            filter.sender.map { [IndexedMessage.blockKey(sender: $0)] },
-            query.lane.map { [IndexedMessage.blockKey(lane: $0)] },
-        ]
-        var matches: [Set<UInt64>] = []
-        for case let keys? in conditions {
-            var search = IndexQuery(
-                recipient: nil,
-                sender: nil,
-                after: contents.cutThrough,
-                through: indexed,
-                limit: Int(Int32.max)
+        while true {
+            let search = reader.search(
+                rest,
+                conditions: conditions,
+                onlyPlain: query.lane?.isPlain == true,
+                newestFirst: !isAscending,
+                limit: limit
             )
-            search.recipients = keys
-            search.requiresWholeRange = true
-            guard let found = try? view.view.search(search), found.stoppedAt == nil else {
-                view.recheck()
-                continue
+            var prefetch = PrefetchTrigger()
+            for (position, slice) in search.found.enumerated() {
+                if prefetch.isDue() { reader.willRead(search.found[position...]) }
+                var items = try reader.items(of: slice)
+                if !isAscending { items.reverse() }
+                for item in items {
+                    guard let envelope = try item.envelope, query.filter.matches(envelope) else { continue }
+                    guard query.lane == nil || query.lane == envelope.lane else { continue }
+                    guard try visit(item) else { return nil }
+                }
+                didCheck(end(of: slice.ids))
+                // A small read costs as much as a log entry does in a scan.
+                bytes += max(slice.bytes.count, ScanBudget.bytesMax / ScanBudget.entriesMax)
+                if bytes >= bytesMax, end(of: slice.ids) != end(of: ids) { return end(of: slice.ids) }
             }
-            matches.append(Set(found.ids))
+            let checked = end(of: search.ids)
+            guard checked != end(of: ids) else { return nil }
+            // The search ended early without filling its limit, so its own budget ran out.
+            guard search.found.count == limit else { return checked }
+            rest = isAscending ? checked + 1...ids.upperBound : ids.lowerBound...checked - 1
+            limit = min(2 * limit, Self.slicesMax)
         }
-        return { block in block.index > indexed || matches.allSatisfy { $0.contains(block.index) } }
     }
-}
 
-extension IndexedMessage {
-    // The index lists a block under its log index, once for each name in it. Real names have no control characters.
-    static func blockKey(recipient: ExactText) -> ExactText { ExactText("\u{1}" + recipient.text) }
-    static func blockKey(sender: ExactText) -> ExactText { ExactText("\u{2}" + sender.text) }
-    static func blockKey(lane: LaneKey) -> ExactText { ExactText("\u{4}" + lane.indexName.text) }
+    /// The most slices that one search returns.
+    private static let slicesMax: Int = 1024
 
-    static func postings(of carry: Carry, at index: UInt64) throws -> [IndexedMessage] {
-        var senders: Set<ExactText> = []
-        var recipients: Set<ExactText> = []
-        var lanes: Set<LaneKey> = []
-        for item in carry.items {
-            guard let envelope = try item.envelope else { continue }
-            senders.insert(ExactText(envelope.sender))
-            recipients.insert(ExactText(envelope.recipient))
-            lanes.insert(envelope.lane)
-        }
-        var keys = recipients.map { blockKey(recipient: $0) }
-        keys += senders.map { blockKey(sender: $0) }
-        keys += lanes.map { blockKey(lane: $0) }
-        return keys.map { IndexedMessage(id: index, sender: "", recipient: $0.text) }
+    /// The index's lists of carried messages for the query's lane, recipients and sender.
+    private func lists(of query: MessageQuery, after: UInt64, through: UInt64) -> [[ExactText]] {
+        typealias List = IndexedBlock.List
+        let filter = query.filter
+        let conditions: [[ExactText]?] = [
+            query.lane.flatMap { $0.isPlain ? nil : [List.lane.name($0.indexName)] },
+            filter.recipientNames.isEmpty ? nil : filter.recipientNames.map { List.recipient.name($0) },
+            filter.recipientPrefix.flatMap {
+                names(withPrefix: List.recipient.name($0), after: after, through: through)
+            },
+            filter.sender.map { [List.sender.name($0)] },
+        ]
+        return conditions.compactMap { $0 }
     }
 }

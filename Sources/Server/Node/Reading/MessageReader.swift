@@ -29,8 +29,6 @@ package final class MessageReader: Sendable {
     static let scanStepBytes = 4 << 20
     /// How many index matches one page may discard, for example because of `since`, before it ends early.
     private static let unwantedMax = 5000
-    /// If reading one entry takes longer, it probably came from the disk, and the rest of the page is prefetched.
-    private static let cachedReadTime: Duration = .microseconds(80)
 
     init(
         log: SegmentedLog,
@@ -231,15 +229,11 @@ package final class MessageReader: Sendable {
                 return true
             }
             let ids = matches.ids
-            var prefetchesAfter: Instant? = Clocks.monotonic() + Self.cachedReadTime
+            var prefetch = PrefetchTrigger()
             var run: ArraySlice<Entry> = []
             for (position, id) in ids.enumerated() where !page.isDone {
                 if run.isEmpty { run = try consecutiveEntries(of: ids[position...])[...] }
-                if run.isEmpty, let deadline = prefetchesAfter {
-                    let now = Clocks.monotonic()
-                    prefetchesAfter = now < deadline ? now + Self.cachedReadTime : nil
-                    if now >= deadline { log.willRead(ids[position...].map { LogIndex($0) }) }
-                }
+                if run.isEmpty, prefetch.isDue() { log.willRead(ids[position...].map { LogIndex($0) }) }
                 let entry = try run.popFirst() ?? log.scatteredEntry(at: LogIndex(id))
                 if try !offer(entry, to: &page) {
                     unwanted += 1
@@ -336,11 +330,14 @@ package final class MessageReader: Sendable {
 
     /// A function that reads the payload under an id; nil if there is none.
     func payloadLookup(in snapshot: Snapshot) -> (UInt64) throws -> [UInt8]? {
-        var reader = PayloadReader(snapshot.contents, in: log)
         let last = log.summary.last.index.rawValue
-        return { id in
-            let mayBeStored = id <= last && (id > snapshot.floor || id <= snapshot.contents.floor)
-            return mayBeStored ? try reader.payload(of: id) : nil
+        var carried: CarriedReader?
+        return { [self] id in
+            guard id <= snapshot.contents.floor else {
+                return id > snapshot.floor && id <= last ? try snapshot.contents.payload(of: id, in: log) : nil
+            }
+            if carried == nil { carried = CarriedReader(snapshot.contents, in: log, view: view) }
+            return try carried?.payload(of: id)
         }
     }
 

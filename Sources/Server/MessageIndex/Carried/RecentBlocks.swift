@@ -1,0 +1,67 @@
+import Coding
+import GRDB
+import GRDBSQLite
+import Messaging
+
+/// The rows of the newest blocks, until they are written together with the other `RecentMessages`.
+struct RecentBlocks: Sendable {
+    /// The rows of each list, in ascending order of their last ids.
+    private(set) var lists: [ExactText: [SliceRow]] = [:]
+    private(set) var sliceCount: Int = 0
+
+    /// See `ShardHeader.carried`.
+    var extent: ClosedRange<UInt64>? { lists[IndexedBlock.List.all.name()].map { $0[0].last...$0[$0.count - 1].last } }
+
+    mutating func append(_ block: IndexedBlock) {
+        sliceCount += block.sliceCount
+        for (name, row) in block.rows { Self.insert(row, into: &lists[name, default: []]) }
+    }
+
+    private static func insert(_ row: SliceRow, into rows: inout [SliceRow]) {
+        rows.insert(row, at: partitionPoint(rows.count) { rows[$0].last > row.last })
+    }
+
+    func names(withPrefix prefix: ExactText) -> [ExactText] {
+        prefix.hasPrefix(IndexedBlock.List.recipient.name()) ? lists.keys.filter { $0.hasPrefix(prefix) } : []
+    }
+
+    func run(_ search: inout SliceSearch) {
+        guard !lists.isEmpty else { return }
+        let newestFirst = search.newestFirst
+        // Reading from memory can't fail.
+        try? search.add { name in
+            guard let rows = lists[name] else { return nil }
+            return { lastIDs, visit in
+                let start = partitionPoint(rows.count) { rows[$0].last >= lastIDs.lowerBound }
+                let end = partitionPoint(rows.count) { rows[$0].last > lastIDs.upperBound }
+                for step in 0..<end - start {
+                    guard visit(rows[newestFirst ? end - 1 - step : start + step]) else { return }
+                }
+            }
+        }
+    }
+
+    /// Adds the rows to a shard.
+    ///
+    /// - Parameter party: returns the database id of a list's name.
+    func insert(into database: Database, party: (ExactText) throws -> Int64) throws {
+        let sorted = try lists.map { (party: try party($0.key), rows: $0.value) }.sorted { $0.party < $1.party }
+        // There may be a row for each message, so bind the values without GRDB's conversions.
+        let statement = try database.cachedStatement(sql: "INSERT INTO carried VALUES (?, ?, ?, ?)").sqliteStatement
+        for list in sorted {
+            for row in list.rows {
+                sqlite3_bind_int64(statement, 1, list.party)
+                sqlite3_bind_int64(statement, 2, Int64(row.last))
+                sqlite3_bind_int64(statement, 3, Int64(row.index))
+                let code = row.encoded.withUnsafeBytes { bytes in
+                    sqlite3_bind_blob(statement, 4, bytes.baseAddress, Int32(bytes.count), nil)
+                    defer { sqlite3_reset(statement) }
+                    return sqlite3_step(statement)
+                }
+                guard code == SQLITE_DONE else {
+                    throw DatabaseError(resultCode: ResultCode(rawValue: code), message: database.lastErrorMessage)
+                }
+            }
+        }
+    }
+}
