@@ -13,7 +13,7 @@ struct ShardHeader: Sendable {
 /// The SQLite schema of the message index.
 enum IndexSchema {
     /// An index of another version is rebuilt from the log.
-    private static let version: Int64 = 8
+    private static let version: Int64 = 9
     private static let headerBytes: Int = 100
 
     /// Whether the file predates page checksums. SQLite can't tell, because it can't read such a file.

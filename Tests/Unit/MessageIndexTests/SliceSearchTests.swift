@@ -107,6 +107,11 @@ final class SliceSearchTests: XCTestCase {
         XCTAssertEqual(try items(in: 1...Self.lastID, [[list]], limit: 10), expected)
     }
 
+    func testSearchForLanesSkipsPlainMessages() throws {
+        let expected = stored.filter { !$0.envelope.lane.isPlain }.map(\.item)
+        XCTAssertEqual(try items(in: 1...Self.lastID, [[IndexedBlock.List.anyLane.name()]], limit: 50), expected)
+    }
+
     func testSearchesAgreeWithAScanAfterBlocksAreReplaced() throws {
         for step in 0..<12 {
             // Replace a block, or only its start, and remove some of its messages.

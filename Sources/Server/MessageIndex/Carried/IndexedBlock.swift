@@ -11,6 +11,8 @@ package struct IndexedBlock: Sendable {
         case lane = "\u{4}"
         /// The single list of all items, including schedule records.
         case all = "\u{5}"
+        /// The single list of the messages with a group or a priority.
+        case anyLane = "\u{6}"
 
         package func name(_ name: ExactText = "") -> ExactText { ExactText(rawValue + name.text) }
     }
@@ -25,6 +27,7 @@ package struct IndexedBlock: Sendable {
         let items = try Carry(payload: payload).items
         self.index = index
         var all: [BlockSlice] = []
+        var anyLane: [BlockSlice] = []
         var recipients: [ExactText: [BlockSlice]] = [:]
         var senders: [ExactText: [BlockSlice]] = [:]
         var lanes: [ExactText: [BlockSlice]] = [:]
@@ -36,9 +39,12 @@ package struct IndexedBlock: Sendable {
             guard let envelope else { continue }
             recipients[ExactText(envelope.recipient), default: []].extend(with: slice)
             senders[ExactText(envelope.sender), default: []].extend(with: slice)
-            if !isPlain { lanes[envelope.lane.indexName, default: []].extend(with: slice) }
+            guard !isPlain else { continue }
+            lanes[envelope.lane.indexName, default: []].extend(with: slice)
+            anyLane.extend(with: slice)
         }
         add(all, to: List.all.name(), from: payload)
+        add(anyLane, to: List.anyLane.name(), from: payload)
         for (name, slices) in recipients { add(slices, to: List.recipient.name(name), from: payload) }
         for (name, slices) in senders { add(slices, to: List.sender.name(name), from: payload) }
         for (name, slices) in lanes { add(slices, to: List.lane.name(name), from: payload) }

@@ -29,12 +29,15 @@ extension MessageReader {
 
     /// Visits the carried messages that match the query's filter and lane, in its order, until `visit` returns false.
     ///
-    /// - Parameter didCheck: called with an id once all matching messages up to it were visited.
+    /// - Parameters:
+    ///   - skipsPlain: whether the messages of the plain lane may be left out.
+    ///   - didCheck: called with an id once all matching messages up to it were visited.
     /// - Returns: the last id that was checked, if the budget ran out.
     func visitCarried(
         _ ids: ClosedRange<UInt64>,
         _ query: MessageQuery,
         in snapshot: Snapshot,
+        skipsPlain: Bool = false,
         bytesMax: Int = ScanBudget.bytesMax,
         visit: (Carry.Item) throws -> Bool,
         didCheck: (UInt64) -> Void = { _ in }
@@ -43,7 +46,8 @@ extension MessageReader {
         let isAscending = query.order == .ascending
         func end(of ids: ClosedRange<UInt64>) -> UInt64 { isAscending ? ids.upperBound : ids.lowerBound }
         let reader = CarriedReader(snapshot.contents, in: log, view: view)
-        let conditions = lists(of: query, after: snapshot.contents.cutThrough, through: reader.indexed)
+        var conditions = lists(of: query, after: snapshot.contents.cutThrough, through: reader.indexed)
+        if skipsPlain { conditions.append([IndexedBlock.List.anyLane.name()]) }
         var rest = ids
         var limit = min(query.limit, Self.slicesMax) + 1
         var bytes = 0

@@ -107,7 +107,7 @@ extension MessageReader {
         var search = LaneSearch(filter, after: after, limit: limit)
         if case let carried = min(snapshot.floor, through), after < carried {
             let query = MessageQuery(filter, after: after, through: carried, limit: limit)
-            let stop = try visitCarried(after + 1...carried, query, in: snapshot) { item in
+            let stop = try visitCarried(after + 1...carried, query, in: snapshot, skipsPlain: true) { item in
                 if let envelope = try item.envelope { search.add(envelope, id: item.id) }
                 return !search.isFull
             }
