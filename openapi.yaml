@@ -2491,8 +2491,8 @@ paths:
       description: |
         Scope: `admin`.
 
-        The primary counts the messages that retention still keeps. It counts in the background, and less often as the
-        log grows, so see `measuredAt`. A new primary responds with 503 until its first count. Requires format 4.
+        The primary reports the messages that retention still keeps, within seconds of a change. `measuredAt` stays the
+        same while nothing changes. A new primary responds with 503 until its first report. Requires format 4.
 
         ```
         curl -s 'http://127.0.0.1:12345/retention/usage?limit=10'

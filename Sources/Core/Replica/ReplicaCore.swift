@@ -266,6 +266,7 @@ package final class ReplicaCore: ReplicaComponent {
                 consumers.remove(carry)
                 retention.reportLosses(carry.losses.mapValues { Int($0) })
             }
+        case .usageUpdated(let result): retention.usageUpdated(result, applier.broker)
         case .excess(let last, let unhandled): retention.forget(through: last, applier.state, losing: unhandled)
         case .trimmed:
             retention.logTrimmed()

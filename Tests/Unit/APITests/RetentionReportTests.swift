@@ -10,8 +10,8 @@ import XCTest
 
 /// What operators see of compaction and quotas: in `/retention/usage`, `/status` and `/metrics`.
 final class RetentionReportTests: APITestCase {
-    /// Gives the primary a census of twelve recipients, from `r12` with 1200 bytes down to `r1`.
-    private func finishCensus() {
+    /// Gives the primary a survey of twelve recipients, from `r12` with 1200 bytes down to `r1`.
+    private func finishSurvey() {
         var usage = StorageUsage(measuredAt: Timestamp(millisecondsSinceEpoch: 0))
         usage.recipients = (1...12).reversed().map { number in
             var amount = StorageUsage.Amount()
@@ -36,7 +36,7 @@ final class RetentionReportTests: APITestCase {
 
     func testUsageListsTheLargestRecipientsWithTheirRules() async throws {
         try assertProblem(try await ask(.get, "/retention/usage"), 503, "measuring")
-        finishCensus()
+        finishSurvey()
         _ = try await ask(.put, "/retention/rules/big", Self.json, #"{"recipient":"r12"}"#)
         let reply: Reply = try await ask(.get, "/retention/usage?limit=2")
         let unhandled: String = #""unhandledBytes":100,"unhandledMessages":1"#
@@ -55,7 +55,7 @@ final class RetentionReportTests: APITestCase {
     }
 
     func testOnlyThePrimaryExportsLiveBytesAndTheTenLargestRecipients() async throws {
-        finishCensus()
+        finishSurvey()
         replica.update { state in
             state.status.cleaning.carriedBytes = 5
             state.status.cleaning.removedMessages = 6

@@ -109,7 +109,8 @@ class SendTests: APITestCase {
         let cases: [(NotAccepted, Int, String)] = [
             (.noPrimary, 503, "no-primary"), (.noQuorum, 503, "no-quorum"),
             (.tooFewCopies(available: 1), 503, "too-few-copies"), (.overloaded, 503, "overloaded"),
-            (.diskFull, 507, "disk-full"), (.recipientFull("bob"), 507, "recipient-full"), (.forming, 503, "forming"),
+            (.diskFull, 507, "disk-full"), (.recipientFull("bob", .share), 507, "recipient-full"),
+            (.forming, 503, "forming"),
             (.stopping, 503, "stopping"),
             (.removed, 503, "not-a-member"),
         ]

@@ -88,13 +88,11 @@ final class FilterTests: XCTestCase {
         var index = FilterIndex<Int>()
         func assertFinds(_ present: [Int]) {
             for recipient in names.map(\.text) + ["c"] {
-                let included: [Int] = present.filter { filters[$0].includes(recipient: recipient) }
-                XCTAssertEqual(index.candidates(recipient: recipient).sorted(), included)
                 for attributes in [[:], ["k": "1"], ["k": "2", "l": "2"], ["k": "1", "l": "2"]] {
                     let envelope = Envelope(sender: "s", recipient: recipient, attributes: attributes)
                     var found: [Int] = []
                     index.forEach(matching: envelope) { found.append($0) }
-                    XCTAssertEqual(found.sorted(), included.filter { filters[$0].matches(envelope) })
+                    XCTAssertEqual(found.sorted(), present.filter { filters[$0].matches(envelope) })
                 }
             }
         }

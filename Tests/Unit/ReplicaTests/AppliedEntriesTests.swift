@@ -131,6 +131,11 @@ final class AppliedEntriesTests: XCTestCase {
         replica.turn()
         try replica.writeAll()
         replica.turn(after: .seconds(2))
+        XCTAssertNil(trimmed(replica), "the ledger has not read the removed messages")
+        while let position = replica.shell.work.firstIndex(where: { if case .updateUsage = $0 { true } else { false } })
+        {
+            replica.turn(.diskWork(replica.shell.work.remove(at: position).run(in: replica.directory) {}))
+        }
         let beginning = try XCTUnwrap(trimmed(replica))
         XCTAssertTrue(100...300 ~= beginning, "\(beginning)")
     }

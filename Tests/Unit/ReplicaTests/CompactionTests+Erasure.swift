@@ -26,7 +26,7 @@ extension CompactionTests {
         XCTAssertEqual(broker.appliedIndex, last)
     }
 
-    func testErasureBeginsAlthoughARuleChangesDuringEveryStepOfTheCensus() throws {
+    func testErasureBeginsAlthoughARuleChangesDuringEveryStepOfTheCleaner() throws {
         try start(format: .latest) { $0.readBytes = 4000 }
         try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 60_000)))
         try send(60, to: "audit")
@@ -36,8 +36,9 @@ extension CompactionTests {
             rule.limits.maxMessages = limit
             try change(.setRule(rule), settles: false)
             replica.turn(after: .milliseconds(300))
-            guard let work = replica.shell.work.popLast() else { continue }
-            replica.turn(.diskWork(work.run(in: replica.directory) {}))
+            for _ in replica.shell.work.indices {
+                replica.turn(.diskWork(replica.shell.work.removeFirst().run(in: replica.directory) {}))
+            }
         }
         XCTAssertGreaterThan(broker.compaction.erasureIndex, 0)
     }
@@ -52,7 +53,6 @@ extension CompactionTests {
         XCTAssertEqual(cutoffs.valid(under: RetentionTerms(broker)).ruled, [:])
     }
 
-    /// A census merges the sizes of more than 1024 messages.
     func testErasureRemovesASingleMessageBeyondALargeLimit() throws {
         try start(format: .latest, segmentBytes: 1 << 20) { $0.blockBytes = 16 << 10 }
         try send(1101, to: "chat")

@@ -195,7 +195,8 @@ extension CompactionTests {
                 policyCursor: 0,
                 target: 0,
                 recoveryTarget: 0,
-                census: nil,
+                ledger: nil,
+                scan: nil,
                 enforcesPolicy: true,
                 takesSample: false,
                 isShortOfSpace: false,
@@ -211,10 +212,10 @@ extension CompactionTests {
     }
 
     func testStorageErrorOfTheCleanerIsLoggedOnceAMinute() throws {
-        try setRule("audit")
         try send(60, to: "audit")
         let paths = try replica.disk.list("log").map { "log/" + $0 }
         replica.disk.spoil(9000..<15000, of: try XCTUnwrap(paths.first { try (replica.disk.size($0) ?? 0) > 15000 }))
+        try setRule("audit")
         try run(for: 50)
         XCTAssertEqual(replica.shell.warnings.filter { $0.contains("compact") }, ["can't compact the log; retrying"])
     }

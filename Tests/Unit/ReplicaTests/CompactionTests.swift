@@ -197,7 +197,9 @@ final class CompactionTests: XCTestCase {
         try change(.policy(RetentionPolicy(maxBytes: 40_000), RetentionOptions(refusesWhenFull: true)))
         try send(90, to: "busy")
         try run(for: 14)
-        guard case .notAccepted(.recipientFull("busy")) = try send(to: "busy") else { return XCTFail("accepted") }
+        guard case .notAccepted(.recipientFull("busy", .share)) = try send(to: "busy") else {
+            return XCTFail("accepted")
+        }
         guard case .committed = try send(to: "other") else { return XCTFail("refused") }
         try handle(90, of: "busy")
         try run(for: 4)
@@ -251,7 +253,7 @@ final class CompactionTests: XCTestCase {
         }
         try send(2, to: "jobs")
         try send(to: "jobs", key: "third")
-        guard case .notAccepted(.recipientFull("jobs")) = try send(to: "jobs") else { return XCTFail("accepted") }
+        try assertRefuses("jobs", .unhandled(3))
         guard case .repeated = try send(to: "jobs", key: "third") else { return XCTFail("a retry was refused") }
         guard case .committed = try send(to: "other") else { return XCTFail("another recipient was refused") }
         let leases = try lease(2, from: "jobs")

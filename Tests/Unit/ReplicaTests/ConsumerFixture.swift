@@ -18,9 +18,10 @@ final class ConsumerFixture {
     init(
         retention: RetentionPolicy? = nil,
         format: Format = .latest,
+        tuning: ReplicaSettings.Tuning = ReplicaSettings.Tuning(),
         _ configure: (inout ConsumerSettings) -> Void = { _ in }
     ) throws {
-        replica = try ReplicaOnPaper(["a"], format: format, retention: retention)
+        replica = try ReplicaOnPaper(["a"], format: format, tuning: tuning, retention: retention)
         replica.core.campaign()
         try settle()
         var settings = ConsumerSettings(recipient: "q")

@@ -43,6 +43,18 @@ final class LaneTests: XCTestCase {
         XCTAssertEqual(order, ["-1", "a1", "b1", "c1", "a2", "b2", "a3", "a4"])
     }
 
+    /// Leasing the plain job would move the stored frontier past the group that has no lane yet.
+    func testPlainJobWaitsForAnEarlierGroupWhileThereAreTooManyLanes() throws {
+        var tuning = ReplicaSettings.Tuning()
+        tuning.lanesMax = 1
+        let queue = try ConsumerFixture(tuning: tuning)
+        try send("a1 a2", to: queue)
+        XCTAssertEqual(try lease(1, from: queue), "a1")
+        try send("b1 -1", to: queue)
+        XCTAssertEqual(try lease(from: queue), "a2")
+        XCTAssertEqual(try lease(from: queue), "-1 b1")
+    }
+
     func testOneLeaseFillsUpFromAllGroupsAndLeavesAPlainPosition() throws {
         let queue = try ConsumerFixture()
         let ids = try send("a1 a2 a3 b1", to: queue)

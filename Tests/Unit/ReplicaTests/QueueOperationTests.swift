@@ -126,7 +126,7 @@ final class QueueOperationTests: XCTestCase {
         try queue.run(sendOnce(1, 2))
         let told = queue.start(sendOnce(3))
         try queue.settle()
-        guard case .notAccepted(.recipientFull("q"))? = told.all.first else { return XCTFail("\(told.all)") }
+        guard case .notAccepted(.recipientFull("q", _))? = told.all.first else { return XCTFail("\(told.all)") }
     }
 
     func testMoveTaskFailsAtTheQuotaOfItsDestination() throws {

@@ -40,7 +40,7 @@ final class DispatchContext {
         batch.add(change)
     }
 
-    /// Makes the next census begin an erasure that covers this batch. A census does so for every `unschedule`, also in
+    /// Makes the cleaner begin an erasure that covers this batch. The cleaner does so for every `unschedule`, also in
     /// released versions, and an empty one changes nothing else.
     func requestErasure() {
         guard erasure.isEnabled, !batch.requestsErasure else { return }

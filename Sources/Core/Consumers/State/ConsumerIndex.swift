@@ -39,13 +39,6 @@ struct ConsumerIndex: Sendable {
         for part in parts { part.forEach(matching: envelope, body) }
     }
 
-    /// The consumers whose filters include this recipient, in one list for each filter. No list is empty.
-    func candidatesByFilter(recipient: String) -> [[ExactText]] {
-        var lists = byRecipient[ExactText(recipient)].map { [$0] } ?? []
-        for part in parts { lists += part.candidatesByFilter(recipient: recipient) }
-        return lists
-    }
-
     private func part(with filter: MessageFilter) -> Int? { parts.firstIndex { $0.contains(filter) } }
 
     private static func onlyRecipient(of filter: MessageFilter) -> ExactText? {

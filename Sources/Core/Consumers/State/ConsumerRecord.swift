@@ -76,7 +76,7 @@ package struct Schedule: Hashable, Sendable {
     }
 
     /// Every initializer ensures that the payload is a message.
-    var recipient: String { (try? Command.parties(of: payload))?.recipient ?? "" }
+    package var recipient: String { (try? Command.parties(of: payload))?.recipient ?? "" }
 }
 
 /// The body of a log entry of kind `record`: a series of changes, each a tag followed by its fields.

@@ -14,8 +14,6 @@ package struct ConsumerState: Sendable {
     private(set) var keeping = SortedMap<ExactText, UInt64>()
     /// The same consumers, by their filters.
     private(set) var keepingByFilter = ConsumerIndex()
-    /// The same consumers, by the recipients of their filters alone.
-    private(set) var keepingByRecipient = ConsumerIndex()
     /// The consumers with `push`.
     private(set) var pushing = SortedMap<ExactText, Void>()
     /// The consumers with `keep` or `push`.
@@ -199,14 +197,8 @@ package struct ConsumerState: Sendable {
         let released = keeping.remove(name)
         let before = released == nil ? nil : table[name]?.settings.filter
         let after = settings?.keep == true ? settings?.filter : nil
-        if let before, before != after {
-            keepingByFilter.remove(name, for: before)
-            keepingByRecipient.remove(name, for: before.recipientsOnly)
-        }
-        if let after, before != after {
-            keepingByFilter.insert(name, for: after)
-            keepingByRecipient.insert(name, for: after.recipientsOnly)
-        }
+        if let before, before != after { keepingByFilter.remove(name, for: before) }
+        if let after, before != after { keepingByFilter.insert(name, for: after) }
         if settings?.push == nil { pushing.remove(name) } else { pushing.set(name, ()) }
         if monitored.remove(name) != nil { variableBytes -= size }
         guard let settings, settings.isMonitored else { return }

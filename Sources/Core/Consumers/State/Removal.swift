@@ -3,7 +3,7 @@ package import Messaging
 
 /// The ids that a carry omits.
 package struct Removal: Sendable {
-    let ids: ClosedRange<UInt64>
+    package let ids: ClosedRange<UInt64>
     private let survivors: [UInt64]
     /// The `keep` consumers that lose unhandled messages.
     let losers: [ExactText]
@@ -14,7 +14,7 @@ package struct Removal: Sendable {
         losers = Array(carry.losses.keys)
     }
 
-    func contains(_ id: UInt64) -> Bool {
+    package func contains(_ id: UInt64) -> Bool {
         guard ids.contains(id) else { return false }
         let position = partitionPoint(survivors.count) { survivors[$0] >= id }
         return survivors[position...].first != id

@@ -1,8 +1,8 @@
 import Coding
 
 /// An ordered map in copy-on-write chunks. A change after a copy duplicates one chunk instead of all elements.
-struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable, Sequence {
-    typealias Element = (key: Key, value: Value)
+package struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable, Sequence {
+    package typealias Element = (key: Key, value: Value)
 
     /// Keys and values are separate, so that a search does not copy the values that it passes.
     fileprivate struct Chunk {
@@ -21,12 +21,14 @@ struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable, Sequenc
 
     /// No chunk is empty.
     private var chunks: [Chunk] = []
-    private(set) var count = 0
+    package private(set) var count = 0
 
     private static var chunkMax: Int { 128 }
 
-    var isEmpty: Bool { count == 0 }
-    var first: Element? { chunks.first?[0] }
+    package init() {}
+
+    package var isEmpty: Bool { count == 0 }
+    package var first: Element? { chunks.first?[0] }
 
     /// Where the key is, or would be inserted.
     private func locate(_ key: Key) -> (chunk: Int, offset: Int, isFound: Bool) {
@@ -37,14 +39,14 @@ struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable, Sequenc
         return (chunk, offset, offset < keys.count && keys[offset] == key)
     }
 
-    subscript(key: Key) -> Value? {
+    package subscript(key: Key) -> Value? {
         let (chunk, offset, isFound) = locate(key)
         return isFound ? chunks[chunk].values[offset] : nil
     }
 
     /// Returns the previous value.
     @discardableResult
-    mutating func set(_ key: Key, _ value: Value) -> Value? {
+    package mutating func set(_ key: Key, _ value: Value) -> Value? {
         let (chunk, offset, isFound) = locate(key)
         guard isFound else {
             insert(key, value, in: chunk, at: offset)
@@ -56,7 +58,7 @@ struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable, Sequenc
     }
 
     /// Changes a value in place, which avoids a copy on write. `body` returns whether the map keeps the key.
-    mutating func update(_ key: Key, default initial: @autoclosure () -> Value, _ body: (inout Value) -> Bool) {
+    package mutating func update(_ key: Key, default initial: @autoclosure () -> Value, _ body: (inout Value) -> Bool) {
         let (chunk, offset, isFound) = locate(key)
         if isFound {
             if !body(&chunks[chunk].values[offset]) { remove(in: chunk, at: offset) }
@@ -67,7 +69,7 @@ struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable, Sequenc
     }
 
     @discardableResult
-    mutating func remove(_ key: Key) -> Value? {
+    package mutating func remove(_ key: Key) -> Value? {
         let (chunk, offset, isFound) = locate(key)
         return isFound ? remove(in: chunk, at: offset) : nil
     }
@@ -109,20 +111,20 @@ struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable, Sequenc
     }
 
     /// The elements with greater keys, or all if `key` is nil.
-    func elements(after key: Key?) -> Iterator {
+    package func elements(after key: Key?) -> Iterator {
         guard let key else { return makeIterator() }
         let (chunk, offset, isFound) = locate(key)
         return Iterator(chunks: chunks, chunk: chunk, offset: isFound ? offset + 1 : offset)
     }
 
-    func makeIterator() -> Iterator { Iterator(chunks: chunks, chunk: 0, offset: 0) }
+    package func makeIterator() -> Iterator { Iterator(chunks: chunks, chunk: 0, offset: 0) }
 
-    struct Iterator: IteratorProtocol, Sequence {
+    package struct Iterator: IteratorProtocol, Sequence {
         fileprivate let chunks: [Chunk]
         var chunk: Int
         var offset: Int
 
-        mutating func next() -> (key: Key, value: Value)? {
+        package mutating func next() -> (key: Key, value: Value)? {
             if chunk < chunks.count, offset == chunks[chunk].count { (chunk, offset) = (chunk + 1, 0) }
             guard chunk < chunks.count else { return nil }
             offset += 1

@@ -96,20 +96,6 @@ package struct FilterIndex<Value> {
         }
     }
 
-    /// The values of all filters that include this recipient, whatever their other conditions.
-    package func candidates(recipient: String) -> [Value] { candidatesByFilter(recipient: recipient).flatMap { $0 } }
-
-    /// The same values, in one list for each filter. No list is empty.
-    package func candidatesByFilter(recipient: String) -> [[Value]] {
-        var found: Set<Int> = []
-        forEachBucket(of: recipient) { bucket in
-            found.formUnion(bucket.unconditional)
-            found.formUnion(bucket.conditional.values.joined())
-        }
-        let listed = found.sorted().compactMap { entries[$0] }
-        return listed.filter { $0.filter.includes(recipient: recipient) }.map(\.values)
-    }
-
     private func forEachBucket(of recipient: String, _ body: (Bucket) -> Void) {
         guard !isEmpty else { return }
         if let bucket = buckets[.all] { body(bucket) }

@@ -19,6 +19,8 @@ struct Admission {
         case admit
         /// The write must be held and checked again, because retention is freeing disk space.
         case awaitSpace
+        /// The write must be held and checked again, because the usage of a recipient with a quota is being updated.
+        case awaitUsage
         case refuse(NotAccepted)
     }
 
@@ -37,12 +39,15 @@ struct Admission {
         if format < .latest, let feature = write.firstFeature(missingFrom: format) {
             return .refuse(.notKnownToAll(feature))
         }
-        if let full = requests.retention.quotas.fullRecipient(of: write.payloadsUnderQuota, requests.applier) {
-            return .refuse(.recipientFull(full.text))
+        let mayWait = mayWait && requests.now < write.holdUntil
+        switch requests.retention.quotas.check(write.payloadsUnderQuota, requests.applier, mayWait: mayWait) {
+        case .fits: break
+        case .unknown: return .awaitUsage
+        case .full(let recipient, let filling): return .refuse(.recipientFull(recipient.text, filling))
         }
         let bytes = write.messageBytes
         if hasSpace(for: purpose, bytes: pendingBytes + bytes) { return .admit }
-        if mayWait, isFreeingSpace, requests.now < write.holdUntil { return .awaitSpace }
+        if mayWait, isFreeingSpace { return .awaitSpace }
         return .refuse(recordLackOfSpace(bytes: bytes))
     }
 

@@ -62,6 +62,9 @@ package final class RequestCoordinator: ReplicaComponent {
             // Release the key until the write is proposed.
             hold(keys.release(write))
             return waiting.heldWrites.append(write.awaitingSpace)
+        case .awaitUsage:
+            hold(keys.release(write))
+            return waiting.heldWrites.append(write)
         }
         // Timestamps within one turn are consecutive.
         let firstStamp = clock.stamp()

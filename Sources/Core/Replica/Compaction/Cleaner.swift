@@ -20,7 +20,7 @@ import Storage
 /// 5. Every node applies the carries, which advances `cutThrough`. Runs repeat until it reaches the target.
 /// 6. Every node trims its own log through `cutThrough` (`RetentionController`). Only this step frees disk space.
 ///
-/// Runs also measure usage (`UsageTracker`) and enforce the cluster's policy, with or without a pass. The cleaner
+/// Runs also take `Measurements` and enforce the cluster's policy, with or without a pass. The cleaner
 /// stores nothing: a new primary continues from the carries in the log.
 final class Cleaner: ReplicaComponent {
     private enum Phase {
@@ -42,7 +42,7 @@ final class Cleaner: ReplicaComponent {
     /// The state that lasts for one term as leader.
     private struct TermState {
         let since: LogIndex?
-        let usage: UsageTracker
+        let measurements: Measurements
         var phase = Phase.idle
         var obstacle: CleaningStatus.Obstacle?
         var erasure = ErasureSchedule()
@@ -61,6 +61,7 @@ final class Cleaner: ReplicaComponent {
     private let keys: KeyTracker
     private let fence: RemovalFence
     private let quotas: Quotas
+    private let usage: UsageTracker
     private var term: TermState
 
     // The remaining state lasts as long as the process. A run, for example, can outlast the term that started it.
@@ -83,14 +84,22 @@ final class Cleaner: ReplicaComponent {
     private static let installments = 32
     private static let usualTrimDelay = Duration.seconds(60)
 
-    init(clock: ClockMonitor, disk: DiskSpaceMonitor, keys: KeyTracker, fence: RemovalFence, quotas: Quotas) {
+    init(
+        clock: ClockMonitor,
+        disk: DiskSpaceMonitor,
+        keys: KeyTracker,
+        fence: RemovalFence,
+        usage: UsageTracker,
+        quotas: Quotas
+    ) {
         context = clock.context
         self.clock = clock
         self.disk = disk
         self.keys = keys
         self.fence = fence
         self.quotas = quotas
-        term = TermState(since: nil, usage: UsageTracker(context))
+        self.usage = usage
+        term = TermState(since: nil, measurements: Measurements(usage))
     }
 
     private var tuning: CleaningTuning { settings.tuning.cleaning }
@@ -115,8 +124,9 @@ final class Cleaner: ReplicaComponent {
 
     var status: CleaningStatus {
         var status = totals
-        status.usage = term.usage.report
-        status.liveBytes = term.usage.estimate?.liveBytes
+        status.usage = term.measurements.survey?.usage
+        status.overbookedRecipients = term.measurements.survey?.overbooked ?? []
+        status.liveBytes = term.measurements.estimate?.liveBytes
         status.isCleaning = pass != nil
         // Hide a short trim delay. It is normal while a member catches up after a restart, and needs no operator.
         let isUsualDelay = term.obstacle == .trimDelayed && now.since(unblockedAt) < Self.usualTrimDelay
@@ -136,7 +146,7 @@ final class Cleaner: ReplicaComponent {
 
     private func checkLeadership() {
         guard term.since != node.leadingSince else { return }
-        term = TermState(since: node.leadingSince, usage: UsageTracker(context))
+        term = TermState(since: node.leadingSince, measurements: Measurements(usage))
     }
 
     private func updatePass(_ update: (inout Pass) -> Void) {
@@ -155,8 +165,12 @@ final class Cleaner: ReplicaComponent {
         term.isPolicyDue = true
     }
 
-    /// Called when the free space has changed, because a pass may be waiting for a trim.
+    /// Called after a trim and when the free space has changed, because a pass may be waiting for a trim.
     func resumePass() { if isCompactingAsLeader { isDue = true } }
+
+    /// Called when the ledger has changed, because a survey may be due. A run that only measures would clear an obstacle,
+    /// so a blocked cleaner waits for the periodic check.
+    func recordUsageChange() { if pass == nil, term.obstacle == nil, node.role == .leader { isDue = isEnabled } }
 
     /// Counts a client's payloads. Under heavy load, the log would grow by several segments between periodic checks.
     func recordProposed(_ payloads: [[UInt8]]) {
@@ -171,8 +185,8 @@ final class Cleaner: ReplicaComponent {
     func recordRuleChange() {
         checkLeadership()
         term.recovery.growth += 2 * Entry.overhead
-        term.usage.recordRuleChange()
-        quotas.recordRuleChange()
+        term.measurements.recordRuleChange()
+        quotas.beyondShare = []
     }
 
     // MARK: Starting a run
@@ -214,20 +228,25 @@ final class Cleaner: ReplicaComponent {
         recordGrowth(growth)
         measuredThrough = broker.appliedIndex
         bytesUntilDue = log.largestSegmentBytes / 4
-        quotas.recordApplied(through: broker.appliedIndex)
         if case let terms = RetentionTerms(broker), terms != term.policyTerms {
             (term.policyTerms, term.policyCursor) = (terms, 0)
         }
 
         let recoveryTarget = term.recovery.nextTarget(for: state, on: disk)
         updatePhase(broker, recoveryTarget: recoveryTarget)
-        let usage = term.usage
-        usage.beginCensusIfDue(broker, isBusy: growth > 0, isRefusingSenders: !quotas.beyondShare.isEmpty)
-        let takesSample = pass == nil && usage.beginSampleIfDue(broker, isBusy: growth > 0, on: disk)
+        let measurements = term.measurements
+        let ledger = measurements.beginSurveyIfDue(broker)
+        measurements.beginScanIfDue(broker, on: disk)
+        let takesSample = pass == nil && measurements.beginSampleIfDue(broker, isBusy: growth > 0, on: disk)
+        // A pass changes the log, and without a trusted clock a sample finds nothing that has aged.
+        if pass != nil || (takesSample && clock.retentionTime == nil) { measurements.repeatSample() }
         let checksPolicy = enforcesPolicy && term.isPolicyDue
+        if checksPolicy, let id = measurements.takeReleased(through: term.policyCursor, broker) {
+            term.policyCursor = id - 1
+        }
         let mayRemove = pass != nil || checksPolicy
         if !mayRemove { term.obstacle = nil }
-        guard mayRemove || takesSample || usage.isMeasuring else { return nil }
+        guard mayRemove || takesSample || ledger != nil || measurements.scan != nil else { return nil }
 
         term.isPolicyDue = false
         // Carrying two bytes for each byte of clients keeps the log within twice its live size.
@@ -238,12 +257,13 @@ final class Cleaner: ReplicaComponent {
             tuning: settings.tuning,
             trustedNow: clock.retentionTime,
             now: clock.time,
-            cutoffs: usage.cutoffs,
+            cutoffs: measurements.cutoffs,
             keysEvictedThrough: keys.writes.evictedThrough,
             policyCursor: term.policyCursor,
             target: target,
             recoveryTarget: recoveryTarget,
-            census: isBehind ? nil : usage.census,
+            ledger: ledger,
+            scan: isBehind ? nil : measurements.scan,
             enforcesPolicy: checksPolicy,
             takesSample: takesSample,
             isShortOfSpace: disk.isShortOfSpace,
@@ -256,7 +276,7 @@ final class Cleaner: ReplicaComponent {
 
     private func recordGrowth(_ bytes: Int) {
         growthSinceRun += bytes
-        term.usage.recordGrowth(bytes)
+        term.measurements.recordGrowth(bytes)
     }
 
     /// Begins or continues a pass if a target lies beyond `cutThrough`, and ends it otherwise.
@@ -267,7 +287,7 @@ final class Cleaner: ReplicaComponent {
             return
         }
         let stored = log.uncutBytes(of: broker)
-        let bound = 2 * (term.usage.estimate?.liveBytes ?? stored) + log.largestSegmentBytes * 3 / 2
+        let bound = 2 * (term.measurements.estimate?.liveBytes ?? stored) + log.largestSegmentBytes * 3 / 2
         // Slowing down the clients would not help a pass that has an obstacle.
         let isBehind = stored > bound && term.obstacle == nil
         term.phase = .compacting(Pass(target: target, debt: pass?.debt ?? 0, isBehind: isBehind))
@@ -302,20 +322,24 @@ final class Cleaner: ReplicaComponent {
         assert(isRunning, "a result needs a run")
         isRunning = false
         checkLeadership()
-        // A census stays valid for the whole term.
-        guard let result, fence.leads(since: result.basis) else { return }
-        if let measured = term.usage.adoptCensus(of: result) {
-            quotas.adopt(measured)
-            term.erasure.update(after: measured, state.broker)
+        let measurements = term.measurements
+        // A survey and a scan stay valid for the whole term.
+        guard let result, fence.leads(since: result.basis) else { return measurements.recordFailure() }
+        measurements.adopt(result)
+        if let survey = result.survey, survey.terms == RetentionTerms(state.broker) {
+            quotas.beyondShare = survey.beyondShare
+        }
+        if let hasRemovedContent = measurements.hasRemovedContent(in: state.broker) {
+            term.erasure.update(hasRemovedContent: hasRemovedContent, state.broker)
         }
 
         // The estimate and the target stay valid until a rule or the policy changes.
         guard result.basis >= fence.lastRuleChange else {
-            quotas.recordRuleChange()
+            quotas.beyondShare = []
             isDue = true
             return
         }
-        if let estimate = result.estimate { term.usage.estimate = estimate }
+        if let estimate = result.estimate { measurements.estimate = estimate }
         if pass == nil, result.target > 0 { term.phase = .planned(target: result.target) }
         updatePass { $0.target = result.target }
         term.recovery.isStuck = result.lacksSpace
@@ -324,7 +348,9 @@ final class Cleaner: ReplicaComponent {
         let continuesPolicy = result.isPolicyUnfinished && result.carries.isEmpty && !result.isBlocked
         // An erasure that must wait is left to the periodic check. Runs would otherwise follow each other until then.
         let beginsErasure = term.erasure.mayBegin(under: state.broker.compaction.options, now: now)
-        isDue = term.usage.isMeasuring || beginsErasure || continuesPolicy
+        // A survey may call for a scan.
+        let continuesMeasuring = measurements.scan != nil || (result.survey != nil && !result.isBlocked)
+        isDue = continuesMeasuring || beginsErasure || continuesPolicy
         term.isPolicyDue = term.isPolicyDue || result.isPolicyUnfinished
 
         // The carries stay valid until anything changes which messages are needed.

@@ -8,20 +8,26 @@ package struct CleaningTuning: Sendable {
     package var isEnabled: Bool = true
     /// The target size of a block. Without the message index, reading one carried message reads its whole block.
     package var blockBytes: Int = 128 << 10
-    /// The number of bytes that one run may read. The sweep and the census each get this budget.
+    /// The number of bytes that one run may read. The sweep and each kind of scan get this budget.
     package var readBytes: Int = 16 << 20
     /// The range of bytes that one run may copy. The budget grows if clients write faster than the cleaner.
     package var writeBytes: ClosedRange<Int> = (128 << 10)...(4 << 20)
     package var sampleCount: Int = 256
     package var sampleInterval: Duration = .seconds(10)
-    /// The interval between censuses is one second per this many stored bytes, so they use about 1% of a core.
-    package var censusBytesPerSecond: Int = 2 << 20
+    /// The number of recipients above which the `UsageLedger` counts those without a rule together.
+    package var talliesMax: Int = 200_000
     /// How long the key of a removed message is remembered.
     package var keyWindow: Duration = .seconds(600)
     /// Makes one in three garbage estimates compact the whole log, even without garbage. Only the simulator sets it.
     package var carriesNeedlessly: Bool = false
 
     package init() {}
+
+    /// The pause after reading this many bytes that limits repeated scans to about 1% of a core. It is at most a sixth
+    /// of `eraseWithin`, because an erasure may wait for the next scan.
+    func pause(afterScanOf bytes: Int, under options: RetentionOptions) -> Duration {
+        min(.seconds(1) * bytes / (2 << 20), options.eraseWithin.map { .milliseconds($0) / 6 } ?? .seconds(86400))
+    }
 }
 
 /// One bounded step of the `Cleaner`, on the disk thread. It only reads, and returns the carries to propose.
@@ -38,9 +44,10 @@ package struct CleaningRun: Sendable {
         /// Whether the survivors of the oldest segment don't fit on the disk.
         var lacksSpace: Bool = false
         var estimate: GarbageEstimate?
-        /// The progress of the census after this run. `measured` is set if this run completed it.
-        var census: Census?
-        var measured: MeasuredUsage?
+        var survey: Survey?
+        /// The progress of the scan after this run.
+        var scan: LimitScan?
+        var isScanComplete = false
     }
 
     let state: ReplicatedState
@@ -56,7 +63,9 @@ package struct CleaningRun: Sendable {
     let target: UInt64
     /// Like `target`, but only for this run. See `ReserveRecovery`.
     let recoveryTarget: UInt64
-    let census: Census?
+    /// The ledger to survey, if that is due.
+    let ledger: UsageLedger?
+    let scan: LimitScan?
     let enforcesPolicy: Bool
     let takesSample: Bool
     /// Whether fewer than two segments are free for messages.
@@ -80,7 +89,7 @@ package struct CleaningRun: Sendable {
     private var contents: LogContents { LogContents(broker) }
 
     func run(in log: SegmentedLog) throws -> Result {
-        var result = Result(basis: broker.appliedIndex, policyCursor: policyCursor, target: target, census: census)
+        var result = Result(basis: broker.appliedIndex, policyCursor: policyCursor, target: target, scan: scan)
         let cutoffs = cutoffs.valid(under: RetentionTerms(broker))
         var judge = RetentionJudge(state, now: trustedNow, cutoffs: cutoffs, tuning: tuning)
         judge.keysEvictedThrough = keysEvictedThrough
@@ -88,12 +97,9 @@ package struct CleaningRun: Sendable {
         judge.policyThrough = min(policyCursor, heldAfter)
 
         // 1. Measure, and choose a target if there is enough garbage.
-        result.measured = try result.census?.advance(
-            in: log,
-            judge: judge,
-            bytesMax: tuning.cleaning.readBytes,
-            at: now
-        )
+        result.survey = ledger.map { Survey(of: $0, at: now) }
+        result.isScanComplete =
+            try result.scan?.advance(in: log, judge: judge, bytesMax: tuning.cleaning.readBytes) ?? false
         judge.isOverBudget = log.uncutBytes(of: broker) > (broker.retention?.maxBytes ?? .max)
         if takesSample || (enforcesPolicy && judge.isOverBudget) {
             let estimate = try GarbageEstimate(log, judge: judge, sampleCount: tuning.cleaning.sampleCount)
@@ -114,7 +120,6 @@ package struct CleaningRun: Sendable {
                 sweepTarget = broker.appliedIndex
             }
         }
-        if let id = result.measured?.firstOverdue { result.policyCursor = min(result.policyCursor, id - 1) }
 
         // 3. Continue the pass. A sweep does not see the carries of another, so only one of them may produce any.
         sweepTarget = max(sweepTarget, result.target)

@@ -22,6 +22,8 @@ package struct CleaningStatus: Hashable, Sendable {
     package var refusedWrites: Int = 0
     /// Up to 100 recipients for which a write was refused within the last minute.
     package var fullRecipients: [ExactText] = []
+    /// Up to 100 recipients whose scheduled messages will exceed their quotas, unless space is freed first.
+    package var overbookedRecipients: [ExactText] = []
 
     package init() {}
 }

@@ -13,9 +13,9 @@ struct RetentionTerms: Equatable, Sendable {
     }
 }
 
-/// For each recipient, the id of the newest message that exceeds its limits. A `Census` computes these ids.
+/// For each recipient, the id of the newest message that exceeds its limits. A `LimitScan` finds these ids.
 struct Cutoffs: Sendable {
-    /// The settings under which the census began.
+    /// The settings under which the scan began.
     var terms = RetentionTerms()
     /// The cutoffs that result from the limits of retention rules.
     var ruled: [ExactText: UInt64] = [:]

@@ -7,12 +7,12 @@ struct ErasureSchedule {
     private var isDue = false
     private var lastBegan: Instant?
 
-    mutating func update(after usage: MeasuredUsage, _ broker: Broker) {
+    mutating func update(hasRemovedContent: Bool, _ broker: Broker) {
         let compaction = broker.compaction
         guard compaction.options.eraseWithin != nil else { return }
         // Removed content stays in its entry until a trim. Before the first carry, that is any entry up to the floor.
         let residue = max(compaction.residue, compaction.lastCarry == nil ? broker.floor : 0)
-        let needsErasure = usage.hasRemovedContent || residue > compaction.eraseThrough
+        let needsErasure = hasRemovedContent || residue > compaction.eraseThrough
         isDue = needsErasure && !LogContents(broker).isErasing
     }
 

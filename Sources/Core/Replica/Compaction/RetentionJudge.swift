@@ -1,10 +1,10 @@
 import Consumers
 import Messaging
 
-/// Decides whether a carry must keep a stored item. Every sweep, sample and census asks this type.
+/// Decides whether a carry must keep a stored item. Every sweep, sample and limit scan asks this type.
 ///
-/// Two others apply a part of these rules without reading each message: `RetentionCheck` finds a prefix that the policy
-/// or expiry removes, and `Quotas` estimates how many messages a rule still keeps.
+/// Two others apply a part of these rules: `RetentionCheck` finds a prefix that the policy or expiry removes, and
+/// `PostingRules` counts the messages that retention keeps.
 struct RetentionJudge {
     enum Fate: Equatable {
         case kept

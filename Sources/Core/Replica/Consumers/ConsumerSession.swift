@@ -80,7 +80,7 @@ final class ConsumerSession: ReplicaComponent {
         environment.zone = requests.context.settings.timeZone
         environment.isRevoked = { $0.isRevoked(by: applier.broker.revocations) }
         environment.exceedsQuota = { [quotas = requests.retention.quotas] in
-            quotas.fullRecipient(of: $0, applier) != nil
+            if case .full = quotas.check($0, applier, mayWait: false) { true } else { false }
         }
         dispatcher = ConsumerDispatcher(applier.consumers, environment: environment)
     }
@@ -175,9 +175,11 @@ final class ConsumerSession: ReplicaComponent {
             replies.hold([(call, .failure(.invalid(field: "Idempotency-Key", rule: rule)))], until: lastProposed)
         case .new:
             let verdict = check(call, mayWait: true)
-            if case .awaitSpace = verdict {
+            switch verdict {
+            case .awaitSpace, .awaitUsage:
                 releaseKey(of: call)
                 return false
+            case .admit, .refuse: break
             }
             var call = call
             let next = call.detachNext(at: now)

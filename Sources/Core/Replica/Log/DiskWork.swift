@@ -15,6 +15,7 @@ package enum DiskWork: Sendable {
     /// Checks whether a block still has the stub of this key.
     case findKey(IdempotencyKey, id: UInt64, LogContents)
     case clean(CleaningRun)
+    case updateUsage(UsageUpdate)
     /// Finds the messages that have expired or exceed the retention policy.
     case findExcess(RetentionCheck)
     /// Compacts the log through this applied entry.
@@ -35,6 +36,8 @@ package enum DiskWork: Sendable {
         case key(IdempotencyKey, id: UInt64, KeyPresence)
         /// Nil if the log could not be read.
         case cleaned(CleaningRun.Result?)
+        /// Nil if the log could not be read.
+        indirect case usageUpdated(UsageUpdate.Result?)
         /// The last entry to delete; nil if there is nothing to delete.
         case excess(UInt64?, unhandled: UnhandledMessages = UnhandledMessages())
         /// The trim has finished or was postponed.
@@ -81,6 +84,7 @@ extension DiskWork {
         switch self {
         case .findExcess: "check retention"
         case .clean: "compact the log"
+        case .updateUsage: "count the stored messages"
         case .trim: "trim the log"
         case .reserveSpace: "reserve disk space"
         case .findKey, .readKeys: "read idempotency keys"
@@ -103,6 +107,7 @@ extension DiskWork {
             return .deferredInput(input)
         case .readKeys(let last, let contents):
             return .keys(try KeyTable.read(from: directory.log, contents, through: last))
+        case .updateUsage(let update): return .usageUpdated(try update.run(in: directory))
         case .findKey(let key, let id, let contents):
             guard let block = contents.directory.block(containing: id),
                 try contents.stub(at: id, in: directory.log)?.key == key.fingerprint
@@ -158,6 +163,7 @@ extension DiskWork {
         // The log was trimmed meanwhile, or is corrupt and will be repaired. The next check retries.
         case .findExcess: return .excess(nil)
         case .clean: return storage == nil ? .failed("log compaction failed: \(error)") : .cleaned(nil)
+        case .updateUsage: return .usageUpdated(nil)
         case .findKey(let key, let id, _): return .key(key, id: id, storage?.code == .outOfRange ? .moved : .unreadable)
         // A non-fatal error means that a snapshot has replaced the log, or that the trim will be retried later.
         case .trim: return isFinal ? .failed("log compaction failed: \(error)") : .trimmed

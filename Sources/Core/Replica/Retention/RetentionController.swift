@@ -9,6 +9,7 @@ final class RetentionController: ReplicaComponent {
     let context: ReplicaContext
     private let disk: DiskSpaceMonitor
     let fence: RemovalFence
+    let usage: UsageTracker
     let quotas: Quotas
     let prefix: PrefixRetention
     let cleaner: Cleaner
@@ -21,13 +22,24 @@ final class RetentionController: ReplicaComponent {
         context = clock.context
         self.disk = disk
         fence = RemovalFence(context)
-        quotas = Quotas(clock: clock)
+        usage = UsageTracker(clock: clock, disk: disk)
+        quotas = Quotas(usage: usage, fence: fence)
         prefix = PrefixRetention(clock: clock, fence: fence)
-        cleaner = Cleaner(clock: clock, disk: disk, keys: keys, fence: fence, quotas: quotas)
+        cleaner = Cleaner(clock: clock, disk: disk, keys: keys, fence: fence, usage: usage, quotas: quotas)
     }
 
     func removalApplied() { schedule.recordForgotten(now: now) }
-    func logTrimmed() { schedule.recordTrimmed(storedBytes: log.storedBytes) }
+
+    func logTrimmed() {
+        schedule.recordTrimmed(storedBytes: log.storedBytes)
+        cleaner.resumePass()
+    }
+
+    func usageUpdated(_ result: UsageUpdate.Result?, _ broker: Broker) {
+        let released = usage.releasedThrough(broker)
+        if usage.finish(result) { cleaner.recordUsageChange() }
+        if usage.releasedThrough(broker) != released { schedule.mayTrim = true }
+    }
 
     func propose(_ directive: Directive, for ticket: Ticket) {
         let previous = fence.lastRuleChange
@@ -76,8 +88,10 @@ final class RetentionController: ReplicaComponent {
             unhandledRemovals.expire(now: now)
             disk.tick()
             quotas.tick()
+            usage.tick()
             cleaner.tick(isLeading: isLeading)
         }
+        if !applier.isInstallingSnapshot { usage.check(applier) }
         guard isLeading, !isBusy, isTick || cleaner.isDue else { return false }
         return enforce(applier.state, isTick: isTick)
     }
@@ -101,8 +115,10 @@ final class RetentionController: ReplicaComponent {
             return true
         }
         let scope = PrefixRetention.Scope(state)
+        // An idle node reads nothing, so it does not look for expired messages if there are none.
+        let mayFindPrefix = usage.mayHaveExpired || (scope == .policyAndExpiry && state.broker.hasPolicyLimits)
         switch scope {
-        case .policyAndExpiry where isTick, .expiry where isTick:
+        case .policyAndExpiry where isTick && mayFindPrefix, .expiry where isTick && mayFindPrefix:
             schedule.isChecking = true
             prefix.beginCheck(state, scope: scope)
             return false
@@ -167,9 +183,11 @@ final class RetentionController: ReplicaComponent {
         let broker = state.broker
         guard !schedule.isTrimming, node.mayTrim else { return }
         schedule.mayTrim = false
-        guard let index = log.possibleBeginning(through: LogIndex(LogContents(broker).cutThrough)),
-            !isNeededByPeer(index, broker)
-        else { return }
+        guard let wanted = log.possibleBeginning(through: LogIndex(LogContents(broker).cutThrough)) else { return }
+        // The ledger must first read the removed messages, to learn whose they were.
+        let released = min(wanted, LogIndex(usage.releasedThrough(broker)))
+        if released < wanted { usage.tick() }
+        guard let index = log.possibleBeginning(through: released), !isNeededByPeer(index, broker) else { return }
         schedule.isTrimming = true
         shell.begin(.trim(to: index, of: context.cluster, node.membership(at: index), state))
     }

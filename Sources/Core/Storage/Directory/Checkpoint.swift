@@ -9,6 +9,12 @@ package struct Checkpoint: Hashable, Sendable {
     package var chain: ChainValue
     /// The encoded state machine.
     package var state: [UInt8]
+
+    package init(entry: EntryID, chain: ChainValue, state: [UInt8]) {
+        self.entry = entry
+        self.chain = chain
+        self.state = state
+    }
 }
 
 extension DataDirectory {

@@ -76,7 +76,8 @@ extension DataDirectory {
                 let entry = Entry(id: id, kind: .directive, payload: directive, after: summary.lastChain)
                 try log.append([.append([entry])])
             }
-            // Discard the checkpoint, which still includes the lost messages.
+            // Discard the checkpoint and the usage, which still include the lost messages.
+            removeUsage()
             log.derived.wait()
             try disk.remove(CheckpointFile.path)
             try disk.settleNames(in: "")

@@ -15,8 +15,10 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
     private let entriesQueue = WorkerQueue(name: "catch-up")
     private let startsQueue = WorkerQueue(name: "start-notes")
     private let maintenanceQueue = WorkerQueue(name: "chores")
+    /// A separate queue, because writes under a quota can wait for it.
+    private let usageQueue = WorkerQueue(name: "usage")
 
-    private var queues: [WorkerQueue] { [entriesQueue, startsQueue, maintenanceQueue] }
+    private var queues: [WorkerQueue] { [entriesQueue, startsQueue, maintenanceQueue, usageQueue] }
 
     init(_ node: NodeRuntime, cluster: ClusterID) {
         self.node = node
@@ -53,6 +55,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
         switch work {
         case .readEntries, .readBase, .findKey: entriesQueue.async(run)
         case .persistBoot: startsQueue.async(run)
+        case .updateUsage: usageQueue.async(run)
         case .readKeys, .findExcess, .clean, .trim, .reserveSpace: maintenanceQueue.async(run)
         }
     }

@@ -29,12 +29,16 @@ extension ReplicaStatus {
     /// Conditions that an operator should know, although the node is healthy.
     package var notices: [Problem] {
         var found = consumerNotices
-        if let full = cleaningAsPrimary?.fullRecipients, !full.isEmpty {
-            let names = full.prefix(Self.namedMax).map(\.text).joined(separator: ", ")
-            let others = full.count > Self.namedMax ? " and others" : ""
-            let detail =
-                "Full recipients have refused senders within the last minute: \(names)\(others). Add workers, or raise "
-                + "their limits (tandem retention show)."
+        let quotaEvents = [
+            ("Full recipients have refused senders within the last minute", cleaningAsPrimary?.fullRecipients ?? []),
+            ("Scheduled messages would exceed the quotas of", cleaningAsPrimary?.overbookedRecipients ?? []),
+        ]
+        let sentences = quotaEvents.filter { !$1.isEmpty }.map { event, recipients in
+            let names = recipients.prefix(Self.namedMax).map(\.text).joined(separator: ", ")
+            return "\(event): \(names)\(recipients.count > Self.namedMax ? " and others" : ""). "
+        }
+        if !sentences.isEmpty {
+            let detail = sentences.joined() + "Add workers, or raise their limits (tandem retention show)."
             found.append(Problem(name: .recipientFull, detail: detail))
         }
         let isUndecided = compaction.options.keepsPerMessage == nil

@@ -56,12 +56,8 @@ extension Problem {
             self.init(.overloaded, "The write queue is full. Retry with backoff.")
         case .diskFull:
             self.init(.diskFull, "Too few nodes have disk space. Free space, or reduce retention.")
-        case .recipientFull(let recipient):
-            self.init(
-                .recipientFull,
-                "The recipient \(recipient) has reached its quota. Retry once its workers have caught up, send "
-                    + "less at once, or raise the limit (tandem retention show)."
-            )
+        case .recipientFull(let recipient, let filling):
+            self.init(.recipientFull, "The recipient \(recipient) has reached its quota. \(filling.advice)")
         case .expired: self = .invalidField("expires", "is in the past")
         case .notKnownToAll(let feature): self.init(requiringUpgrade: feature.name)
         case .forming:
@@ -73,6 +69,27 @@ extension Problem {
             self.init(.overwritten, "The primary changed before the write was committed. Retry the request.")
         case .stopping:
             self.init(.stopping, "The node is shutting down.")
+        }
+    }
+}
+
+extension Filling {
+    fileprivate var advice: String {
+        switch self {
+        case .oversizedWrite:
+            "This request alone exceeds it. Send less at once, or raise the limit (tandem retention show)."
+        case .unhandled(let count):
+            "Unhandled messages fill it (\(count), including dead letters). Retry once its workers have caught up, "
+                + "discard its dead letters, or raise the limit (tandem retention show)."
+        case .handled(let count):
+            "Handled messages fill it (\(count)), because its rule keeps them. Add untilHandled to the rule, or raise "
+                + "the limit (tandem retention show)."
+        case .unclaimed(let count):
+            "Messages that no consumer with keep receives fill it (\(count)). Add such a consumer, delete them, give "
+                + "the rule a maxAge, or raise the limit (tandem retention show)."
+        case .share:
+            "Its unhandled messages exceed its share of the policy's maxBytes. Retry once its workers have caught up, "
+                + "or raise the limit (tandem retention show)."
         }
     }
 }

@@ -39,7 +39,7 @@ extension MessageRetention.Rule {
 }
 
 extension RetentionUsage {
-    /// Nil unless this node is the primary and has completed a census.
+    /// Nil unless this node is the primary and has counted its messages.
     ///
     /// - Parameter limit: the maximum number of recipients.
     init?(_ status: ReplicaStatus, limit: Int) {
@@ -50,7 +50,7 @@ extension RetentionUsage {
         unhandledMessages = usage.total.unhandledMessages
         unhandledBytes = usage.total.unhandledBytes
         storedBytes = Int(clamping: status.storageBytes)
-        // The census can end before the first sample of the log.
+        // Counting can end before the first sample of the log.
         liveBytes = cleaning.liveBytes ?? usage.total.bytes
         recipients = usage.recipients.prefix(limit).map { counted in
             var recipient = Recipient(recipient: counted.name.text)

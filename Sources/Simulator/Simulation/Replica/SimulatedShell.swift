@@ -89,6 +89,7 @@ final class SimulatedShell: ReplicaShell {
             guard let base = directory.base, base.entry != beginning else { return }
             replica.oracle.trimmed(base, by: replica)
             replica.oracle.checkTrim(of: state, by: replica)
+        case (_, .usageUpdated(let result?)): replica.oracle.checkUsage(result, of: replica)
         case (_, .interrupted(_, _, let outcome)): judge(work, outcome, by: replica, beginning)
         default: break
         }

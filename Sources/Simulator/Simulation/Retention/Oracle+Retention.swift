@@ -52,6 +52,14 @@ extension Oracle {
         violation(.survivorChanged, "\(replica.machine.id) has \(found) at \(index) instead of \(expected)")
     }
 
+    /// Compares some of a node's ledgers with a full scan. A wrong count stays wrong, so a later check finds it too.
+    func checkUsage(_ result: UsageUpdate.Result, of replica: SimulatedReplica) {
+        guard result.basis.isMultiple(of: 4), result.basis <= replica.broker.appliedIndex else { return }
+        // Ignore read errors, because corruption is not a bug of the ledger.
+        guard let difference = try? result.differenceFromScan(of: replica.directory.log) else { return }
+        violation(.retentionInconsistent, "\(replica.machine.id): \(difference)")
+    }
+
     /// The primary of a pair may delete the originals of carried messages only once its backup has the carries.
     func checkTrim(of state: ReplicatedState, by replica: SimulatedReplica) {
         let membership = replica.node.membership

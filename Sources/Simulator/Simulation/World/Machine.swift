@@ -134,7 +134,7 @@ final class Machine {
     /// The files on its disk that can be rebuilt.
     var derivedFiles: [String] {
         let summaries = ((try? disk.list("log")) ?? []).filter { $0.hasSuffix(".summary") }.sorted()
-        return summaries.map { "log/" + $0 } + (disk.bytes(of: "checkpoint") == nil ? [] : ["checkpoint"])
+        return summaries.map { "log/" + $0 } + ["checkpoint", "usage"].filter { disk.bytes(of: $0) != nil }
     }
 
     /// The process with this boot, if it still runs.

@@ -1,0 +1,94 @@
+import Messaging
+import Storage
+
+/// Finds the cutoffs of the size limits that are exceeded. It counts the messages from the newest one backwards, a
+/// slice at a time, until each limit is reached.
+///
+/// The ledger only chooses the limits to check. A cutoff removes messages for good, so it rests on the log alone. A
+/// scan outlasts changes of the rules. It then counts only the messages whose rule is the same as when it began, which
+/// can only lower a cutoff.
+struct LimitScan: Sendable {
+    /// The messages that one limit covers.
+    enum Scope: Hashable {
+        /// Those of a recipient with a rule.
+        case ruled(ExactText)
+        /// The unhandled ones of a recipient without a rule.
+        case protected(ExactText)
+        /// Those of all recipients without a rule.
+        case unruled
+    }
+
+    struct Limit {
+        let limits: RetentionPolicy
+        /// How many of the messages that are not counted yet the limit could remove, according to the ledger.
+        var removable = 0
+        var dropsUnhandled = false
+        fileprivate var counted = Amount()
+
+        init(_ limits: RetentionPolicy) { self.limits = limits }
+    }
+
+    private(set) var cutoffs: Cutoffs
+    /// Whether a rule's cutoff removes any message.
+    private(set) var hasExcess = false
+    private(set) var bytesRead = 0
+    /// The limits whose cutoffs are not found yet.
+    private var open: [Scope: Limit]
+    /// The ids after this one are counted.
+    private var cursor = UInt64.max
+
+    init(_ limits: [Scope: Limit], under terms: RetentionTerms) {
+        open = limits
+        cutoffs = Cutoffs(terms: terms)
+    }
+
+    /// Counts the next slice. Returns whether the scan is complete.
+    mutating func advance(in log: SegmentedLog, judge: RetentionJudge, bytesMax: Int) throws -> Bool {
+        var reader = ItemReader(judge.state.broker, in: log)
+        defer { bytesRead += reader.bytesRead }
+        let hasSameRules = judge.state.broker.compaction.rules == cutoffs.terms.rules
+        cursor = min(cursor, judge.state.broker.appliedIndex)
+        while !open.isEmpty, cursor > 0 {
+            guard reader.bytesRead < bytesMax else { return false }
+            let start = reader.step(before: cursor)
+            var found: [(id: UInt64, bytes: Int, message: RetentionJudge.Facts)] = []
+            try reader.visit(start + 1...cursor) { id, payload in
+                // Messages beyond an earlier cutoff count too, so that the new cutoff still removes them.
+                let verdict = try judge.verdict(on: id, payload)
+                guard verdict.fate != .finished, let message = verdict.message else { return }
+                let hasSameRule = hasSameRules || message.rule == cutoffs.terms.rules.rule(for: message.recipient.text)
+                if hasSameRule { found.append((id, payload.count, message)) }
+            }
+            for (id, bytes, message) in found.reversed() { count(id, bytes: bytes, message) }
+            cursor = start
+        }
+        return true
+    }
+
+    private mutating func count(_ id: UInt64, bytes: Int, _ message: RetentionJudge.Facts) {
+        let isUnhandled = !message.awaiting.isEmpty
+        guard message.rule == nil else { return count(id, bytes, isUnhandled, in: .ruled(message.recipient)) }
+        count(id, bytes, isUnhandled, in: .unruled)
+        if isUnhandled { count(id, bytes, isUnhandled, in: .protected(message.recipient)) }
+    }
+
+    private mutating func count(_ id: UInt64, _ bytes: Int, _ isUnhandled: Bool, in scope: Scope) {
+        guard var limit = open[scope] else { return }
+        let hasAllMessages = limit.counted.messages >= (limit.limits.maxMessages ?? .max)
+        let hasAllBytes = limit.counted.bytes >= (limit.limits.maxBytes ?? .max)
+        guard hasAllMessages || hasAllBytes else {
+            limit.counted += Amount(messages: 1, bytes: bytes)
+            if limit.dropsUnhandled || !isUnhandled { limit.removable -= 1 }
+            open[scope] = limit
+            return
+        }
+        open[scope] = nil
+        switch scope {
+        case .ruled(let recipient):
+            cutoffs.ruled[recipient] = id
+            hasExcess = hasExcess || limit.removable > 0
+        case .protected(let recipient): cutoffs.unprotected[recipient] = id
+        case .unruled: cutoffs.unruled = id
+        }
+    }
+}

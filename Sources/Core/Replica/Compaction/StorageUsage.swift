@@ -1,0 +1,34 @@
+package import Messaging
+
+/// Which recipients use the disk, according to the primary's latest survey.
+package struct StorageUsage: Hashable, Sendable {
+    /// Counts the messages that retention still keeps. A message's size includes its names and attributes.
+    package struct Amount: Hashable, Sendable {
+        package var messages: Int = 0
+        package var bytes: Int = 0
+        /// The messages that a `keep` consumer has not handled.
+        package var unhandledMessages: Int = 0
+        package var unhandledBytes: Int = 0
+
+        package init() {}
+    }
+
+    package struct Recipient: Hashable, Sendable {
+        package var name: ExactText
+        package var amount: Amount
+
+        package init(name: ExactText, amount: Amount) {
+            self.name = name
+            self.amount = amount
+        }
+    }
+
+    package static let recipientsMax: Int = 1000
+
+    package var measuredAt: Timestamp
+    package var total = Amount()
+    /// The largest recipients, largest first.
+    package var recipients: [Recipient] = []
+
+    package init(measuredAt: Timestamp) { self.measuredAt = measuredAt }
+}

@@ -1,0 +1,134 @@
+import Consumers
+import Messaging
+
+/// What the primary concludes from the `UsageLedger`. A survey visits every recipient, but reads nothing.
+struct Survey: Sendable {
+    let terms: RetentionTerms
+    private(set) var usage: StorageUsage
+    /// The size limits that are exceeded.
+    private(set) var limits: [LimitScan.Scope: LimitScan.Limit] = [:]
+    /// The latest version of a tally that exceeds a limit.
+    private(set) var limitsVersion: UInt64 = 0
+    /// The recipients whose unhandled messages exceed their share of the policy's `maxBytes`, if that refuses senders.
+    private(set) var beyondShare: Set<ExactText> = []
+    /// Up to 100 recipients whose scheduled messages don't fit in their quotas.
+    private(set) var overbooked: [ExactText] = []
+    /// Whether the log holds content that should be erased, apart from the excess of limits.
+    private(set) var hasRemovedContent: Bool
+    /// The latest erasure that the ledger has seen; nil if it had not finished.
+    let finishedErasure: UInt64?
+
+    init(of ledger: UsageLedger, at time: Timestamp) {
+        let broker = ledger.state.broker
+        terms = RetentionTerms(broker)
+        usage = StorageUsage(measuredAt: time)
+        finishedErasure = LogContents(broker).isErasing ? nil : broker.compaction.erasureIndex
+        hasRemovedContent = ledger.lastErasableRecord > broker.floor
+
+        var unruled: [(key: ExactText, tally: Tally)] = []
+        for (key, tally) in ledger.tallies {
+            let rule = ledger.rule(of: key)
+            hasRemovedContent = hasRemovedContent || tally.hasGarbage(under: rule)
+            report(key, tally, under: rule)
+            if let rule { check(key, tally, under: rule) } else { unruled.append((key, tally)) }
+        }
+        keepLargest()
+        checkPolicy(broker, unruled)
+    }
+
+    // MARK: The report
+
+    private mutating func report(_ key: ExactText, _ tally: Tally, under rule: RetentionRule?) {
+        var kept = tally.kept(under: rule)
+        var unhandled = tally[.unhandled]
+        if let rule, rule.limitsSize, !rule.isQuota, kept.exceeds(rule.limits) {
+            kept = Self.part(of: kept, within: rule.limits)
+            let isUnhandledBeyond = unhandled.messages > kept.messages
+            if isUnhandledBeyond, rule.whenFull == .drop { unhandled = kept }
+            if isUnhandledBeyond { kept = unhandled }
+        }
+        usage.total.add(kept, unhandled: unhandled)
+        guard kept.messages > 0, key != UsageLedger.others else { return }
+        var amount = StorageUsage.Amount()
+        amount.add(kept, unhandled: unhandled)
+        usage.recipients.append(StorageUsage.Recipient(name: key, amount: amount))
+        if usage.recipients.count >= 4 * StorageUsage.recipientsMax { keepLargest() }
+    }
+
+    /// Estimates what the limits keep, as if all messages had the same size.
+    private static func part(of amount: Amount, within limits: RetentionPolicy) -> Amount {
+        let size = max(1, amount.bytes / max(1, amount.messages))
+        let fitting = Int(clamping: limits.maxBytes.map { ($0 + UInt64(size) - 1) / UInt64(size) } ?? .max)
+        let messages = min(amount.messages, Int(clamping: limits.maxMessages ?? .max), fitting)
+        return Amount(messages: messages, bytes: messages * size)
+    }
+
+    private mutating func keepLargest() {
+        usage.recipients.sort { ($1.amount.bytes, $0.name) < ($0.amount.bytes, $1.name) }
+        usage.recipients = Array(usage.recipients.prefix(StorageUsage.recipientsMax))
+    }
+
+    // MARK: Limits
+
+    private mutating func check(_ recipient: ExactText, _ tally: Tally, under rule: RetentionRule) {
+        let kept = tally.kept(under: rule)
+        if rule.isQuota {
+            let isOverbooked = tally[.scheduled].messages > 0 && (kept + tally[.scheduled]).exceeds(rule.limits)
+            if isOverbooked, overbooked.count < 100 { overbooked.append(recipient) }
+        } else if rule.limitsSize, kept.exceeds(rule.limits) {
+            var limit = LimitScan.Limit(rule.limits)
+            limit.dropsUnhandled = rule.whenFull == .drop
+            limit.removable = kept.messages - (limit.dropsUnhandled ? 0 : tally[.unhandled].messages)
+            if limit.removable > 0 { add(limit, for: .ruled(recipient), version: tally.version) }
+        }
+    }
+
+    private mutating func checkPolicy(_ broker: Broker, _ unruled: [(key: ExactText, tally: Tally)]) {
+        guard let policy = broker.retention else { return }
+        // Without rules, the policy finds its cutoff from the number of all messages.
+        let countLimit = RetentionPolicy(maxMessages: policy.maxMessages)
+        if !terms.rules.isEmpty, unruled.reduce(Amount(), { $0 + $1.tally.kept(under: nil) }).exceeds(countLimit) {
+            add(LimitScan.Limit(countLimit), for: .unruled, version: unruled.map(\.tally.version).max() ?? 0)
+        }
+
+        let protected = unruled.filter { $0.tally[.unhandled].bytes > 0 && $0.key != UsageLedger.others }
+        guard !broker.keepHoldsLog, let most = policy.maxBytes,
+            let share = Self.fairShare(of: Int(clamping: most / 2), among: protected.map { $0.tally[.unhandled].bytes })
+        else { return }
+        for (recipient, tally) in protected where tally[.unhandled].bytes > share {
+            if terms.options.refusesWhenFull == true {
+                beyondShare.insert(recipient)
+            } else {
+                let limit = LimitScan.Limit(RetentionPolicy(maxBytes: UInt64(share)))
+                // The share depends on all of these recipients.
+                add(limit, for: .protected(recipient), version: 0)
+            }
+        }
+        if beyondShare.isEmpty { limitsVersion = protected.reduce(limitsVersion) { max($0, $1.tally.version) } }
+    }
+
+    private mutating func add(_ limit: LimitScan.Limit, for scope: LimitScan.Scope, version: UInt64) {
+        limits[scope] = limit
+        limitsVersion = max(limitsVersion, version)
+    }
+
+    /// The per-recipient size cap that makes all sizes fit in `total`; nil if they fit already.
+    private static func fairShare(of total: Int, among sizes: [Int]) -> Int? {
+        var remaining = total
+        for (position, size) in sizes.sorted().enumerated() {
+            let share = remaining / (sizes.count - position)
+            if size > share { return share }
+            remaining -= size
+        }
+        return nil
+    }
+}
+
+extension StorageUsage.Amount {
+    fileprivate mutating func add(_ kept: Replica.Amount, unhandled: Replica.Amount) {
+        messages += kept.messages
+        bytes += kept.bytes
+        unhandledMessages += unhandled.messages
+        unhandledBytes += unhandled.bytes
+    }
+}

@@ -1,0 +1,127 @@
+import Consumers
+import Messaging
+import Raft
+import Storage
+
+/// Keeps a `UsageLedger` close to the applied state, on every data node, so that a new primary starts with it.
+///
+/// At most one `UsageUpdate` is in flight. One begins with each periodic check, after many entries, and when a quota or
+/// a trim waits for it. None begins while nothing has changed.
+final class UsageTracker: ReplicaComponent {
+    let context: ReplicaContext
+    private let clock: ClockMonitor
+    private let disk: DiskSpaceMonitor
+    private var books: UsageUpdate.Books?
+    private var isUpdating = false
+    private var isDue = true
+    /// The applied index when an update was last due.
+    private var checkedAt: UInt64 = 0
+    /// Whether the last update could not read the log. Nothing waits for the ledger then.
+    private(set) var hasFailed = false
+    /// Whether the next update, and the one in flight, were requested with `refresh`.
+    private var isRequested = (next: false, current: false)
+    /// When the last requested update arrived.
+    private var refreshedAt: Instant?
+    /// When the ledger last became incomplete.
+    private var recountBegan = Instant.zero
+    private var nextRecount = Instant.zero
+    /// See `LedgerAdvance.firstReleased`. The cleaner clears it.
+    var firstReleased: UInt64?
+
+    private static let entriesPerUpdate: UInt64 = 1 << 14
+    /// How long writes wait for a recount. After that, a quota is checked against the messages counted so far.
+    private static let recountWait = Duration.seconds(1)
+
+    init(clock: ClockMonitor, disk: DiskSpaceMonitor) {
+        context = clock.context
+        self.clock = clock
+        self.disk = disk
+    }
+
+    var ledger: UsageLedger? { books?.ledger }
+    var basis: UInt64 { books?.ledger.basis ?? 0 }
+    /// False if the ledger shows that no stored message has expired.
+    var mayHaveExpired: Bool { hasFailed || (ledger.map { $0.finishedCount > 0 || !$0.recount.isIdle } ?? true) }
+    private var tuning: CleaningTuning { settings.tuning.cleaning }
+
+    /// Whether this node keeps a ledger, and can read the messages of this state.
+    private func tracks(_ broker: Broker) -> Bool {
+        tuning.isEnabled && node.membership.format.allows(.compaction) && !context.isWitness
+            && broker.awaitedCarry == nil
+    }
+
+    /// The index through which the log may be trimmed, because no update will read those entries.
+    func releasedThrough(_ broker: Broker) -> UInt64 {
+        guard tracks(broker), !hasFailed else { return .max }
+        return ledger.map { LogContents($0.state.broker).cutThrough } ?? 0
+    }
+
+    /// Whether the ledger has everything that was applied, or did when a waiting request asked for it.
+    func isFresh(_ broker: Broker) -> Bool { refreshedAt == now || hasFailed || !isBehind(broker) }
+
+    /// Whether a recount that concerns this recipient has just begun, and will probably finish soon.
+    func isAboutToCount(_ recipient: ExactText) -> Bool {
+        guard let recount = books?.ledger.recount, !recount.isIdle, !hasFailed else { return false }
+        return now.since(recountBegan) < Self.recountWait && (recount.isRebuilding || recount.names(recipient))
+    }
+
+    private func isBehind(_ broker: Broker) -> Bool {
+        guard let ledger else { return true }
+        return ledger.basis < broker.appliedIndex || ledger.hasDeadline(by: clock.retentionTime)
+    }
+
+    /// Called with each periodic retention check, and when a trim waits.
+    func tick() { isDue = true }
+
+    /// Updates the ledger as soon as possible.
+    func refresh(_ applier: LogApplier) {
+        isRequested.next = true
+        check(applier)
+    }
+
+    /// Begins an update if one is due.
+    func check(_ applier: LogApplier) {
+        guard !isUpdating else { return }
+        let isFarBehind = applier.appliedIndex >= checkedAt + Self.entriesPerUpdate
+        if isDue || isRequested.next || isFarBehind { begin(applier.state) }
+    }
+
+    private func begin(_ state: ReplicatedState) {
+        isRequested = (next: false, current: isRequested.next)
+        isDue = false
+        checkedAt = state.broker.appliedIndex
+        let mayBeginRecount = now >= nextRecount
+        let canRecount = ledger.map { $0.recount.scan != nil || (!$0.recount.isIdle && mayBeginRecount) } ?? false
+        guard tracks(state.broker), isBehind(state.broker) || canRecount else { return }
+        isUpdating = true
+        let update = UsageUpdate(
+            books: books,
+            state: state,
+            now: clock.retentionTime,
+            tuning: tuning,
+            mayBeginRecount: mayBeginRecount,
+            maySave: !disk.isShortOfSpace
+        )
+        shell.begin(.updateUsage(update))
+    }
+
+    /// Returns whether the update was a periodic one.
+    ///
+    /// - Parameter result: nil if the log could not be read. The next periodic check retries.
+    func finish(_ result: UsageUpdate.Result?) -> Bool {
+        isUpdating = false
+        hasFailed = result == nil
+        guard let result else { return false }
+        let wasIdle = books?.ledger.recount.isIdle ?? true
+        let ledger = result.books.ledger
+        books = result.books
+        if isRequested.current { refreshedAt = now }
+        if wasIdle, !ledger.recount.isIdle { recountBegan = now }
+        if let id = result.firstReleased { firstReleased = min(firstReleased ?? .max, id) }
+        if let bytes = result.recountedBytes {
+            nextRecount = now + tuning.pause(afterScanOf: bytes / 10, under: ledger.state.broker.compaction.options)
+        }
+        isDue = isDue || !ledger.recount.isIdle
+        return !isRequested.current
+    }
+}

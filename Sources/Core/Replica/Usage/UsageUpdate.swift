@@ -1,0 +1,147 @@
+import Consumers
+import Messaging
+import Raft
+import Storage
+
+/// One step of the `UsageTracker`, on a disk thread: brings the ledger up to date, continues a recount, and saves the
+/// ledger when enough was written to pay for that.
+package struct UsageUpdate: Sendable {
+    /// A ledger, and how it relates to this node's disk.
+    package struct Books: Sendable {
+        var ledger: UsageLedger
+        /// The last entry that the ledger includes. A forced promotion or a snapshot can replace it.
+        fileprivate var last: (id: EntryID, chain: ChainValue)
+        fileprivate var saved = Saved()
+    }
+
+    fileprivate struct Saved {
+        var basis: UInt64 = 0
+        var byteCount = 0
+        /// The saved ledger needs the entries after this index. Nil if there is no file.
+        var cutThrough: UInt64?
+    }
+
+    package struct Result: Sendable {
+        let books: Books
+        /// See `LedgerAdvance.firstReleased`.
+        var firstReleased: UInt64?
+        /// The bytes that a recount has read, if this step has finished one.
+        var recountedBytes: Int?
+    }
+
+    /// Nil for the first step, which loads the saved ledger.
+    let books: Books?
+    let state: ReplicatedState
+    /// Nil while the clock may be wrong.
+    let now: Timestamp?
+    let tuning: CleaningTuning
+    let mayBeginRecount: Bool
+    let maySave: Bool
+
+    /// A ledger whose time is this many milliseconds ahead has seen a wrong clock, and has finished messages too early.
+    private static let clockErrorMax: UInt64 = 60_000
+
+    func run(in directory: DataDirectory) throws -> Result {
+        let log = directory.log
+        let previous = try books ?? load(from: directory)
+        // After a restart, the saved ledger can be ahead of the applied state.
+        if let previous, previous.ledger.basis > state.broker.appliedIndex { return Result(books: previous) }
+
+        let advance = try previous.flatMap { try self.advance($0, in: log) }
+        if advance == nil { directory.removeUsage() }
+        var books = Books(
+            ledger: advance?.ledger ?? rebuilt(after: previous?.ledger),
+            last: try log.identity(at: LogIndex(state.broker.appliedIndex)),
+            saved: advance == nil ? Saved() : previous?.saved ?? Saved()
+        )
+        if let now { books.ledger.advance(to: now) }
+        let recountedBytes = try continueRecount(of: &books.ledger, in: log)
+        save(&books, in: directory)
+        // A recount does not tell which messages have changed.
+        return Result(
+            books: books,
+            firstReleased: recountedBytes == nil ? advance?.firstReleased : 1,
+            recountedBytes: recountedBytes
+        )
+    }
+
+    /// Nil if the ledger must be rebuilt.
+    private func advance(_ books: Books, in log: SegmentedLog) throws -> LedgerAdvance? {
+        let ledger = books.ledger
+        let hasSeenWrongClock = now.map { $0.millisecondsSinceEpoch + Self.clockErrorMax < ledger.time } ?? false
+        guard !hasSeenWrongClock, !hasTooManyDeadlines(ledger) else { return nil }
+        do {
+            guard try log.identity(at: books.last.id.index) == books.last else { return nil }
+            return try LedgerAdvance(ledger, to: state, in: log, tuning: tuning)
+        } catch is LedgerAdvance.NeedsRebuild {
+            return nil
+        } catch let error as StorageError where error.code == .outOfRange {
+            return nil
+        }
+    }
+
+    private func hasTooManyDeadlines(_ ledger: UsageLedger) -> Bool {
+        ledger.deadlines.count > 2 * tuning.talliesMax && ledger.precision > 0
+    }
+
+    private func rebuilt(after previous: UsageLedger?) -> UsageLedger {
+        var precision = previous?.precision ?? UsageLedger.precisionMax
+        if let previous, hasTooManyDeadlines(previous) { precision -= 4 }
+        return UsageLedger(rebuilding: state, precision: precision, after: previous)
+    }
+
+    /// Counts the next slice. Returns the bytes that the scan has read, if it is finished.
+    private func continueRecount(of ledger: inout UsageLedger, in log: SegmentedLog) throws -> Int? {
+        if mayBeginRecount { ledger.recount.begin() }
+        guard var scan = ledger.recount.scan else { return nil }
+        let rules = PostingRules(state, precision: ledger.precision)
+        let findsErasable = ledger.recount.isRebuilding && state.broker.compaction.options.eraseWithin != nil
+        var reader = ItemReader(state.broker, in: log)
+        var changes = UsageLedger.Changes()
+        if scan.cursor < scan.end {
+            scan.cursor = try reader.visit(scan.cursor + 1...scan.end, bytesMax: tuning.readBytes) { id, payload in
+                if let posting = try rules.posting(of: id, payload) {
+                    guard ledger.recount.isScanned(id, in: ledger.key(of: posting.recipient)) else { return }
+                    ledger.post(posting, of: id, sign: 1, to: &changes)
+                } else if findsErasable, try ConsumerRecord(body: RecordPayload.body(of: payload)).removesText {
+                    ledger.lastErasableRecord = max(ledger.lastErasableRecord, id)
+                }
+            }
+        }
+        ledger.apply(changes, talliesMax: tuning.talliesMax)
+        scan.bytesRead += reader.bytesRead
+        let isFinished = scan.cursor >= scan.end
+        ledger.recount.scan = isFinished ? nil : scan
+        return isFinished ? scan.bytesRead : nil
+    }
+
+    // MARK: The file
+
+    private func load(from directory: DataDirectory) throws -> Books? {
+        guard let file = try directory.savedUsage(), let ledger = try? UsageLedger(decoding: file.state) else {
+            return nil
+        }
+        let cutThrough = LogContents(ledger.state.broker).cutThrough
+        let saved = Saved(basis: ledger.basis, byteCount: file.state.count, cutThrough: cutThrough)
+        return Books(ledger: ledger, last: (file.entry, file.chain), saved: saved)
+    }
+
+    private func save(_ books: inout Books, in directory: DataDirectory) {
+        let log = directory.log
+        let cutThrough = LogContents(state.broker).cutThrough
+        var work = log.bytes(after: books.saved.basis, through: books.ledger.basis)
+        // The next trim would make the file useless. The file also has names that an erasure must remove.
+        let trimmed = log.possibleBeginning(through: LogIndex(cutThrough))?.rawValue ?? 0
+        if trimmed > (books.saved.cutThrough ?? .max) {
+            directory.removeUsage()
+            books.saved.cutThrough = nil
+            work += log.largestSegmentBytes
+        }
+        // A log that one step can count needs no file.
+        let isPaidFor = work >= max(8 * books.saved.byteCount, tuning.readBytes)
+        guard maySave, isPaidFor, books.ledger.recount.isIdle else { return }
+        let bytes = books.ledger.encoded
+        directory.saveUsage(Checkpoint(entry: books.last.id, chain: books.last.chain, state: bytes))
+        books.saved = Saved(basis: books.ledger.basis, byteCount: bytes.count, cutThrough: cutThrough)
+    }
+}

@@ -1,0 +1,221 @@
+import Consumers
+import Messaging
+import Raft
+import SimulatedDisk
+import Storage
+import XCTest
+
+@testable import Replica
+
+/// The usage ledger and the quotas that rest on it.
+extension CompactionTests {
+    private var ledger: UsageLedger { get throws { try XCTUnwrap(replica.core.retention.usage.ledger) } }
+
+    private func setQuota(_ recipient: ExactText, _ most: UInt64, untilHandled: Bool = true) throws {
+        try setRule(recipient) {
+            $0.untilHandled = untilHandled
+            $0.limits.maxMessages = most
+            $0.whenFull = .refuse
+        }
+    }
+
+    private func createQueue(_ name: ExactText, _ configure: (inout MessageFilter) -> Void) throws {
+        var settings = ConsumerSettings()
+        settings.keep = true
+        configure(&settings.filter)
+        try perform(.consumer(name, .put(settings)))
+    }
+
+    private func assertAccepts(_ recipient: String, line: UInt = #line) throws {
+        let outcome = try send(to: recipient)
+        guard case .committed = outcome else { return XCTFail("\(outcome)", line: line) }
+    }
+
+    func assertRefuses(_ recipient: String, _ filling: Filling, line: UInt = #line) throws {
+        let outcome = try send(to: recipient)
+        guard case .notAccepted(.recipientFull(recipient, filling)) = outcome else {
+            return XCTFail("\(outcome)", line: line)
+        }
+    }
+
+    private static let filters: [@Sendable (inout MessageFilter) -> Void] = [
+        { ($0.recipient, $0.sender) = ("jobs", "alice") },
+        { $0.recipients = ["jobs", "other"] },
+        { $0.recipientPrefix = "job" },
+    ]
+
+    func testQuotaIsExactForEveryFilter() throws {
+        for filter in Self.filters {
+            try start(format: .latest)
+            try createQueue("queue", filter)
+            try setQuota("jobs", 3)
+            for _ in 0..<8 {
+                try assertAccepts("jobs")
+                try perform(.consumer("queue", .ack(lease(1, from: "queue"))))
+            }
+            for _ in 0..<3 {
+                try assertAccepts("jobs")
+                try perform(.consumer("queue", .nack(lease(1, from: "queue"), dead: true)))
+            }
+            try assertRefuses("jobs", .unhandled(3))
+        }
+    }
+
+    func testRefusalSaysWhatFillsTheQuota() throws {
+        try createQueue("queue") { ($0.recipient, $0.sender) = ("unmatched", "bob") }
+        try setQuota("unmatched", 2)
+        try send(2, to: "unmatched")
+        try assertRefuses("unmatched", .unclaimed(2))
+
+        try createQueue("jobs")
+        try setQuota("jobs", 2, untilHandled: false)
+        try send(2, to: "jobs")
+        try perform(.consumer("jobs", .ack(lease(2, from: "jobs"))))
+        try assertRefuses("jobs", .handled(2))
+        try setQuota("jobs", 2)
+        try assertAccepts("jobs")
+    }
+
+    func testNewQuotaCountsTheExistingMessagesAtOnce() throws {
+        try send(5, to: "jobs")
+        try setQuota("jobs", 5)
+        try assertRefuses("jobs", .unclaimed(5))
+    }
+
+    func testQuotaFreesSpaceAsMessagesAgeOrAreDeleted() throws {
+        try setRule("chat") {
+            $0.limits = RetentionPolicy(maxAge: 10_000, maxMessages: 2)
+            $0.whenFull = .refuse
+        }
+        try send(2, to: "chat")
+        try perform(.deleteMessage(stored("chat")[0].id))
+        try run(for: 8)
+        try assertAccepts("chat")
+        try assertRefuses("chat", .unclaimed(2))
+        replica.turn(after: .milliseconds(2200))
+        try assertAccepts("chat")
+        try assertRefuses("chat", .unclaimed(2))
+    }
+
+    func testScheduledMessagesBeyondAQuotaAreReported() throws {
+        try setQuota("jobs", 2)
+        let later = (Draft(sender: "alice", recipient: "jobs", content: ""), Expiry.after(.seconds(3600)))
+        guard case .scheduled(let drafts)? = try perform(.schedule([later, later, later])) else { return XCTFail() }
+        try run(for: 4)
+        XCTAssertEqual(replica.core.cleaning.overbookedRecipients, ["jobs"])
+        try perform(.cancelScheduled(drafts[0].number))
+        try run(for: 4)
+        XCTAssertEqual(replica.core.cleaning.overbookedRecipients, [])
+    }
+
+    func testIdleNodeReadsNothingAndAWriteUnderAQuotaReadsOnlyItself() throws {
+        try createQueue("jobs")
+        try setQuota("jobs", 100)
+        try send(200, to: "audit")
+        try run(for: 700, step: 100)
+        let operations = replica.disk.operations
+        for _ in 0..<30 { replica.turn(after: .seconds(2)) }
+        XCTAssertEqual(replica.shell.work.count, 0)
+        XCTAssertEqual(replica.disk.operations, operations)
+
+        try send(to: "jobs")
+        replica.turn(after: .seconds(2))
+        for case .updateUsage(let update) in replica.shell.work {
+            let ledger = try update.run(in: replica.directory).books.ledger
+            XCTAssertEqual(ledger.tallies["audit"]?.version, try self.ledger.tallies["audit"]?.version)
+            return XCTAssertEqual(ledger.tallies["jobs"]?[.unhandled].messages, 1)
+        }
+        XCTFail("the write was not counted")
+    }
+
+    /// The first update of a restarted node. It can count only one slice, so it is complete only if it uses the file.
+    private func ledgerAfterRestart() throws -> UsageLedger {
+        let update = UsageUpdate(
+            books: nil,
+            state: replica.core.applier.state,
+            now: nil,
+            tuning: replica.core.settings.tuning.cleaning,
+            mayBeginRecount: true,
+            maySave: false
+        )
+        return try update.run(in: replica.directory).books.ledger
+    }
+
+    func testRestartedNodeContinuesFromTheSavedLedgerEvenAfterTrims() throws {
+        try start(format: .latest) { $0.readBytes = 4000 }
+        try createQueue("jobs")
+        try setRule("jobs") { $0.untilHandled = true }
+        try send(20, to: "audit")
+        for _ in 0..<4 {
+            try send(30, to: "jobs")
+            try run(for: 2)
+            try perform(.consumer("jobs", .ack(lease(29, from: "jobs"))))
+            try run(for: 12)
+        }
+        XCTAssertGreaterThan(replica.directory.log.summary.base.index.rawValue, 50)
+        try perform(.consumer("jobs", .ack(lease(1, from: "jobs"))))
+        let restarted = try ledgerAfterRestart()
+        XCTAssertTrue(restarted.recount.isIdle)
+        XCTAssertEqual(restarted.tallies["jobs"]?[.unhandled].messages, 3)
+        XCTAssertNil(try restarted.differenceFromScan(of: replica.directory.log))
+
+        replica.disk.flip(bit: 0, ofByte: 100, in: "usage")
+        XCTAssertTrue(try ledgerAfterRestart().recount.isRebuilding)
+    }
+
+    func testErasureRemovesANameFromTheSavedLedger() throws {
+        try start(format: .latest) { $0.readBytes = 2000 }
+        try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 60_000)))
+        try send(to: "secret name")
+        try send(20, to: "audit")
+        try run(for: 4)
+        func isSaved() -> Bool {
+            String(decoding: replica.disk.bytes(of: "usage") ?? [], as: UTF8.self).contains("secret name")
+        }
+        XCTAssertTrue(isSaved())
+        try perform(.deleteMessage(stored()[0].id))
+        try run(for: 40)
+        XCTAssertFalse(isSaved())
+    }
+
+    func testRecipientsBeyondTheLimitShareATallyUnlessTheyHaveARule() throws {
+        try start(format: .latest) { $0.talliesMax = 2 }
+        for recipient in ["a", "b", "c", "d", "d"] { try send(to: recipient) }
+        try run(for: 4)
+        XCTAssertEqual(try ledger.tallies.map(\.key), [UsageLedger.others, "a", "b"])
+        XCTAssertEqual(replica.core.cleaning.usage?.total.messages, 5)
+        try setQuota("d", 2)
+        try assertRefuses("d", .unclaimed(2))
+    }
+
+    func testLedgerEqualsAFullScanAfterRandomChanges() throws {
+        for seed in 1...UInt64(3) {
+            var random = SplitMix64(seed: seed)
+            try start(format: .latest) { $0.readBytes = [1500, 20_000][Int(seed % 2)] }
+            for step in 0..<70 {
+                try changeAtRandom(&random)
+                if random.next(below: 3) == 0 { try run(for: 4, step: 4) }
+                guard try ledger.basis == broker.appliedIndex else { continue }
+                XCTAssertNil(try ledger.differenceFromScan(of: replica.directory.log), "seed \(seed), step \(step)")
+            }
+        }
+    }
+
+    private func changeAtRandom(_ random: inout SplitMix64) throws {
+        let name = ExactText(["jobs", "other"][Int(random.next(below: 2))])
+        let id = 1 + random.next(below: broker.appliedIndex)
+        switch random.next(below: 12) {
+        case 0: try createQueue(name, Self.filters[Int(random.next(below: 3))])
+        case 1: try perform(.consumer(name, [.remove, .seek(.after(id)), .ackThrough(id)][Int(id % 3)]))
+        case 2: try perform(.deleteMessage(id))
+        case 3:
+            try setRule(name) {
+                $0.untilHandled = id % 2 == 0
+                $0.limits = [RetentionPolicy(), RetentionPolicy(maxAge: 6000), .init(maxMessages: 3)][Int(id % 3)]
+            }
+        case 4: try perform(.consumer(name, .nack(lease(1, from: name), dead: true)))
+        case 5, 6, 7: try perform(.consumer(name, .ack(lease(3, from: name))))
+        default: try send(3, to: name.text)
+        }
+    }
+}
