@@ -103,7 +103,7 @@ extension SegmentedLog {
     /// The kind of an entry, or nil if its record header is unreadable.
     fileprivate func kindIfKnown(of index: LogIndex) throws(StorageError) -> Entry.Kind? {
         guard let record = positions.withLock({ $0.record(of: index) }),
-            let header = try header(of: index, in: record.0, offset: record.offset), case .entry(let kind) = header.kind
+            let header = try record.header(of: index).header, case .entry(let kind) = header.kind
         else { return nil }
         return kind
     }

@@ -1,64 +1,74 @@
+import Coding
 import Raft
 
 extension LogPositions {
-    /// Locates consecutive entries from `index` in one segment: as many as fit in `bytesMax`, but at least one. The
-    /// caller has checked that `index...through` is in the log and readable.
-    func span(from index: LogIndex, through: LogIndex, bytesMax: Int) -> Span {
+    /// Locates consecutive entries from `index` in one segment: as many runs as fit in `bytesMax`, but at least one.
+    /// The caller has checked that `index...through` is in the log and readable.
+    func span(from index: LogIndex, through: LogIndex, bytesMax: Int) -> RecordSpan {
         // Access the segment in place, because a copy retains each of its parts.
         let segment = place(of: index)
-        let start = segments[segment].first.distance(to: index)
-        let available = min(segments[segment].offsets.count - start, index.distance(to: through) + 1)
-        let origin = Int(segments[segment].offsets[start])
-        var low = 1
-        var high = available
-        while low < high {
-            let middle = (low + high + 1) / 2
+        let first = segments[segment].first
+        let last = min(segments[segment].records.count - 1, first.distance(to: through))
+        let firstRun = segments[segment].records.run(of: first.distance(to: index))
+        let origin = Int(segments[segment].records.offsets[firstRun])
+        let furtherRuns = partitionPoint(segments[segment].records.run(of: last) - firstRun) {
             // Subtract instead of adding, which could overflow.
-            if end(of: start + middle - 1, in: segment) - origin <= bytesMax { low = middle } else { high = middle - 1 }
+            end(ofRun: firstRun + $0 + 1, in: segment) - origin > bytesMax
         }
-        return Span(
+        let runs = firstRun..<firstRun + furtherRuns + 1
+        let next = min(last + 1, segments[segment].records.positions(of: runs.upperBound - 1).upperBound)
+        var span = RecordSpan(
             file: segments[segment].file,
             first: index,
-            offsets: segments[segment].offsets.withUnsafeBufferPointer { Array($0.extracting(start..<start + low)) },
-            end: end(of: start + low - 1, in: segment)
+            count: next - first.distance(to: index),
+            offsets: segments[segment].records.offsets.withUnsafeBufferPointer { Array($0.extracting(runs)) },
+            end: end(ofRun: runs.upperBound - 1, in: segment)
         )
+        if !segments[segment].records.starts.isEmpty {
+            span.runStarts = segments[segment].records.starts[runs].map { first.advanced(by: Int($0)) }
+        }
+        return span
     }
 
     /// Locates the entry before `index` and, if the same segment has it, that at `index`. Nil unless both are readable.
-    func spanWithPredecessor(of index: LogIndex) -> Span? {
+    func spanWithPredecessor(of index: LogIndex) -> RecordSpan? {
         guard index.previous > summary.base.index, index <= summary.last.index,
             unreadable.first(in: index.previous...index) == nil
         else { return nil }
         return span(from: index.previous, through: index, bytesMax: .max)
     }
 
-    /// The total record size of the entries in `range` that the log contains. An estimate if some are unreadable.
+    /// The total record size of the entries in `range` that the log contains. An estimate if some are unreadable, or if
+    /// the range begins or ends within a run.
     func bytes(of range: ClosedRange<LogIndex>) -> Int {
-        let lowest = max(range.lowerBound, summary.base.index.next)
-        var sum = 0
-        for segment in segments.indices {
-            let start = segments[segment].first
-            let count = segments[segment].offsets.count
-            guard count > 0, start <= range.upperBound else { continue }
-            let last = start.distance(to: min(range.upperBound, start.advanced(by: count - 1)))
-            var first = start < lowest ? start.distance(to: lowest) : 0
-            while first <= last, segments[segment].offsets[first] == Self.nowhere { first += 1 }
-            if first <= last { sum += end(of: last, in: segment) - Int(segments[segment].offsets[first]) }
+        let first = max(range.lowerBound, summary.base.index.next)
+        let last = min(range.upperBound, summary.last.index)
+        guard first <= last else { return 0 }
+        func bytes(before index: LogIndex, in segment: Int) -> Int {
+            segments[segment].bytesBefore + segments[segment].bytes(before: segments[segment].first.distance(to: index))
         }
-        return sum
+        return bytes(before: last.next, in: place(of: last)) - bytes(before: first, in: place(of: first))
     }
 
     /// The location of the entry at `index`, which must be in the log. Nil if its record is unreadable.
-    func record(of index: LogIndex) -> (SegmentFile, offset: Int)? {
-        let segment = segments[place(of: index)]
-        let offset = segment.offsets[segment.first.distance(to: index)]
-        return offset == Self.nowhere ? nil : (segment.file, Int(offset))
+    func record(of index: LogIndex) -> RecordLocation? {
+        let segment = place(of: index)
+        let position = segments[segment].first.distance(to: index)
+        let run = segments[segment].records.run(of: position)
+        let offset = segments[segment].records.offsets[run]
+        guard offset != RecordOffsets.nowhere else { return nil }
+        let startsRun = segments[segment].records.positions(of: run).lowerBound == position
+        return RecordLocation(
+            file: segments[segment].file,
+            runOffset: Int(offset),
+            search: startsRun ? nil : span(from: index, through: index, bytesMax: 0)
+        )
     }
 
     /// The ID and chain value of an unreadable entry, taken from the next segment's initial state. Nil unless a segment
     /// starts immediately after that entry.
     func identityBehindGap(at index: LogIndex) -> (EntryID, ChainValue)? {
-        guard let next = segments.first(where: { $0.first == index.next && !$0.offsets.isEmpty }),
+        guard let next = segments.first(where: { $0.first == index.next && !$0.records.isEmpty }),
             next.start.id.index == index
         else { return nil }
         return (next.start.id, next.start.chain)
@@ -68,13 +78,13 @@ extension LogPositions {
     var emptied: SegmentFile? {
         guard segments.count > 1 else { return nil }
         let oldest = segments[0]
-        return oldest.offsets.isEmpty || oldest.next <= summary.base.index.next ? oldest.file : nil
+        return oldest.records.isEmpty || oldest.next <= summary.base.index.next ? oldest.file : nil
     }
 
     /// The last index at or before `index` that ends a sealed segment, or nil if the log has no such entry. Trimming to
     /// that index frees whole segments.
     func endOfWholeSegments(through index: LogIndex) -> LogIndex? {
-        let whole = segments.dropLast().prefix { $0.next <= index.next }
+        let whole = segments.prefix(partitionPoint(max(0, segments.count - 1)) { segments[$0].next > index.next })
         guard let end = whole.last?.next.previous, end > summary.base.index else { return nil }
         return end
     }
@@ -82,6 +92,7 @@ extension LogPositions {
     /// Drops the `emptied` segment after its file was deleted.
     mutating func removeEmptied() {
         segments.removeFirst()
+        measureSegments()
     }
 
     /// The position in `segments` of the segment that contains the entry at `index`.
@@ -92,7 +103,7 @@ extension LogPositions {
             let middle = (low + high) / 2
             if segments[middle].first <= index { low = middle } else { high = middle }
         }
-        while segments[low].offsets.isEmpty { low -= 1 }
+        while segments[low].records.isEmpty { low -= 1 }
         precondition(
             index >= segments[low].first && index < segments[low].next,
             "no segment holds entry \(index) of \(summary)"
@@ -101,11 +112,8 @@ extension LogPositions {
     }
 
     /// - Parameter segment: a position in `segments`.
-    private func end(of place: Int, in segment: Int) -> Int {
-        for next in place + 1..<segments[segment].offsets.count where segments[segment].offsets[next] != Self.nowhere {
-            return Int(segments[segment].offsets[next])
-        }
-        return segments[segment].end
+    private func end(ofRun run: Int, in segment: Int) -> Int {
+        segments[segment].records.offset(from: run + 1) ?? segments[segment].end
     }
 
     // MARK: Corruption
@@ -149,15 +157,22 @@ extension LogPositions {
     /// Updates the segment at `place` after it was rewritten with these entries.
     mutating func replace(_ place: Int, with file: SegmentFile, _ rewrite: SegmentRewrite, _ entries: [Entry]) {
         segments[place].file = file
-        segments[place].offsets = rewrite.offsets
+        segments[place].records = RecordOffsets(rewrite.offsets)
         segments[place].first = entries.first?.index ?? segments[place].first
         segments[place].end = rewrite.content.count
         segments[place].corruptAt = nil
+        measureSegments()
         fill(entries[...])
     }
 
+    /// The offset to report for corrupt entries.
     private func place(of range: ClosedRange<LogIndex>, in segment: Segment) -> Int {
-        let offset = segment.offsets[segment.first.distance(to: range.lowerBound)]
-        return offset == Self.nowhere ? segment.corruptAt ?? segment.end : Int(offset)
+        let position = segment.first.distance(to: range.lowerBound)
+        let run = segment.records.run(of: position)
+        let offset = segment.records.offsets[run]
+        guard offset != RecordOffsets.nowhere else { return segment.corruptAt ?? segment.end }
+        // Within a run, only the offset of the segment's first corruption is known.
+        let startsRun = segment.records.positions(of: run).lowerBound == position
+        return startsRun ? Int(offset) : max(Int(offset), segment.corruptAt ?? 0)
     }
 }

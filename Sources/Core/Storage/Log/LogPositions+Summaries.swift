@@ -10,7 +10,7 @@ extension LogPositions {
         let before = segment.cut?.id.index ?? segment.start.id.index
         guard before >= summary.base.index, (tip.id, tip.chain) == (summary.last, summary.lastChain) else { return nil }
         let held = before < tip.id.index ? before.next...tip.id.index : nil
-        guard (held?.count ?? 0) == segment.offsets.count, held.map({ unreadable.first(in: $0) == nil }) ?? true else {
+        guard (held?.count ?? 0) == segment.records.count, held.map({ unreadable.first(in: $0) == nil }) ?? true else {
             return nil
         }
         return SegmentSummary(
@@ -19,7 +19,7 @@ extension LogPositions {
             tip: tip,
             end: segment.end,
             cut: segment.cut,
-            offsets: segment.offsets,
+            records: segment.records.thinned(end: segment.end),
             termRuns: held.map { summary.termRuns(of: $0) } ?? [],
             membershipIndexes: held.map { held in summary.membershipIndexes.filter { held.contains($0) } } ?? []
         )
@@ -37,24 +37,22 @@ extension LogPositions {
             segments[current].cut = cut
         }
         segments[current].end = segment.end
-        guard !segment.offsets.isEmpty else { return }
+        guard !segment.records.isEmpty else { return }
         let first = segment.before.next
         if suspectsNext { unreadable.insert(first...first) }
         suspectsNext = false
         // The first segment may already hold placeholders for missing entries between the snapshot and its start.
-        if segments[current].offsets.isEmpty {
-            segments[current].first = first
-            segments[current].offsets = segment.offsets
-        } else {
-            segments[current].offsets += segment.offsets
-        }
+        let placeholders = segments[current].records.count
+        if placeholders == 0 { segments[current].first = first }
+        segments[current].records = segment.records
+        segments[current].records.prependUnreadable(placeholders)
         summary.append(segment)
     }
 
     /// Records a truncation for the current segment's summary, if it reaches into earlier segments.
     mutating func recordCut(to id: EntryID, _ chain: ChainValue) {
         let current = segments.count - 1
-        guard segments[current].offsets.isEmpty, id.index <= segments[current].start.id.index else { return }
+        guard segments[current].records.isEmpty, id.index <= segments[current].start.id.index else { return }
         segments[current].cut = SegmentSummary.Cut(id: id, chain: chain)
     }
 }

@@ -1,16 +1,19 @@
+import Coding
 import Raft
 
-/// An in-memory index from log entries to their locations on disk. Uses four bytes per entry.
+/// An in-memory index from log entries to their locations on disk. Except in the newest segments, it uses
+/// eight bytes for each run of small entries. See `RecordOffsets`.
 struct LogPositions: Sendable {
     /// One segment's part of the log. Its entries are contiguous, because truncation only removes a suffix.
     struct Segment: Sendable {
         var file: SegmentFile
         /// The state of the log where the segment begins.
         var start: LogTip
-        /// The index of the entry at `offsets[0]`, or of the next entry if the segment is empty.
+        /// The index of the first entry, or of the next entry if the segment is empty.
         var first: LogIndex
-        /// The offsets of the entries' records; `nowhere` if a record can't be read.
-        var offsets: [UInt32] = []
+        var records = RecordOffsets()
+        /// The sum of `heldBytes` over all earlier segments, including deleted ones.
+        var bytesBefore = 0
         /// The end of the last committed batch.
         var end: Int
         /// The offset of the first known corruption.
@@ -23,24 +26,25 @@ struct LogPositions: Sendable {
         var bytesLeft: Int { file.header.capacity - end }
 
         /// The index after the last entry.
-        var next: LogIndex { first.advanced(by: offsets.count) }
+        var next: LogIndex { first.advanced(by: records.count) }
+
+        /// The size of the entries, with the marks between them.
+        var heldBytes: Int { bytes(before: records.count) }
+
+        /// The part of `heldBytes` that precedes the entry at this position in the segment.
+        func bytes(before position: Int) -> Int {
+            records.estimatedOffset(from: position, end: end) - records.estimatedOffset(from: 0, end: end)
+        }
     }
 
-    /// A range of entries to read at once.
-    struct Span: Sendable {
-        var file: SegmentFile
-        var first: LogIndex
-        var offsets: [UInt32]
-        /// An upper bound for the end offset of the last record.
-        var end: Int
-
-        var length: Int { end - Int(offsets[0]) }
-    }
-
-    static let nowhere = UInt32.max
+    /// The number of newest segments that keep the offset of every entry, because most reads are of recent entries.
+    private static let exactSegments = 3
 
     var summary = LogSummary.empty
     var segments: [Segment] = []
+    /// The sum and the maximum of the segments' capacities.
+    private(set) var storedBytes = 0
+    private(set) var largestSegmentBytes = 0
     /// Entries whose contents can't be read. They are never served.
     var unreadable = IndexRanges()
     /// Whether the next entry cannot be verified, because the preceding chain value is unknown.
@@ -63,14 +67,30 @@ struct LogPositions: Sendable {
 
     /// Appends a segment, which becomes the current one.
     mutating func add(_ file: SegmentFile, start: LogTip) {
-        if let last = segments.indices.last {
-            // The previous segment no longer grows, so release the array's spare capacity.
-            segments[last].offsets = Array(segments[last].offsets[...])
+        let aged = segments.count - Self.exactSegments
+        if aged >= 0, segments[aged].isPlain, segments[aged].corruptAt == nil {
+            segments[aged].records = segments[aged].records.thinned(end: segments[aged].end)
         }
         segments.append(
             Segment(file: file, start: start, first: summary.last.index.next, end: SegmentHeader.byteCount)
         )
+        sumHeldBytes(from: segments.count - 1)
+        storedBytes += file.header.capacity
+        largestSegmentBytes = max(largestSegmentBytes, file.header.capacity)
         if (start.id, start.chain) == (summary.last, summary.lastChain) { suspectsNext = false }
+    }
+
+    /// Updates the totals after a segment was deleted or replaced.
+    mutating func measureSegments() {
+        storedBytes = segments.reduce(0) { $0 + $1.file.header.capacity }
+        largestSegmentBytes = segments.reduce(0) { max($0, $1.file.header.capacity) }
+        sumHeldBytes(from: 0)
+    }
+
+    private mutating func sumHeldBytes(from position: Int) {
+        for next in segments.indices.dropFirst(max(position, 1)) {
+            segments[next].bytesBefore = segments[next - 1].bytesBefore + segments[next - 1].heldBytes
+        }
     }
 
     /// Applies a batch that was written to the last segment and ends at offset `end`.
@@ -103,9 +123,10 @@ struct LogPositions: Sendable {
         suspectsNext = false
         for position in segments.indices {
             segments[position].first = id.index.next
-            segments[position].offsets = []
+            segments[position].records = RecordOffsets()
             segments[position].isPlain = false
         }
+        sumHeldBytes(from: 0)
         unreadable = IndexRanges()
         summary = LogSummary(emptyAfter: id, chain)
     }
@@ -123,7 +144,7 @@ struct LogPositions: Sendable {
         if summary.last.index < floor.id.index { reset(to: floor.id, floor.chain) }
         if id.index > summary.last.index {
             let missing = summary.last.index.next...id.index
-            for index in missing { place(Self.nowhere, of: index) }
+            for index in missing { place(RecordOffsets.nowhere, of: index) }
             unreadable.insert(missing)
             summary.skip(to: id, chain)
         } else {
@@ -142,20 +163,22 @@ struct LogPositions: Sendable {
 
     private mutating func place(_ offset: UInt32, of index: LogIndex) {
         let current = segments.count - 1
-        if segments[current].offsets.isEmpty { segments[current].first = index }
-        segments[current].offsets.append(offset)
+        if segments[current].records.isEmpty { segments[current].first = index }
+        segments[current].records.append(offset)
     }
 
     mutating func truncate(to id: EntryID, _ chain: ChainValue) {
         generation += 1
-        for position in segments.indices.reversed() where segments[position].first > id.index {
+        let emptied = partitionPoint(segments.count) { segments[$0].first > id.index }
+        for position in emptied..<segments.count {
             segments[position].first = id.index.next
-            segments[position].offsets = []
+            segments[position].records = RecordOffsets()
         }
-        if let last = segments.lastIndex(where: { $0.first <= id.index }) {
-            let kept = segments[last].first.distance(to: id.index) + 1
-            segments[last].offsets.removeLast(max(0, segments[last].offsets.count - kept))
+        if emptied > 0 {
+            let kept = segments[emptied - 1].first.distance(to: id.index) + 1
+            segments[emptied - 1].records.truncate(keeping: kept)
         }
+        sumHeldBytes(from: emptied)
         unreadable.truncate(after: id.index)
         summary.truncate(to: id, chain)
         suspectsNext = id.index > summary.base.index && record(of: id.index) == nil

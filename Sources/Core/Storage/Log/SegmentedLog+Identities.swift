@@ -17,13 +17,14 @@ extension SegmentedLog {
                     if let (id, chain) = positions.identityBehindGap(at: index) { return .known(id, chain) }
                     throw .damaged(positions.corruption(at: index))
                 }
-                return .record(record.0, offset: record.offset)
+                return .record(record)
             }
             switch place {
             case .known(let id, let chain): return (id, chain)
-            case .record(let segment, let offset):
-                if let header = try header(of: index, in: segment, offset: offset) { return (header.id, header.chain) }
-                if note(corruptionAt: offset, of: index, in: segment) {
+            case .record(let record):
+                let (header, offset) = try record.header(of: index)
+                if let header { return (header.id, header.chain) }
+                if note(corruptionAt: offset, of: index, in: record.file) {
                     if let (id, chain) = positions.withLock({ $0.identityBehindGap(at: index) }) { return (id, chain) }
                     throw .damaged(positions.withLock { $0.corruption(at: index) })
                 }
@@ -45,25 +46,25 @@ extension SegmentedLog {
 
     private enum Place {
         case known(EntryID, ChainValue)
-        case record(SegmentFile, offset: Int)
+        case record(RecordLocation)
     }
 
     private static let chunkBytes = 1 << 20
 
     /// The chain values of a non-empty prefix of `first...last`.
     private func chains(from first: LogIndex, through last: LogIndex) throws(StorageError) -> [ChainValue] {
-        let span = try positions.withLock { positions throws(StorageError) -> LogPositions.Span? in
+        let span = try positions.withLock { positions throws(StorageError) -> RecordSpan? in
             try Self.check(first...last, in: positions.summary)
             let readable = positions.unreadable.first(in: first...last).map { $0.lowerBound.previous } ?? last
             return readable < first ? nil : positions.span(from: first, through: readable, bytesMax: Self.chunkBytes)
         }
-        guard let span, let bytes = try? span.file.file.read(at: Int(span.offsets[0]), count: span.length) else {
+        guard var span, case (let bytes?, let origin)? = try? span.read() else {
             return [try identity(at: first).1]
         }
         var chains: [ChainValue] = []
         for (place, offset) in span.offsets.enumerated() {
             let index = first.advanced(by: place)
-            let position = Int(offset - span.offsets[0])
+            let position = Int(offset) - origin
             guard
                 let header = RecordHeader.decode(
                     bytes,
@@ -80,18 +81,6 @@ extension SegmentedLog {
         return chains
     }
 
-    /// The header of an entry's record; nil if it can't be read.
-    func header(of index: LogIndex, in segment: SegmentFile, offset: Int) throws(StorageError) -> RecordHeader? {
-        do throws(StorageError) {
-            let bytes = try segment.file.read(at: offset, count: RecordHeader.byteCount)
-            let header = RecordHeader.decode(bytes, at: 0, key: segment.header.key, offset: offset)
-            return header?.id.index == index ? header : nil
-        } catch {
-            guard error.isLostData else { throw error }
-            return nil
-        }
-    }
-
     /// Marks this entry's record as corrupt. Returns false if the entry was moved or removed since the caller located
     /// it.
     @discardableResult
@@ -99,7 +88,7 @@ extension SegmentedLog {
         positions.withLock { positions in
             let summary = positions.summary
             guard index > summary.base.index, index <= summary.last.index, let place = positions.record(of: index),
-                place.0.file === segment.file, place.offset == offset
+                place.file.file === segment.file, place.mayBegin(at: offset)
             else { return false }
             positions.note(corruptionAt: offset, ofSegment: segment.header.sequence, entries: index...index)
             return true

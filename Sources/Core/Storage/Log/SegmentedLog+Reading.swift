@@ -32,12 +32,13 @@ extension SegmentedLog {
     /// has the chain value that verifies this one.
     package func scatteredEntry(at index: LogIndex) throws(StorageError) -> Entry {
         let (span, generation) = positions.withLock { ($0.spanWithPredecessor(of: index), $0.generation) }
-        guard let span, span.offsets.count == 2, span.offsets[1] - span.offsets[0] <= 4096, let bytes = try read(span)
+        guard var span, span.count == 2, Int(span.offsets[span.offsets.count - 1]) - span.start <= 4096,
+            let (bytes, origin) = try read(&span)
         else { return try entry(at: index) }
-        let (start, offset) = (Int(span.offsets[0]), Int(span.offsets[1]))
-        guard let previous = RecordHeader.decode(bytes, at: 0, key: span.file.header.key, offset: start),
+        let (start, offset) = (span.start, Int(span.offsets[1]))
+        guard let previous = RecordHeader.decode(bytes, at: start - origin, key: span.file.header.key, offset: start),
             previous.id.index == index.previous,
-            let entry = Self.decode(bytes, from: start, at: offset, of: index, span.file, after: previous.chain),
+            let entry = Self.decode(bytes, from: origin, at: offset, of: index, span.file, after: previous.chain),
             positions.withLock({ $0.generation }) == generation
             // The usual path finds and records the corruption.
         else { return try entry(at: index) }
@@ -49,8 +50,7 @@ extension SegmentedLog {
         for index in indexes {
             // Prefetch the preceding entry too, because its chain value verifies this one.
             let span = positions.withLock { $0.spanWithPredecessor(of: index) }
-            guard let span, let first = span.offsets.first else { continue }
-            span.file.file.willRead(at: Int(first), count: span.end - Int(first))
+            if let span { span.file.file.willRead(at: span.start, count: span.length) }
         }
     }
 
@@ -72,10 +72,12 @@ extension SegmentedLog {
     }
 
     private func locatePayload(at index: LogIndex) -> (file: any DiskFile, offset: Int)? {
-        positions.withLock { positions in
+        let record = positions.withLock { positions -> RecordLocation? in
             guard index > positions.summary.base.index, index <= positions.summary.last.index else { return nil }
-            return positions.record(of: index).map { ($0.file, $1 + RecordHeader.byteCount) }
+            return positions.record(of: index)
         }
+        guard let record, let offset = try? record.offset() else { return nil }
+        return (record.file.file, offset + RecordHeader.byteCount)
     }
 
     private static let readBytesMin = 64 << 10
@@ -97,12 +99,12 @@ extension SegmentedLog {
         while next <= last {
             let headroom = whole > 0 ? bytesMax - bytes : max(bytesMax - bytes, Self.readBytesMin)
             guard headroom > 0, whole == 0 || entries.count < entriesMax else { break }
-            let span = try positions.withLock { positions throws(StorageError) -> LogPositions.Span? in
+            let span = try positions.withLock { positions throws(StorageError) -> RecordSpan? in
                 guard positions.generation == generation else { return nil }
                 return try Self.span(from: next, through: last, bytesMax: headroom, needed: whole == 0, in: positions)
             }
             guard let span else { return nil }
-            guard !span.offsets.isEmpty else { break }
+            guard span.count > 0 else { break }
             let previous = if let chain { chain } else { try identity(at: next.previous).1 }
             guard let read = try decode(span, after: previous) else { return nil }
             guard positions.withLock({ $0.generation }) == generation else { return nil }
@@ -128,7 +130,7 @@ extension SegmentedLog {
         bytesMax: Int,
         needed: Bool,
         in positions: LogPositions
-    ) throws(StorageError) -> LogPositions.Span {
+    ) throws(StorageError) -> RecordSpan {
         try check(next...last, in: positions.summary)
         guard let unreadable = positions.unreadable.first(in: next...last) else {
             return positions.span(from: next, through: last, bytesMax: bytesMax)
@@ -138,7 +140,7 @@ extension SegmentedLog {
         }
         guard needed else {
             let file = positions.segments[positions.place(of: next)].file
-            return LogPositions.Span(file: file, first: next, offsets: [], end: 0)
+            return RecordSpan(file: file, first: next, count: 0, offsets: [], end: 0)
         }
         throw .damaged(positions.corruption(at: next))
     }
@@ -158,12 +160,12 @@ extension SegmentedLog {
     ///
     /// - Parameter notes: whether to mark a failing entry as corrupt. Pass false if `chain` is unverified.
     func decode(
-        _ span: LogPositions.Span,
+        _ span: RecordSpan,
         after chain: ChainValue,
         noting notes: Bool = true
     ) throws(StorageError) -> [Entry]? {
-        let start = Int(span.offsets[0])
-        guard let bytes = try read(span) else { return nil }
+        var span = span
+        guard let (bytes, start) = try read(&span) else { return nil }
         var entries: [Entry] = []
         entries.reserveCapacity(span.offsets.count)
         var chain = chain
@@ -180,14 +182,9 @@ extension SegmentedLog {
         return entries
     }
 
-    /// Reads the bytes of a span. After an I/O error, marks the unreadable entries as corrupt and returns nil.
-    private func read(_ span: LogPositions.Span) throws(StorageError) -> [UInt8]? {
-        let start = Int(span.offsets[0])
-        do throws(StorageError) {
-            return try span.file.file.read(at: start, count: span.end - start)
-        } catch {
-            guard error.isLostData else { throw error }
-        }
+    /// Like `RecordSpan.read`. After an I/O error, marks the unreadable entries as corrupt and returns nil.
+    private func read(_ span: inout RecordSpan) throws(StorageError) -> (bytes: [UInt8], origin: Int)? {
+        if case (let bytes?, let origin) = try span.read() { return (bytes, origin) }
         for (place, offset) in span.offsets.enumerated() {
             let end = place + 1 < span.offsets.count ? Int(span.offsets[place + 1]) : span.end
             do throws(StorageError) {

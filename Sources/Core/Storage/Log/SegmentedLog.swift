@@ -41,14 +41,10 @@ package final class SegmentedLog: Sendable {
     package var summary: LogSummary { positions.withLock { $0.summary } }
 
     /// The size of all segments on disk.
-    package var storedBytes: Int {
-        positions.withLock { $0.segments.reduce(0) { $0 + $1.file.header.capacity } }
-    }
+    package var storedBytes: Int { positions.withLock { $0.storedBytes } }
 
     /// The size of the largest segment, which is the unit in which disk space is freed.
-    package var largestSegmentBytes: Int {
-        positions.withLock { $0.segments.reduce(0) { max($0, $1.file.header.capacity) } }
-    }
+    package var largestSegmentBytes: Int { positions.withLock { $0.largestSegmentBytes } }
 
     /// Whether the current segment's file has been deleted.
     var isDeleted: Bool {

@@ -104,6 +104,12 @@ struct RecordHeader: Hashable, Sendable {
         return header
     }
 
+    /// The index and size of the record at `position` in `bytes`, without verification.
+    static func peek(_ bytes: [UInt8], at position: Int) -> (index: LogIndex, size: Int) {
+        let payloadLength = Int(UInt32(truncatingIfNeeded: bytes.word(at: position)))
+        return (LogIndex(bytes.word(at: position + 8)), size(payloadLength: payloadLength))
+    }
+
     /// Whether the payload matches this record's chain value, given the previous entry's. An entry with an omitted
     /// payload is protected only by the header checksum.
     func vouches(for payload: ArraySlice<UInt8>, of kind: Entry.Kind, after previous: ChainValue) -> Bool {

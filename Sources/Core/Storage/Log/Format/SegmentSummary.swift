@@ -15,8 +15,10 @@ import Raft
 ///     64  log state at its start: index 8, term 8, batch 8, chain value 8
 ///     96  log state at its end: the same fields
 ///    128  the last entry kept by that truncation: index 8, term 8, chain value 8
-///    152  counts of entries, term runs and memberships: 4 each, zero 4
-///    168  offset of each entry's record                        4 each
+///    152  counts of entries, term runs and memberships: 4 each
+///    164  count of record runs; 0 if each entry is its own     4
+///    168  offset of each record run                            4 each
+///      …  position of each record run's first entry, if any    4 each
 ///      …  term runs: first index 8, term 8                     each
 ///      …  indexes of the memberships                           8 each
 ///      …  CRC-32C of preceding bytes                           4
@@ -27,7 +29,7 @@ struct SegmentSummary: Hashable, Sendable {
     }
 
     private static let fixedBytes = 168
-    private static let format = FileFormat(magic: "TandemS1", fixedBytes: fixedBytes)
+    private static let format = FileFormat(magic: "TandemS1", version: 2, fixedBytes: fixedBytes)
 
     var header: SegmentHeader
     /// The log's state at the start and at the end of the segment.
@@ -38,7 +40,7 @@ struct SegmentSummary: Hashable, Sendable {
     /// If the segment truncated entries of earlier segments, the last entry that it kept.
     var cut: Cut?
     /// The record offsets of the segment's entries, excluding those truncated within the segment.
-    var offsets: [UInt32]
+    var records: RecordOffsets
     var termRuns: [TermRun]
     var membershipIndexes: [LogIndex]
 
@@ -57,9 +59,6 @@ struct SegmentSummary: Hashable, Sendable {
 
     func encoded() -> [UInt8] {
         var bytes = Self.format.start
-        bytes.reserveCapacity(
-            Self.fixedBytes + offsets.count * 4 + termRuns.count * 16 + membershipIndexes.count * 8 + 4
-        )
         bytes.append(littleEndian: UInt32(cut == nil ? 0 : 1))
         bytes.append(header.cluster, header.incarnation)
         bytes.append(littleEndian: header.sequence)
@@ -72,11 +71,11 @@ struct SegmentSummary: Hashable, Sendable {
         }
         bytes.append(cut?.id ?? .zero)
         bytes.append(littleEndian: UInt64(cut?.chain.rawValue ?? 0))
-        bytes.append(littleEndian: UInt32(offsets.count))
+        bytes.append(littleEndian: UInt32(records.count))
         bytes.append(littleEndian: UInt32(termRuns.count))
         bytes.append(littleEndian: UInt32(membershipIndexes.count))
-        bytes.appendZeros(4)
-        for offset in offsets { bytes.append(littleEndian: offset) }
+        bytes.append(littleEndian: UInt32(records.starts.count))
+        for number in records.offsets + records.starts { bytes.append(littleEndian: number) }
         for run in termRuns { bytes.append(EntryID(term: run.term, index: run.firstIndex)) }
         for index in membershipIndexes { bytes.append(littleEndian: index.rawValue) }
         bytes.append(littleEndian: bytes[...].checksum)
@@ -99,21 +98,26 @@ extension SegmentSummary {
         tip = bytes.tip(at: 96)
         let isCut = bytes.littleEndian(at: 12, as: UInt32.self) == 1
         cut = isCut ? Cut(id: bytes.entryID(at: 128), chain: bytes.chain(at: 144)) : nil
-        let counts = [152, 156, 160].map { Int(bytes.littleEndian(at: $0, as: UInt32.self)) }
-        let runsStart = Self.fixedBytes + counts[0] * 4
+        let counts = [152, 156, 160, 164].map { Int(bytes.littleEndian(at: $0, as: UInt32.self)) }
+        let offsetCount = counts[3] > 0 ? counts[3] : counts[0]
+        let positionsStart = Self.fixedBytes + offsetCount * 4
+        let runsStart = positionsStart + counts[3] * 4
         let membershipsStart = runsStart + counts[1] * 16
         guard bytes.count == membershipsStart + counts[2] * 8 + 4 else { return nil }
-        offsets = bytes.halfWords(at: Self.fixedBytes, count: counts[0])
+        let offsets = bytes.halfWords(at: Self.fixedBytes, count: offsetCount)
+        let starts = bytes.halfWords(at: positionsStart, count: counts[3])
+        guard let records = RecordOffsets(offsets: offsets, starts: starts, count: counts[0]) else { return nil }
+        self.records = records
         termRuns = (0..<counts[1]).map {
             let id = bytes.entryID(at: runsStart + $0 * 16)
             return TermRun(firstIndex: id.index, term: id.term)
         }
         membershipIndexes = (0..<counts[2]).map { LogIndex(bytes.word(at: membershipsStart + $0 * 8)) }
-        guard before.advanced(by: offsets.count) == tip.id.index, isOrdered else { return nil }
+        guard before.advanced(by: records.count) == tip.id.index, isOrdered else { return nil }
     }
 
     private var isOrdered: Bool {
-        guard termRuns.isEmpty == offsets.isEmpty, cut.map({ $0.id.index <= start.id.index }) ?? true,
+        guard termRuns.isEmpty == records.isEmpty, cut.map({ $0.id.index <= start.id.index }) ?? true,
             termRuns.first.map({ $0.firstIndex == before.next }) ?? true
         else { return false }
         return zip(termRuns, termRuns.dropFirst()).allSatisfy { $0.firstIndex < $1.firstIndex }

@@ -91,22 +91,25 @@ struct FoundSegment {
 private let sectorBytes = 512
 
 extension DiskFile {
-    /// Reads the first `count` bytes, substituting zeros for unreadable sectors. Also returns the first such offset.
-    fileprivate func readChunks(count: Int) throws(StorageError) -> ([UInt8], corruptAt: Int?) {
+    /// Reads `count` bytes, substituting zeros for unreadable sectors. Also returns the first such offset.
+    func readChunks(at start: Int = 0, count: Int) throws(StorageError) -> ([UInt8], corruptAt: Int?) {
         do throws(StorageError) {
-            return (try read(at: 0, count: count), nil)
+            return (try read(at: start, count: count), nil)
         } catch {
             guard error.isLostData else { throw error }
         }
         var bytes: [UInt8] = []
         var corruptAt: Int?
         while bytes.count < count {
-            let piece = min(sectorBytes, count - bytes.count)
+            let offset = start + bytes.count
+            let piece = min(sectorBytes - offset % sectorBytes, count - bytes.count)
             do throws(StorageError) {
-                bytes += try read(at: bytes.count, count: piece)
+                let sector = try read(at: offset, count: piece)
+                bytes += sector
+                bytes.appendZeros(piece - sector.count)
             } catch {
                 guard error.isLostData else { throw error }
-                corruptAt = corruptAt ?? bytes.count
+                corruptAt = corruptAt ?? offset
                 bytes.appendZeros(piece)
             }
         }

@@ -218,8 +218,7 @@ struct LogRecovery {
         let summary = positions.summary
         if index == summary.base.index { return (summary.base, summary.baseChain) }
         guard index > summary.base.index, index <= summary.last.index, let place = positions.record(of: index),
-            let bytes = try? place.0.file.read(at: place.offset, count: RecordHeader.byteCount),
-            let header = RecordHeader.decode(bytes, at: 0, key: place.0.header.key, offset: place.offset)
+            let header = try? place.header(of: index).header
         else { return nil }
         return (header.id, header.chain)
     }

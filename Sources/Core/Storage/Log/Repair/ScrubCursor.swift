@@ -118,12 +118,12 @@ extension SegmentedLog {
             default: throw error
             }
         }
-        let record = positions.withLock { positions -> (SegmentFile, offset: Int)? in
+        let record = positions.withLock { positions -> RecordLocation? in
             let summary = positions.summary
             guard index > summary.base.index, index <= summary.last.index else { return nil }
             return positions.record(of: index)
         }
-        if let record { note(corruptionAt: record.offset, of: index, in: record.0) }
+        if let record { note(corruptionAt: try record.offset(), of: index, in: record.file) }
     }
 
     /// Reads these entries, which records any corruption in them.
