@@ -118,7 +118,8 @@ struct Serve: AsyncParsableCommand {
             retention: retention.policy,
             clockOffsetMax: behaviour.maxClockOffset,
             seed: .random(in: .min ... .max),
-            scrubInterval: limits.scrubInterval > .zero ? limits.scrubInterval : nil
+            scrubInterval: limits.scrubInterval > .zero ? limits.scrubInterval : nil,
+            scrubBytesMax: limits.scrubBytesMax
         )
         let segmentBytes = limits.segmentSize.bytes
         let storage = StorageSettings(

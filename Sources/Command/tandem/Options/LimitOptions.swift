@@ -15,13 +15,18 @@ struct LimitOptions: ParsableArguments {
     var reserve = ByteCount.mebibytes(1)
 
     @Option(
+        name: .customLong("scrub-interval"),
         """
         Duration of one background scan of the log, which detects corruption while other nodes still have intact \
         copies. 0s disables scrubbing.
         """,
-        default: "1h"
+        default: "1h for each GiB of log, but at least 1h"
     )
-    var scrubInterval = Duration.seconds(3600)
+    var givenScrubInterval: Duration?
+
+    var scrubInterval: Duration { givenScrubInterval ?? .seconds(3600) }
+    /// An interval that the operator chose applies to a log of any size.
+    var scrubBytesMax: Int { givenScrubInterval == nil ? 1 << 30 : .max }
 
     func validate() throws {
         if !(1...10_000).contains(maxBatch) {

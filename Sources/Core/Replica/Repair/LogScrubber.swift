@@ -17,6 +17,8 @@ package struct LogScrubber {
     private let stepBytes: Int
     private var cursor: ScrubCursor
     private var schedule = ScrubSchedule(interval: nil, now: .zero)
+    /// The last entry of the log at the previous step.
+    private var lastIndex: LogIndex
     private var backoff = RepairBackoff()
 
     /// - Parameter stepBytes: how much of the log one step scans.
@@ -25,11 +27,14 @@ package struct LogScrubber {
         self.isWitness = isWitness
         self.stepBytes = stepBytes
         cursor = ScrubCursor(directory.log)
+        lastIndex = directory.log.summary.last.index
     }
 
     /// Sets the time for a full scan. Nil disables scanning, but not repairs.
-    package mutating func scan(every interval: Duration?, now: Instant) {
-        schedule = ScrubSchedule(interval: interval, now: now)
+    ///
+    /// - Parameter bytesMax: the most bytes that an idle node scans in that time. A larger log takes longer.
+    package mutating func scan(every interval: Duration?, bytesMax: Int = .max, now: Instant) {
+        schedule = ScrubSchedule(interval: interval, bytesMax: bytesMax, now: now)
     }
 
     /// Does the work that is due, blocking on the disk and on peers. An error is fatal.
@@ -44,7 +49,9 @@ package struct LogScrubber {
         let now = shell.now
         guard let due = schedule.due, due <= now else { return schedule.due }
         let step = try cursor.step(bytesMax: stepBytes)
-        schedule.read(step, of: directory.log.storedBytes, now: now)
+        let appended = directory.log.bytes(of: lastIndex.next...LogIndex(.max))
+        lastIndex = directory.log.summary.last.index
+        schedule.read(step, of: directory.log.storedBytes, appended: appended, now: now)
         if step.isRoundComplete {
             health.scrubs += 1
             shell.report(.health(health))

@@ -27,7 +27,7 @@ final class ScrubberThread: ScrubberShell, ReplicaReporter, Sendable {
         thread.start { [self] in
             let isWitness = configuration.ownKind(in: directory) == .witness
             var scrubber = LogScrubber(directory: directory, isWitness: isWitness)
-            scrubber.scan(every: configuration.scrubInterval, now: now)
+            scrubber.scan(every: configuration.scrubInterval, bytesMax: configuration.scrubBytesMax, now: now)
             do {
                 while !mustStop {
                     let deadline = try scrubber.step(self)

@@ -28,6 +28,8 @@ package struct NodeConfiguration: Sendable {
     static let waitingReadsMax: Int = 4096
     /// The duration of one scrub, which finds corruption while peers still have copies. Nil disables scrubbing.
     package var scrubInterval: Duration?
+    /// The most bytes that an idle node scrubs in one `scrubInterval`.
+    package var scrubBytesMax: Int
     /// Whether the node must find all revocations in its log before it starts.
     package var checksTokens = false
     package var credentials = Credentials.off
@@ -41,7 +43,8 @@ package struct NodeConfiguration: Sendable {
         retention: RetentionPolicy? = nil,
         clockOffsetMax: Duration = .milliseconds(500),
         seed: UInt64,
-        scrubInterval: Duration? = .seconds(3600)
+        scrubInterval: Duration? = .seconds(3600),
+        scrubBytesMax: Int = .max
     ) {
         self.id = id
         self.url = url
@@ -52,6 +55,7 @@ package struct NodeConfiguration: Sendable {
         self.clockOffsetMax = clockOffsetMax
         self.seed = seed
         self.scrubInterval = scrubInterval
+        self.scrubBytesMax = scrubBytesMax
     }
 }
 
