@@ -134,6 +134,15 @@ extension Broker {
     /// Up to this many non-message entries are encoded as a plain list, so that a rolled-back release can read them.
     private static let listedMax: UInt64 = 4096
 
+    private var otherCount: UInt64 { kept.end - kept.floor - kept.count }
+    private var isListed: Bool { otherCount <= Self.listedMax }
+
+    /// The approximate size of `encodedAsCheckpoint`: its fixed fields, and the parts that grow with the log.
+    package var checkpointBytes: Int {
+        let bitmapBytes = isListed ? 8 * Int(otherCount) : 16 * kept.others.blockCount
+        return 49 + bitmapBytes + 52 * directory.blocks.count
+    }
+
     /// The state from which a node resumes when it restarts with the same log.
     package var encodedAsCheckpoint: [UInt8] { checkpoint(consumers: nil) }
 
@@ -144,8 +153,7 @@ extension Broker {
         for number in [appliedIndex, kept.floor, kept.lastAtFloor, lastID ?? 0, latestStamp.rawValue] {
             bytes.append(littleEndian: number, bytes: 8)
         }
-        let isListed = kept.end - kept.floor - kept.count <= Self.listedMax
-        let listed = isListed ? kept.others.flatMap(\.indexes) : []
+        let listed = isListed ? kept.others.blocks.flatMap(\.indexes) : []
         bytes.append(littleEndian: UInt64(listed.count), bytes: 4)
         for other in listed { bytes.append(littleEndian: other, bytes: 8) }
         bytes.append(littleEndian: UInt64(retentions.count), bytes: 4)
@@ -155,7 +163,7 @@ extension Broker {
         }
         if !isListed {
             var bitmap: [UInt8] = []
-            for block in kept.others {
+            for block in kept.others.blocks {
                 bitmap.append(littleEndian: block.start)
                 bitmap.append(littleEndian: block.bits)
             }
@@ -178,7 +186,7 @@ extension Broker {
         let lastAtFloor = try reader.number(bytes: 8)
         let last = try reader.number(bytes: 8)
         let stamp = try reader.number(bytes: 8)
-        var others: [RetainedMessages.Block] = []
+        var others = IndexBitmap()
         for _ in 0..<(try reader.number(bytes: 4)) { others.add(try reader.number(bytes: 8)) }
         var retentions: [Retention] = []
         for _ in 0..<(try reader.number(bytes: 4)) {
@@ -192,7 +200,7 @@ extension Broker {
             case Self.bitmapTag:
                 var bitmap = ByteReader(try reader.section())
                 while !bitmap.isAtEnd {
-                    others.append(try .init(start: bitmap.number(bytes: 8), bits: bitmap.number(bytes: 8)))
+                    others.add(try IndexBitmap.Block(start: bitmap.number(bytes: 8), bits: bitmap.number(bytes: 8)))
                 }
             default: return try sections.read(tag, from: &reader, consumers: consumers)
             }

@@ -49,8 +49,8 @@ package struct ReplicaSettings: Sendable {
         package var appliedBytesPerTurnMax = 4 << 20
         /// The number of applied entries between checkpoints.
         package var checkpointEntriesMax = 50_000
-        /// The idle time after which a checkpoint is saved, so that a node that restarts without its peers knows which
-        /// messages are committed.
+        /// The idle time after which a checkpoint may be saved, so that a node that restarts without its peers knows
+        /// which messages are committed.
         package var checkpointQuiet = Duration.seconds(1)
         package var clockCheck = Duration.milliseconds(50)
         /// The minimum interval between leadership transfers caused by a wrong clock.

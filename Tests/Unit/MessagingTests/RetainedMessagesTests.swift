@@ -44,6 +44,25 @@ final class RetainedMessagesTests: XCTestCase {
         }
     }
 
+    func testLookupsCrossThePagesOfTheBitmap() {
+        var kept = RetainedMessages()
+        var ids: [UInt64] = []
+        for index in 1...140_000 as ClosedRange<UInt64> {
+            let isMessage = index % 50 != 0
+            kept.add(isMessage: isMessage)
+            if isMessage { ids.append(index) }
+        }
+        for floor in [0, 1000, 65_535, 65_550, 131_100, 139_990] as [UInt64] {
+            kept.forget(through: floor)
+            XCTAssertEqual(kept.count, 137_200 - (floor - floor / 50))
+            XCTAssertEqual(kept.others.blockCount, Array(kept.others.blocks).count)
+            for position in [1500, 64_224, 64_225, 64_226, 128_450, 128_451, 137_198] where ids[position] > floor {
+                XCTAssertEqual(kept.first(after: ids[position]), ids[position + 1])
+                XCTAssertEqual(kept.last(through: ids[position + 1] - 1), ids[position])
+            }
+        }
+    }
+
     func testACheckpointTakesTwoBitsPerEntry() throws {
         var broker = Broker()
         for index in 1...64_000 as ClosedRange<UInt64> {
@@ -51,6 +70,7 @@ final class RetainedMessagesTests: XCTestCase {
         }
         broker.apply(.forget(through: 1000), at: 64_001)
         XCTAssertLessThan(broker.encodedAsCheckpoint.count, 16_000)
+        XCTAssertEqual(broker.checkpointBytes, broker.encodedAsCheckpoint.count, accuracy: 16)
         XCTAssertEqual(try Broker(checkpoint: broker.encodedAsCheckpoint), broker)
     }
 }

@@ -21,6 +21,32 @@ final class CheckpointScheduleTests: XCTestCase {
         XCTAssertTrue(pace.isDue)
     }
 
+    func testOneWriteASecondPaysForItsCheckpoints() {
+        for stateBytes in [50, 5000, 4_000_000] {
+            var schedule = CheckpointSchedule()
+            schedule.stateBytes = stateBytes
+            var savedBytes = 0
+            for second in 1...3600 as ClosedRange<UInt64> {
+                schedule.add(entry(LogIndex(second), .command, bytes: 136))
+                guard schedule.isDue || schedule.claimIdleCheckpoint(now: .zero + .seconds(second)) else { continue }
+                savedBytes += CheckpointFile.fixedBytes + stateBytes
+                schedule.begin()
+            }
+            XCTAssertLessThan(savedBytes, 3600 * 200 / 6, "\(stateBytes)")
+            XCTAssertEqual(savedBytes > 0, stateBytes <= 5000)
+        }
+    }
+
+    func testReplayIsBoundedByEightTimesTheState() {
+        var schedule = CheckpointSchedule()
+        schedule.stateBytes = 10 << 20
+        for index in 1...80 as ClosedRange<UInt64> {
+            XCTAssertFalse(schedule.isDue)
+            schedule.add(entry(LogIndex(index), .command, bytes: 1 << 20))
+        }
+        XCTAssertTrue(schedule.isDue)
+    }
+
     /// Otherwise, a restarted node might not know that the change is committed, and wait for a removed member.
     func testCheckpointIsDueAfterMembershipChange() {
         var pace = CheckpointSchedule()

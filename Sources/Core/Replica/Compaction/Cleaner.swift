@@ -306,7 +306,7 @@ final class Cleaner: ReplicaComponent {
         if hasWitness, node.status.isDegraded { return .degradedPair }
         let contents = LogContents(state.broker)
         let untrimmed = log.bytes(after: 0, through: contents.cutThrough)
-        let isTrimDelayed = untrimmed > 2 * log.largestSegmentBytes + 4 * state.consumerBytes
+        let isTrimDelayed = untrimmed > 2 * log.largestSegmentBytes + 4 * state.trimBytes
         // Don't pause an erasure for a delayed trim, because the erasure has a deadline.
         return isTrimDelayed && !contents.isErasing ? .trimDelayed : nil
     }

@@ -117,7 +117,7 @@ extension DiskWork {
         case .findExcess(let check): return try check.run()
         case .trim(let index, let cluster, let membership, let state):
             let isUrgent = directory.log.holdsErasedEntries(of: state.broker)
-            let stateBytes = isUrgent ? 0 : state.consumerBytes
+            let stateBytes = isUrgent ? 0 : state.trimBytes
             guard !directory.shouldDelayTrim(through: index, stateBytes: stateBytes) else { return .trimmed }
             try directory.trim(
                 to: try StoredSnapshot(at: index, in: directory, of: cluster, membership: membership, applied: state)

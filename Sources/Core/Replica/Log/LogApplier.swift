@@ -67,11 +67,8 @@ package final class LogApplier: ReplicaComponent {
     /// on a fatal error.
     func applyBacklog(unblocked: ([ClientWrite]) -> Void) -> Bool {
         guard hasBacklog else {
-            if checkpoints.hasUnsavedEntries,
-                now.since(lastAppliedAt) >= checkpoints.idleTime(usual: settings.tuning.checkpointQuiet)
-            {
-                saveCheckpoint()
-            }
+            let isIdle = now.since(lastAppliedAt) >= settings.tuning.checkpointQuiet
+            if isIdle, checkpoints.claimIdleCheckpoint(now: now) { saveCheckpoint() }
             return true
         }
         lastAppliedAt = now
@@ -91,7 +88,7 @@ package final class LogApplier: ReplicaComponent {
                 }
                 context.observer?.applied(entry)
             }
-            checkpoints.stateBytes = state.consumerBytes
+            checkpoints.stateBytes = state.checkpointBytes
             if checkpoints.isDue { saveCheckpoint() }
         } catch let error as StorageError where error.isCorruption {
             awaitsRepair = true

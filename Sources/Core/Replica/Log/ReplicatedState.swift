@@ -54,8 +54,13 @@ package struct ReplicatedState: Equatable, Sendable {
 
     // MARK: Coding
 
-    /// The encoded size of the only part that can be large.
+    /// The encoded size of the only part of a snapshot that can be large.
     package var consumerBytes: Int { hasRecords ? consumers.encodedSize : 0 }
+
+    package var checkpointBytes: Int { consumerBytes + broker.checkpointBytes }
+
+    /// What a trim costs: it writes a snapshot and a checkpoint. Less than 1 MiB of the broker's state is negligible.
+    var trimBytes: Int { broker.checkpointBytes < 1 << 20 ? consumerBytes : checkpointBytes }
 
     private var section: [UInt8]? { hasRecords ? consumers.encoded : nil }
 

@@ -15,7 +15,7 @@ import Raft
 ///      …  CRC-32C of preceding bytes                           4
 struct CheckpointFile: Hashable, Sendable {
     static let path = "checkpoint"
-    private static let fixedBytes = 80
+    static let fixedBytes = 80
     private static let format = FileFormat(magic: "TandemC1", fixedBytes: fixedBytes)
 
     var cluster: ClusterID

@@ -2,7 +2,16 @@ package import Raft
 
 /// Decides when to save a checkpoint, trading startup time against write overhead. One is also due after each
 /// membership change, so that a restarted node knows the change is committed without asking former members.
+///
+/// Writes pay for checkpoints: one is due only once the entries since the last one are `writeFactor` times its size.
+/// The replay after a crash is therefore bounded by that multiple of the state, or by `entriesMax` and `bytesMax`.
 package struct CheckpointSchedule: Sendable {
+    private static let writeFactor = 8
+    /// The size of the checkpoints that an idle node may save although no writes paid for them: at once, and then for
+    /// each second.
+    private static let idleBytesFirst = 1024
+    private static let idleBytesPerSecond = 8
+
     private let entriesMax: Int
     private let bytesMax: Int
 
@@ -15,6 +24,9 @@ package struct CheckpointSchedule: Sendable {
     private var hasNewMembers = false
     /// Whether the log was trimmed since the last checkpoint, which invalidates that checkpoint.
     private var hasNewBeginning = false
+    /// When the node was first idle, and the size of the unpaid checkpoints since then.
+    private var firstIdleAt: Instant?
+    private var unpaidBytes = 0
 
     /// - Parameters:
     ///   - entriesMax: the number of applied entries after which a checkpoint is due.
@@ -25,13 +37,23 @@ package struct CheckpointSchedule: Sendable {
     }
 
     package var isDue: Bool {
-        let isWorthwhile = bytes + entries * Entry.overhead >= 2 * stateBytes
-        return hasNewMembers || hasNewBeginning && last != nil
-            || isWorthwhile && (entries >= entriesMax || bytes >= bytesMax)
+        hasNewMembers || hasNewBeginning && last != nil || isPaidFor && (entries >= entriesMax || bytes >= bytesMax)
     }
 
-    /// How long a node must be idle before it saves a checkpoint: `usual` for each MiB of state, but at least `usual`.
-    package func idleTime(usual: Duration) -> Duration { stateBytes < 2 << 20 ? usual : usual * (stateBytes >> 20) }
+    private var fileBytes: Int { CheckpointFile.fixedBytes + stateBytes }
+    private var isPaidFor: Bool { bytes + entries * Entry.overhead >= Self.writeFactor * fileBytes }
+
+    /// Whether an idle node should save a checkpoint now. If no writes paid for it, charges it to the idle allowance.
+    package mutating func claimIdleCheckpoint(now: Instant) -> Bool {
+        let firstIdleAt = firstIdleAt ?? now
+        self.firstIdleAt = firstIdleAt
+        guard hasUnsavedEntries else { return false }
+        if isPaidFor { return true }
+        let seconds = Int(now.since(firstIdleAt).components.seconds)
+        guard unpaidBytes + fileBytes <= Self.idleBytesFirst + Self.idleBytesPerSecond * seconds else { return false }
+        unpaidBytes += fileBytes
+        return true
+    }
 
     /// Whether anything was applied since the last checkpoint.
     package var hasUnsavedEntries: Bool { entries > 0 }
@@ -48,11 +70,15 @@ package struct CheckpointSchedule: Sendable {
 
     /// Resets the counters after a checkpoint was taken.
     package mutating func begin() {
-        let last = last
-        self = CheckpointSchedule(entriesMax: entriesMax, bytesMax: bytesMax)
-        self.last = last
+        entries = 0
+        bytes = 0
+        hasNewMembers = false
+        hasNewBeginning = false
     }
 
     /// Resets the schedule after a peer's snapshot replaced the applied state.
-    package mutating func restart() { self = CheckpointSchedule(entriesMax: entriesMax, bytesMax: bytesMax) }
+    package mutating func restart() {
+        begin()
+        last = nil
+    }
 }
