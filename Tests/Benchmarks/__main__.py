@@ -17,10 +17,11 @@ import gateway
 import routing
 import sqs
 from cost import counts
-from growth import Growth
+from growth import ROWS, Growth
 from loads import Programs
 from peers import Peers
 from reads import among_many, read_throughput
+from scaling import Scaling
 from security import comparison
 from servers import Failure, Tandem
 
@@ -49,9 +50,13 @@ def main():
     peers = kinds.add_parser("peers", help="the same work for Tandem, RabbitMQ, PostgreSQL, NATS and others, in turn")
     peers.add_argument("row", nargs="*", help='rows that match one of these patterns, such as "queue.*NATS" (all)')
     peers.add_argument("--rounds", type=int, default=5, help="the figures are medians of so many rounds (5)")
-    growth = kinds.add_parser("growth", help="with more clients, batches, bytes, nodes and stored messages, and idle")
-    growth.add_argument("curve", nargs="*", help="clients, batch, size, nodes, stored, idle (all)")
-    growth.add_argument("--stored-max", type=int, default=10_000_000, help="most messages stored (10000000)")
+    scaling = kinds.add_parser("scaling", help="with more clients, batches, bytes, nodes and stored messages, and idle")
+    scaling.add_argument("curve", nargs="*", help="clients, batch, size, nodes, stored, idle (all)")
+    scaling.add_argument("--stored-max", type=int, default=10_000_000, help="most messages stored (10000000)")
+    growth = kinds.add_parser("growth", help="CPU time and I/O of the same work with N and 10 N of stored data")
+    growth.add_argument("row", nargs="*", help=f"{', '.join(ROWS)} (all)")
+    growth.add_argument("--megabytes", type=int, default=20, help="N, in MB of log (20)")
+    growth.add_argument("--queues", type=int, default=20_000, help="most consumers, for delete and queues (20000)")
     security = kinds.add_parser("security", help="throughput and failover with and without TLS and tokens")
     security.add_argument("--rounds", type=int, default=5, help="rounds, each with three failovers per mode (5)")
     reads = kinds.add_parser("reads", help="throughput of reads by id, by recipient and by page")
@@ -68,7 +73,7 @@ def main():
     nats = kinds.add_parser("gateway", help="tandem-gateway and direct NATS clients")
     nats.add_argument("table", nargs="*", help="send, queue, sync (all)")
     nats.add_argument("--rounds", type=int, default=5, help="the figures are medians of this many rounds (5)")
-    for kind in (peers, growth, reads, groups, security, compatible, nats):
+    for kind in (peers, scaling, growth, reads, groups, security, compatible, nats):
         kind.add_argument("--seconds", type=int, default=5, help="how long each measurement takes (5)")
     options = parser.parse_args()
     if (getattr(options, "stored", None) or data.READER_MESSAGES) < data.READER_MESSAGES:
@@ -93,8 +98,10 @@ def main():
             lines = read_throughput(options.seconds, options.rounds)
         elif options.kind == "cost":
             lines = counts(Programs(folder), options.row, options.top)
+        elif options.kind == "growth":
+            lines = Growth(options.row, options.megabytes, options.queues, options.seconds).table()
         else:
-            lines = Growth(options.seconds, options.stored_max).tables(options.curve)
+            lines = Scaling(options.seconds, options.stored_max).tables(options.curve)
         for line in lines:
             print(line, flush=True)
 

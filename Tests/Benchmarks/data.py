@@ -25,6 +25,9 @@ class Client(contextlib.AbstractContextManager["Client"]):
         self.connection.close()
 
     def call(self, method: str, path: str, body: object = None) -> Any:
+        return json.loads(self.request(method, path, body) or "null")
+
+    def request(self, method: str, path: str, body: object = None) -> bytes:
         """The request must succeed. A `str` body is JSON text."""
         text = body if body is None or isinstance(body, str) else json.dumps(body)
         headers = {"Content-Type": "application/json", "Prefer": "return=minimal"}
@@ -33,7 +36,19 @@ class Client(contextlib.AbstractContextManager["Client"]):
         reply = response.read()
         if response.status >= 300:
             raise Failure(f"{method} {path} failed: {reply!r}")
-        return json.loads(reply or "null")
+        return reply
+
+
+def in_parallel(url: str, count: int, work: Callable[[Client, int], object], threads: int = 16) -> None:
+    """Calls `work` for each number below `count`. Each thread has its own connection."""
+
+    def run(first: int) -> None:
+        with Client(url) as client:
+            for number in range(first, count, threads):
+                work(client, number)
+
+    with concurrent.futures.ThreadPoolExecutor(threads) as pool:
+        list(pool.map(run, range(threads)))
 
 
 def store(url: str, count: int, fields: Callable[[int], str]) -> tuple[int, int]:
@@ -77,17 +92,13 @@ def create_queue(url: str, **settings: object) -> None:
 
 def create_filtered_consumers(url: str, count: int) -> None:
     """Creates consumers of all kinds of filters, for the recipients that `loads.tandem` sends to."""
-    threads = 16
 
-    def create(first: int) -> None:
-        with Client(url) as client:
-            for number in range(first, count, threads):
-                filters = [
-                    {"recipientPrefix": f"user{number}"},
-                    {"recipients": [f"user{number}", f"user{number + 1}"]},
-                    {"recipientPrefix": "user", "match": {"kind": [f"kind{number}"]}},
-                ]
-                client.call("PUT", f"/consumers/filtered{number}", filters[number % len(filters)])
+    def create(client: Client, number: int) -> None:
+        filters = [
+            {"recipientPrefix": f"user{number}"},
+            {"recipients": [f"user{number}", f"user{number + 1}"]},
+            {"recipientPrefix": "user", "match": {"kind": [f"kind{number}"]}},
+        ]
+        client.call("PUT", f"/consumers/filtered{number}", filters[number % len(filters)])
 
-    with concurrent.futures.ThreadPoolExecutor(threads) as pool:
-        list(pool.map(create, range(threads)))
+    in_parallel(url, count, create)

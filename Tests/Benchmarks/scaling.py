@@ -1,7 +1,8 @@
-"""How the cost of a message grows with what there is."""
+"""Throughput with more clients, larger batches and messages, more nodes and more stored messages."""
 
 import time
 import urllib.request
+from collections.abc import Iterator
 
 import loads
 from servers import Tandem, ask, memory_and_time
@@ -10,8 +11,8 @@ FILL_BATCH = 1000
 FILL_CLIENTS = 4
 
 
-class Growth:
-    def __init__(self, seconds, stored_max):
+class Scaling:
+    def __init__(self, seconds: int, stored_max: int) -> None:
         self.seconds = seconds
         self.stored_max = stored_max
         self.curves = {
@@ -23,28 +24,28 @@ class Growth:
             "idle": self.idle,
         }
 
-    def tables(self, wanted):
+    def tables(self, wanted: list[str]) -> Iterator[str]:
         """Yields the tables line by line."""
         for name, curve in self.curves.items():
             if not wanted or name in wanted:
                 yield from curve()
                 yield ""
 
-    def clients(self):
+    def clients(self) -> Iterator[str]:
         yield "| clients, three nodes | messages/s | p50, ms | p99, ms |"
         yield "|---|---|---|---|"
         with Tandem() as cluster:
             for clients in (1, 4, 16, 64, 256, 1000):
                 yield self.line(clients, loads.tandem(cluster.url, clients, self.seconds))
 
-    def batches(self):
+    def batches(self) -> Iterator[str]:
         yield "| batch size, 4 clients, three nodes | messages/s | p50, ms | p99, ms |"
         yield "|---|---|---|---|"
         with Tandem() as cluster:
             for batch in (1, 10, 100, 1000):
                 yield self.line(batch, loads.tandem(cluster.url, 4, self.seconds, batch=batch))
 
-    def sizes(self):
+    def sizes(self) -> Iterator[str]:
         yield "| message size, 16 clients, three nodes | messages/s | p50, ms | p99, ms | MB/s |"
         yield "|---|---|---|---|---|"
         for size in (100, 1000, 10_000, 100_000, 1_000_000):
@@ -52,14 +53,14 @@ class Growth:
                 speed = loads.tandem(cluster.url, 16, self.seconds, size=size)
                 yield f"{self.line(f'{size:,}', speed)} {speed.rate * size / 1e6:,.1f} |"
 
-    def nodes(self):
+    def nodes(self) -> Iterator[str]:
         yield "| nodes, 64 clients | messages/s | p50, ms | p99, ms |"
         yield "|---|---|---|---|"
         for voters in (1, 2, 3, 5):
             with Tandem(voters) as cluster:
                 yield self.line(voters, loads.tandem(cluster.url, 64, self.seconds))
 
-    def stored(self):
+    def stored(self) -> Iterator[str]:
         """One node, as all nodes here share one disk."""
         yield "| messages stored, one node, 64 clients | messages/s | p50, ms | p99, ms | a page, ms | MB |"
         yield "|---|---|---|---|---|---|"
@@ -76,7 +77,7 @@ class Growth:
                 wanted *= 10
 
     @staticmethod
-    def page_time(url):
+    def page_time(url: str) -> float:
         """The median time for the latest 10 messages of a recipient, in milliseconds."""
         times = []
         for number in range(101):
@@ -87,7 +88,7 @@ class Growth:
             times.append(time.monotonic() - start)
         return sorted(times)[50] * 1000
 
-    def idle(self):
+    def idle(self) -> Iterator[str]:
         yield "| idle node of three | % of a core | MB |"
         yield "|---|---|---|"
         with Tandem() as cluster:
@@ -101,5 +102,5 @@ class Growth:
                 yield f"| {role} | {(used - before[name]) / (self.seconds * 2) * 100:.1f} | {memory / 1e6:,.0f} |"
 
     @staticmethod
-    def line(value, speed):
+    def line(value: object, speed: loads.Speed) -> str:
         return f"| {value} | {speed.rate:,.0f} | {speed.median:.2f} | {speed.p99:.1f} |"

@@ -66,7 +66,7 @@ class Servers:
                 [str(argument) for argument in arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log, **options
             )
 
-    def wait(self, condition, seconds=START_SECONDS_MAX):
+    def wait(self, condition, seconds=START_SECONDS_MAX, pause=0.05):
         """Waits for a condition, and returns what it gives."""
         end = time.monotonic() + seconds
         while time.monotonic() < end:
@@ -75,7 +75,7 @@ class Servers:
                     raise Failure(f"{name} ended: {(self.folder / f'{name}.log').read_text()[-500:]}")
             if found := condition():
                 return found
-            time.sleep(0.05)
+            time.sleep(pause)
         raise Failure(f"{type(self).__name__} was not ready within {seconds} s")
 
 
