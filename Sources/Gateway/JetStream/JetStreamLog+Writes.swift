@@ -1,6 +1,5 @@
 import Dispatch
 package import HTTPAPI
-import MessageQueries
 import Messaging
 import Security
 import Threads

@@ -4,8 +4,6 @@ import HTTPAPI
 import HTTPServer
 import JetStream
 import Logging
-import Security
-import TandemAPI
 
 /// `tandem-gateway`: serves the HTTP API from NATS JetStream until it is told to stop.
 @main

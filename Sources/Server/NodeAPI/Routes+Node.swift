@@ -1,7 +1,5 @@
 import HTTPAPI
-import HTTPServer
 import HTTPTypes
-import Node
 import Security
 import TandemAPI
 

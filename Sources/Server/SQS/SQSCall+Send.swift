@@ -1,7 +1,5 @@
-import Consumers
 import HTTPAPI
 import HTTPServer
-import HTTPTypes
 import Messaging
 import NodeAPI
 import Security

@@ -1,7 +1,6 @@
 import Consumers
 import HTTPAPI
 import HTTPServer
-import HTTPTypes
 import Messaging
 import NodeAPI
 import Security

@@ -1,5 +1,4 @@
 import Coding
-import HTTPTransport
 import HTTPTypes
 public import Messaging
 

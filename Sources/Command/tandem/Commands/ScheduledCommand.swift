@@ -1,6 +1,5 @@
 import ArgumentParser
 import CommandSupport
-import Messaging
 import TandemClient
 
 /// `tandem scheduled`

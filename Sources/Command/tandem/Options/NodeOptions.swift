@@ -1,6 +1,5 @@
 import ArgumentParser
 import CommandSupport
-import HTTPAPI
 import Raft
 import TandemAPI
 

@@ -1,7 +1,6 @@
 import Coding
 import Consumers
 import HTTPAPI
-import Messaging
 
 extension ConsumerSettings {
     private static let supported: Set<String> = [

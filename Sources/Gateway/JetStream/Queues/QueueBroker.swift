@@ -2,7 +2,6 @@ import Coding
 import Consumers
 import HTTPAPI
 import Logging
-import MessageQueries
 import Messaging
 import Threads
 

@@ -1,4 +1,3 @@
-import Consumers
 import HTTPAPI
 import Messaging
 import Synchronization

@@ -3,7 +3,6 @@ import HTTPAPI
 import HTTPServer
 import HTTPTransport
 import HTTPTypes
-import MessageQueries
 import Messaging
 import Threads
 

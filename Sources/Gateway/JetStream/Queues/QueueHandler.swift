@@ -2,7 +2,6 @@ import Consumers
 package import HTTPAPI
 import HTTPServer
 import HTTPTypes
-import MessageQueries
 import Messaging
 
 extension JetStreamLog {

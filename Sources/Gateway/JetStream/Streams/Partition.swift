@@ -1,4 +1,3 @@
-import Messaging
 import Security
 
 /// One of the streams that hold the messages.

@@ -1,5 +1,4 @@
 import HTTPServer
-import HTTPTypes
 package import Security
 import Synchronization
 

@@ -1,7 +1,6 @@
 package import Consumers
 package import HTTPServer
 import HTTPTransport
-import HTTPTypes
 package import Messaging
 
 extension RoutedRequest {

@@ -1,4 +1,3 @@
-import HTTPServer
 package import Logging
 package import MessageQueries
 

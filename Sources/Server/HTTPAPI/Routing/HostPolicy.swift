@@ -1,5 +1,4 @@
 import HTTPServer
-import HTTPTypes
 import Synchronization
 
 /// The host names that a node accepts. A malicious web page can point its own name at any address that the browser can

@@ -1,6 +1,5 @@
 package import HTTPServer
 import HTTPTransport
-import HTTPTypes
 
 extension Request {
     /// Whether another node forwarded the request, assuming that this node is the primary.

@@ -1,5 +1,3 @@
-import HTTPServer
-import HTTPTypes
 import Security
 
 /// `/status`, `/metrics` and `/` of a stateless gateway.

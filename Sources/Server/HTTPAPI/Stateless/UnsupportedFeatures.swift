@@ -1,6 +1,5 @@
 import HTTPServer
 import HTTPTypes
-import MessageQueries
 import Messaging
 import TandemAPI
 

@@ -1,6 +1,5 @@
 import HTTPClient
 import HTTPTransport
-import HTTPTypes
 import Messaging
 import Raft
 import Replica

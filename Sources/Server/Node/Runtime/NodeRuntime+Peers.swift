@@ -1,6 +1,5 @@
 import Dispatch
 import HTTPClient
-import Messaging
 package import Raft
 import Replica
 import Storage

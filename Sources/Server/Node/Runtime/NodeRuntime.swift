@@ -1,7 +1,6 @@
 package import HTTPClient
 package import Logging
 package import MessageIndex
-import Messaging
 import Raft
 import Replica
 package import Storage

@@ -1,8 +1,6 @@
 import Coding
-import Logging
 import Raft
 import Replica
-import Storage
 import Synchronization
 import Threads
 

@@ -4,7 +4,6 @@ import MessageQueries
 import Messaging
 import Raft
 import Replica
-import Storage
 
 /// The production `ReplicaShell`: connects a replica to the disk, the network and the message readers.
 final class ServerShell: ReplicaShell, ReplicaReporter {

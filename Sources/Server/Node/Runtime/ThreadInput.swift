@@ -1,4 +1,3 @@
-import Raft
 import Replica
 
 /// An input to the replica loop.

@@ -1,4 +1,3 @@
-import Raft
 import Replica
 import Storage
 import TandemAPI

@@ -2,7 +2,6 @@ package import Coding
 package import Messaging
 package import Raft
 package import Replica
-import Storage
 package import TandemAPI
 
 /// A snapshot of a node's view of itself and its cluster.

@@ -1,9 +1,7 @@
 import Dispatch
-import FoundationEssentials
 import HTTPClient
 import HTTPTransport
 import HTTPTypes
-import Messaging
 import Raft
 import Replica
 import Storage

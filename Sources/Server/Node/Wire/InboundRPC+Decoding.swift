@@ -1,4 +1,3 @@
-import Messaging
 import Raft
 import Replica
 import TandemAPI

@@ -1,6 +1,5 @@
 import Consumers
 import HTTPAPI
-import Messaging
 import Node
 import Replica
 import Security

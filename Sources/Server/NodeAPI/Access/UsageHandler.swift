@@ -1,6 +1,5 @@
 import Dispatch
 import HTTPAPI
-import HTTPServer
 import TandemAPI
 
 /// `GET /usage`: the largest users of a resource on this node.

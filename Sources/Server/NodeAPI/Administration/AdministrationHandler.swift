@@ -1,6 +1,5 @@
 import HTTPAPI
 import HTTPServer
-import Raft
 import Replica
 
 /// Administrative requests: membership, leadership and revocations.

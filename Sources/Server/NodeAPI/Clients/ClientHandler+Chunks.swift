@@ -4,7 +4,6 @@ import HTTPServer
 import HTTPTransport
 import HTTPTypes
 import MessageQueries
-import Messaging
 import Replica
 
 /// Streams on a witness, which has no messages: it fetches chunks from the primary in sequence and relays them.

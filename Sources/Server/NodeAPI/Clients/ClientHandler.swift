@@ -1,7 +1,6 @@
 import Consumers
 import HTTPAPI
 import HTTPServer
-import HTTPTypes
 import MessageQueries
 import Messaging
 import Node

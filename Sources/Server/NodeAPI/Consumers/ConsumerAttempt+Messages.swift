@@ -6,8 +6,6 @@ import HTTPTypes
 import MessageQueries
 package import Messaging
 import Node
-import Raft
-import Replica
 import Security
 import Threads
 

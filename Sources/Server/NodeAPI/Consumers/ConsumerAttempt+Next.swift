@@ -3,7 +3,6 @@ import Consumers
 import HTTPAPI
 import HTTPServer
 import HTTPTypes
-import MessageQueries
 import Messaging
 import Replica
 import Security

@@ -1,7 +1,6 @@
 package import Consumers
 package import HTTPAPI
 package import HTTPServer
-import HTTPTypes
 import MessageQueries
 package import Messaging
 import Node

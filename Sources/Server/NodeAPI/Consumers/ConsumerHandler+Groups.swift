@@ -1,6 +1,5 @@
 import Consumers
 import HTTPAPI
-import HTTPServer
 import MessageQueries
 import Messaging
 

@@ -1,9 +1,5 @@
 import Consumers
 import HTTPAPI
-import HTTPServer
-import HTTPTransport
-import HTTPTypes
-import MessageQueries
 import Messaging
 import Security
 

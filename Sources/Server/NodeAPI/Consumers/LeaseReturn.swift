@@ -6,7 +6,6 @@ import HTTPTypes
 import Logging
 import Messaging
 import Node
-import Raft
 import Replica
 
 /// Releases the leases of a response that did not reach its client, so that they don't count as attempts.

@@ -1,8 +1,6 @@
-import Coding
 import Consumers
 import HTTPAPI
 import HTTPServer
-import HTTPTypes
 import Messaging
 import Node
 import Security

@@ -3,7 +3,6 @@ import HTTPServer
 import HTTPTransport
 import HTTPTypes
 import Node
-import Raft
 import Replica
 import Security
 import Threads

@@ -1,7 +1,6 @@
 import Consumers
 import HTTPAPI
 import Messaging
-import Security
 import Synchronization
 
 /// Counts the requests to each hook that this node has decided. The counts are not replicated, because a forged request

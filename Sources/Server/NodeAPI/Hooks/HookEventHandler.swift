@@ -1,11 +1,9 @@
 import Consumers
 import HTTPAPI
 import HTTPServer
-import HTTPTypes
 import Messaging
 import Node
 import Replica
-import Security
 
 /// `POST /hooks/NAME`.
 ///

@@ -1,8 +1,5 @@
-import Coding
 import Consumers
 import HTTPAPI
-import HTTPServer
-import HTTPTypes
 import Messaging
 import Node
 

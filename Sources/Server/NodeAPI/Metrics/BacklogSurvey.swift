@@ -1,8 +1,6 @@
 import Consumers
 import HTTPAPI
 import Logging
-import MessageQueries
-import Messaging
 import Synchronization
 import Threads
 

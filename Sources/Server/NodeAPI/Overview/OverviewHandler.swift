@@ -1,7 +1,6 @@
 import Coding
 import Consumers
 import HTTPAPI
-import HTTPServer
 import Messaging
 import Node
 import Threads

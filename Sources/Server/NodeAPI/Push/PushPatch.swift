@@ -1,4 +1,3 @@
-import Coding
 import Consumers
 import FoundationEssentials
 import HTTPAPI

@@ -1,4 +1,3 @@
-import Messaging
 import Node
 import Raft
 import Replica

@@ -1,4 +1,3 @@
-import Coding
 import Glibc
 import Messaging
 import Synchronization

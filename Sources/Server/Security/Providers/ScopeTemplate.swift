@@ -1,5 +1,3 @@
-import Coding
-
 /// A scope whose name may contain claims, such as `receive:user/{sub}`.
 ///
 /// The kind of scope is fixed before any claim is read, so a claim's value can only ever be part of one name.

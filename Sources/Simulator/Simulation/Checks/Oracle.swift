@@ -1,5 +1,4 @@
 import Consumers
-import Messaging
 import Raft
 import Replica
 import Storage

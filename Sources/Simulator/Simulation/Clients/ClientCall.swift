@@ -1,5 +1,4 @@
 import Messaging
-import Raft
 
 /// One request of a client to one machine.
 final class ClientCall {

@@ -1,7 +1,6 @@
 import Raft
 import Replica
 import SimulatedDisk
-import Storage
 
 /// Runs the `LogWriter` in simulated time. A write takes effect when it ends, or partly if a crash interrupts it.
 final class SimulatedWriter {

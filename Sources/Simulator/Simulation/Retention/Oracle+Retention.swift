@@ -1,4 +1,3 @@
-import Consumers
 import Messaging
 import Raft
 import Replica

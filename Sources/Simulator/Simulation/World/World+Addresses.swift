@@ -1,6 +1,4 @@
-import Messaging
 import Raft
-import Replica
 import SimulatedDisk
 import Storage
 

@@ -1,5 +1,4 @@
 import Raft
-import Replica
 import SimulatedDisk
 import Storage
 

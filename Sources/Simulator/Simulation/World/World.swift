@@ -1,6 +1,4 @@
-import Messaging
 import Raft
-import Replica
 
 /// A single-threaded simulation of a cluster: processes, disks, clocks, a network and clients. The scenario determines
 /// every event.

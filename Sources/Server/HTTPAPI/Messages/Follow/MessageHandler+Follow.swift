@@ -1,6 +1,5 @@
 import HTTPServer
 import MessageQueries
-import Messaging
 
 /// Where a stream begins.
 package struct StreamStart: Sendable {

@@ -1,6 +1,4 @@
 package import HTTPServer
-import MessageQueries
-import Messaging
 
 extension MessageHandler {
     /// Starts a disk read in the caller's turn. `read` must end the turn when the read is complete.

@@ -1,5 +1,4 @@
 import HTTPServer
-import HTTPTypes
 import MessageQueries
 import Messaging
 import Threads

@@ -1,5 +1,4 @@
 import Coding
-import HTTPTransport
 import MessageQueries
 package import Messaging
 

@@ -1,4 +1,3 @@
-import Coding
 package import Messaging
 
 // The `preview` parameter, which shortens the content of listed messages.

@@ -1,5 +1,4 @@
 package import HTTPServer
-import HTTPTypes
 import MessageQueries
 import Messaging
 import Security

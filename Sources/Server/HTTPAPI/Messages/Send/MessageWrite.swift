@@ -1,4 +1,3 @@
-import HTTPServer
 package import Messaging
 import Synchronization
 package import Threads
