@@ -48,7 +48,7 @@ final class FaultyFile: DiskFile {
 
     func sync() throws(StorageError) {
         try disk.change(
-            orFailing: { state in state.volume[self.file].loseDirty() },
+            orFailing: { state in state.volume[self.file].forgetDirty() },
             orCrowded: { state in state.volume[self.file].syncSome(using: &state.random) }
         ) { state throws(StorageError) in
             state.volume[file].sync()

@@ -36,21 +36,20 @@ struct SimulatedFile: Sendable {
 
     mutating func truncate(to size: Int) {
         isSizeDirty = isSizeDirty || size != current.count
-        if size < current.count {
-            current.removeLast(current.count - size)
-        } else {
-            current += [UInt8](repeating: 0, count: size - current.count)
-        }
+        Self.resize(&current, to: size)
     }
 
     mutating func sync() {
-        if isSizeDirty { resize(&durable, to: current.count) }
+        if isSizeDirty { Self.resize(&durable, to: current.count) }
         forEachDirtySector { file, sector in file.copy(sector, upTo: Self.sectorBytes) }
         forgetDirty()
     }
 
     /// Marks the dirty sectors clean without syncing them. They remain readable, but never reach the disk.
-    mutating func loseDirty() { forgetDirty() }
+    mutating func forgetDirty() {
+        dirtySectors.removeAll()
+        isSizeDirty = false
+    }
 
     /// Simulates a sync on a full disk, which persists a random subset of the dirty sectors. The others remain
     /// readable, but reach the disk only if they are written again.
@@ -64,7 +63,7 @@ struct SimulatedFile: Sendable {
     /// Simulates a power cut. `fate` decides whether each dirty sector and an unsynced size change survive.
     mutating func loseUnsynced(_ fate: PowerLossEffect, using random: inout SplitMix64) {
         if isSizeDirty, fate == .kept || fate == .drawn && random.next(below: 2) == 0 {
-            resize(&durable, to: current.count)
+            Self.resize(&durable, to: current.count)
         }
         forEachDirtySector { file, sector in
             switch fate {
@@ -103,12 +102,7 @@ struct SimulatedFile: Sendable {
         durable.replaceSubrange(start..<end, with: current[start..<end])
     }
 
-    private mutating func forgetDirty() {
-        dirtySectors.removeAll()
-        isSizeDirty = false
-    }
-
-    private func resize(_ bytes: inout [UInt8], to size: Int) {
+    private static func resize(_ bytes: inout [UInt8], to size: Int) {
         if size < bytes.count {
             bytes.removeLast(bytes.count - size)
         } else {

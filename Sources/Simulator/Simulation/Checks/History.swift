@@ -79,12 +79,6 @@ package struct RecordedRead: Hashable, Sendable {
     package var after: UInt64
     package var through: UInt64
     package var messages: [RecordedMessage]
-
-    package init(after: UInt64, through: UInt64, messages: [RecordedMessage]) {
-        self.after = after
-        self.through = through
-        self.messages = messages
-    }
 }
 
 /// A message in the log, with the operation that sent it and its position in the batch.
@@ -94,13 +88,9 @@ package struct RecordedMessage: Hashable, Sendable {
     package var place: Int
     package var stamp: HybridTimestamp
 
-    package init(id: UInt64, operation: Int, place: Int, stamp: HybridTimestamp) {
-        self.id = id
-        self.operation = operation
-        self.place = place
-        self.stamp = stamp
-    }
+}
 
+extension RecordedMessage {
     /// Nil if the entry is not a message of a simulated client.
     init?(_ entry: Entry) {
         guard entry.kind == .command, case .message(let draft, let hlc)? = try? Command(payload: entry.payload),

@@ -5,32 +5,29 @@ import Replica
 // Checks the entries that nodes apply, and their responses to clients.
 extension Oracle {
     func handedOut(_ range: ClosedRange<LogIndex>, by replica: SimulatedReplica) {
-        let number = replica.machine.number
-        let first = records[number].handedOut.next
+        let record = records[replica.machine.number]
+        let first = record.handedOut.next
         if range.lowerBound != first {
-            violation(.appliedDifferently, "\(replica.machine.id) is to apply \(range) instead of \(first) and up")
+            blame(replica, .appliedDifferently, "is to apply \(range) instead of \(first) and up")
         }
-        if range.upperBound > records[number].stored.last {
-            violation(
-                .appliedBeforeDisk,
-                "\(replica.machine.id) is to apply \(range) with \(records[number].stored.last) on disk"
-            )
+        if range.upperBound > record.stored.last {
+            blame(replica, .appliedBeforeDisk, "is to apply \(range) with \(record.stored.last) on disk")
         }
         if range.upperBound > replica.node.commit {
-            violation(.committedWithoutQuorum, "\(replica.machine.id) is to apply \(range), over its commit index")
+            blame(replica, .committedWithoutQuorum, "is to apply \(range), over its commit index")
         }
-        records[number].handedOut = range.upperBound
+        record.handedOut = range.upperBound
     }
 
     /// State Machine Safety: no two nodes ever apply different entries at one index.
     func applied(_ entry: Entry, by replica: SimulatedReplica) {
         let place = Int(entry.index.rawValue) - 1
         guard committed.entry(at: entry.index).map({ $0 == (entry.id, entry.chain) }) ?? true else {
-            return violation(.appliedDifferently, "\(replica.machine.id) applies \(entry.id), which is not committed")
+            return blame(replica, .appliedDifferently, "applies \(entry.id), which is not committed")
         }
         if place < applied.count {
             if applied[place] != entry, replica.machine.kind != .witness {
-                violation(.appliedDifferently, "\(replica.machine.id) applies another entry \(entry.id) than others")
+                blame(replica, .appliedDifferently, "applies another entry \(entry.id) than others")
             }
         } else if replica.machine.kind == .witness {
             // A witness has no payload to check, and the entry's id was compared above.
@@ -39,21 +36,21 @@ extension Oracle {
             takeIn(entry)
             checkPromotion(at: entry, of: replica)
         } else {
-            violation(.appliedDifferently, "\(replica.machine.id) applies \(entry.id) after \(applied.count)")
+            blame(replica, .appliedDifferently, "applies \(entry.id) after \(applied.count)")
         }
         // Compare consumers only occasionally. It is slow, and a difference would persist until the next check.
         checkState(of: replica, withConsumers: place.isMultiple(of: 32))
     }
 
     /// All nodes that have applied the same entries are in the same state.
-    private func checkState(of replica: SimulatedReplica, withConsumers: Bool = true) {
+    func checkState(of replica: SimulatedReplica, withConsumers: Bool = true) {
         let index = replica.broker.appliedIndex
         guard replica.machine.kind != .witness, index > 0, index <= states.count else { return }
         let (broker, consumers) = states[Int(index) - 1]
         // A snapshot's state is complete only once its carries are applied.
         let differs = replica.broker.awaitedCarry == nil && replica.broker.encodedAsBase != broker
         if differs || withConsumers && replica.core.applier.consumers != consumers {
-            violation(.brokersDiffer, "\(replica.machine.id) has another state at \(index) than others")
+            blame(replica, .brokersDiffer, "has another state at \(index) than others")
         }
     }
 
@@ -62,13 +59,10 @@ extension Oracle {
         let index = LogIndex(replica.broker.appliedIndex)
         let stored = records[replica.machine.number].stored
         if index > stored.base, let own = stored.entry(at: index).map(\.id), !committed.holds(own) {
-            violation(.appliedDifferently, "\(replica.machine.id) goes on from its state at \(own), never committed")
+            blame(replica, .appliedDifferently, "goes on from its state at \(own), never committed")
         }
         checkState(of: replica)
     }
-
-    /// Checks a node that restored its state from another node's snapshot.
-    func adopted(by replica: SimulatedReplica) { checkState(of: replica) }
 
     /// Imports the entries that a node applied in another timeline before it joined this one.
     func learn(from other: Oracle, through index: LogIndex) {

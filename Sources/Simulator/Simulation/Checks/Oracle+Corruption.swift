@@ -9,15 +9,8 @@ extension Oracle {
         !records[machine].isForgotten && records[machine].stored.holds(id)
     }
 
-    /// Checks entries that a node read from its log for a peer or a client.
-    func readBack(_ entries: [Entry], by replica: SimulatedReplica) {
-        check(entries, readBy: replica.machine)
-    }
-
-    /// Checks the copies that a machine sent to a node that had lost these entries.
-    func copied(_ entries: [Entry], from machine: Machine) { check(entries, readBy: machine) }
-
-    private func check(_ entries: [Entry], readBy machine: Machine) {
+    /// Checks entries that a node read from its log for a peer or a client, or to repair another node's log.
+    func check(_ entries: [Entry], readBy machine: Machine) {
         for (place, entry) in entries.enumerated() {
             let isIntact = place == 0 || entry.follows(entries[place - 1].chain)
             if !isIntact || chains[entry.id] != entry.chain {
@@ -54,21 +47,18 @@ extension Oracle {
         let isOutdated = machines.contains { $0.isOutdated && $0.identity == sender && $0.boots == boots }
         // Exempt a removed node, for which a stale directory does no harm.
         guard isOutdated, !replica.machine.isOutdated, replica.node.membership.recognizes(sender) else { return }
-        violation(.forgetfulNodeHeard, "\(replica.machine.id) hears \(sender.id), which runs on an older copy")
+        blame(replica, .forgetfulNodeHeard, "hears \(sender.id), which runs on an older copy")
     }
 
     /// Checks that a node that is told to exit really runs on a stale copy of its directory.
     func checkExitAsOutdated(_ replica: SimulatedReplica) {
         guard !replica.machine.isOutdated else { return }
-        violation(
-            .originalThrownOut,
-            "\(replica.machine.id) is taken for a copy: \(replica.core.context.failure ?? "")"
-        )
+        blame(replica, .originalThrownOut, "is taken for a copy: \(replica.core.context.failure ?? "")")
     }
 
     /// B14: a node that lost possibly uncommitted entries must not campaign, as it could not replicate them.
     func campaigned(_ replica: SimulatedReplica) {
         guard let last = replica.core.health.lost.last?.upperBound, last > replica.node.commit else { return }
-        violation(.campaignsDamaged, "\(replica.machine.id) campaigns, though it lost entries up to \(last)")
+        blame(replica, .campaignsDamaged, "campaigns, though it lost entries up to \(last)")
     }
 }

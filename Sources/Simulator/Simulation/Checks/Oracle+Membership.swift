@@ -46,7 +46,7 @@ extension Oracle {
         }
         checkDivergence(of: replica)
         if let teller = replica.node.removedBy, !hasRemoved(replica.machine.identity) {
-            violation(.membershipDiffers, "\(replica.machine.id) believes \(teller) that it was removed")
+            blame(replica, .membershipDiffers, "believes \(teller) that it was removed")
         }
     }
 
@@ -71,10 +71,10 @@ extension Oracle {
         }
         let hasCommitted = (committed.entry(at: commit) ?? written.entry(at: commit))?.id.term == id.term
         if isSettled != true || !hasCommitted {
-            violation(.changeTooSoon, "\(replica.machine.id) begins change \(id) before the last is settled")
+            blame(replica, .changeTooSoon, "begins change \(id) before the last is settled")
         }
         if !Self.quorumsIntersect(former, membership) {
-            violation(.changeTooSoon, "\(replica.machine.id) begins change \(id): old and new quorums may be apart")
+            blame(replica, .changeTooSoon, "begins change \(id): old and new quorums may be apart")
         }
     }
 
@@ -91,7 +91,7 @@ extension Oracle {
             number(of: voter).map { votes[Vote(voter: $0, term: term)] == replica.machine.id } ?? false
         }
         if given < membership.quorum {
-            violation(.electedWithoutQuorum, "\(replica.machine.id) leads in term \(term) with \(given) votes")
+            blame(replica, .electedWithoutQuorum, "leads in term \(term) with \(given) votes")
         }
     }
 
@@ -100,7 +100,7 @@ extension Oracle {
     /// Checks that a change reported as successful is committed at this index.
     func changed(_ call: AdministrationCall, at index: LogIndex, by replica: SimulatedReplica) {
         guard let id = call.entry, index == id.index, committed.entry(at: index)?.id == id else {
-            return violation(.operatorMisled, "\(replica.machine.id) reports \(index) done, which is not the change")
+            return blame(replica, .operatorMisled, "reports \(index) done, which is not the change")
         }
         reached(call.update, at: index, by: replica)
     }
@@ -117,7 +117,7 @@ extension Oracle {
                 && $0.url == (update.url ?? $0.url)
         }
         if isPresent == update.isRemoval {
-            violation(.operatorMisled, "\(replica.machine.id) wrongly reports \(update) as complete at \(index)")
+            blame(replica, .operatorMisled, "wrongly reports \(update) as complete at \(index)")
         }
     }
 

@@ -16,15 +16,12 @@ extension Oracle {
             let needed = vote.isPreVote ? Term(vote.term.rawValue - 1) : vote.term
             let isVoteStored = vote.isPreVote || disk.term > vote.term || disk.vote == replica.machine.id
             if disk.term < needed || !isVoteStored {
-                violation(
-                    .promisedBeforeDisk,
-                    "\(replica.machine.id) asks for votes in term \(vote.term) with \(disk) on disk"
-                )
+                blame(replica, .promisedBeforeDisk, "asks for votes in term \(vote.term) with \(disk) on disk")
             }
         case .appendEntries(let append):
             checkLeader(of: append.term, number)
             for entry in append.entries where chains[entry.id] != entry.chain {
-                violation(.logMatching, "\(replica.machine.id) sends \(entry.id), which is not what was written")
+                blame(replica, .logMatching, "sends \(entry.id), which is not what was written")
             }
             if replica.core.peers.channels[peer]?.member.kind == .witness { checkSentToWitness(append, by: replica) }
         case .installSnapshot(let request): checkLeader(of: request.term, number)
@@ -35,7 +32,7 @@ extension Oracle {
         case .heartbeat(let heartbeat):
             checkLeader(of: heartbeat.term, number)
             if heartbeat.commit > committed.last, heartbeat.commit > replica.node.commit {
-                violation(.committedWithoutQuorum, "\(replica.machine.id) tells of commit \(heartbeat.commit)")
+                blame(replica, .committedWithoutQuorum, "tells of commit \(heartbeat.commit)")
             }
         }
     }
@@ -44,10 +41,10 @@ extension Oracle {
     private func checkSentToWitness(_ append: AppendEntries, by replica: SimulatedReplica) {
         guard let last = append.entries.last else { return }
         if append.entries.contains(where: { $0.kind.holdsClientData && !$0.payloadElsewhere }) {
-            violation(.witnessAhead, "\(replica.machine.id) sends the witness the payload of a command")
+            blame(replica, .witnessAhead, "sends the witness the payload of a command")
         }
         if !records[replica.machine.number].stored.holds(last.id) {
-            violation(.witnessAhead, "\(replica.machine.id) sends the witness \(last.id), which it has not on disk")
+            blame(replica, .witnessAhead, "sends the witness \(last.id), which it has not on disk")
         }
     }
 

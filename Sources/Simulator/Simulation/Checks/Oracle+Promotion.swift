@@ -27,7 +27,7 @@ extension Oracle {
         guard let parent else { return }
         let written = records[replica.machine.number].written
         if !epoch.isChild(of: parent.epoch) || epoch.fork != written.last {
-            violation(.wronglyPromoted, "\(replica.machine.id) goes on alone with \(epoch) after \(parent.epoch)")
+            blame(replica, .wronglyPromoted, "goes on alone with \(epoch) after \(parent.epoch)")
         }
         checkLosses()
     }
@@ -87,10 +87,10 @@ extension Oracle {
             if theirLog.commonEnd(with: written) == written.last, theirLog.commonEnd(with: committed) >= written.base,
                 !records.contains(where: { $0.stored.base > written.last })
             {
-                violation(.wronglyPromoted, "\(replica.machine.id) has nothing to lose, and does not follow \(theirs)")
+                blame(replica, .wronglyPromoted, "has nothing to lose, and does not follow \(theirs)")
             }
         } else if theirs.isChild(of: epoch) || theirs.number < epoch.number || theirs == epoch {
-            violation(.wronglyPromoted, "\(replica.machine.id) believes that \(divergence) began without it")
+            blame(replica, .wronglyPromoted, "believes that \(divergence) began without it")
         }
     }
 
@@ -100,7 +100,7 @@ extension Oracle {
         case .promoted:
             let membership = committed.memberships.first { $0.index == promotion.entry?.index }?.membership
             if membership?.epoch.id != promotion.id || membership?.voters.map(\.id) != [replica.machine.id] {
-                violation(.operatorMisled, "\(replica.machine.id) says that it goes on alone")
+                blame(replica, .operatorMisled, "says that it goes on alone")
             }
         case .refused, .notAccepted:
             if let entry = promotion.entry, chains[entry] != nil { refusedChanges.append(entry) }

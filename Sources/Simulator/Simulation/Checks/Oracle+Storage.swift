@@ -7,15 +7,12 @@ extension Oracle {
     func handedOut(_ persist: Persist, by replica: SimulatedReplica) {
         let number = replica.machine.number
         if persist.token.rawValue != records[number].lastToken.rawValue + 1 {
-            violation(
-                .writesOutOfOrder,
-                "\(replica.machine.id) goes from write \(records[number].lastToken) to \(persist.token)"
-            )
+            blame(replica, .writesOutOfOrder, "goes from write \(records[number].lastToken) to \(persist.token)")
         }
         records[number].lastToken = persist.token
         if let snapshot = persist.install { check(snapshot, by: replica) }
         if let index = persist.truncateAfter, index < records[number].handedOut {
-            violation(.appliedDifferently, "\(replica.machine.id) cuts its log after \(index), which is applied")
+            blame(replica, .appliedDifferently, "cuts its log after \(index), which is applied")
         }
         records[number].written.apply(persist)
         records[number].unsynced.append(persist)
@@ -45,38 +42,35 @@ extension Oracle {
     func recordVote(of replica: SimulatedReplica, for candidate: NodeID, in term: Term) {
         let vote = Vote(voter: replica.machine.number, term: term)
         if let known = votes[vote], known != candidate {
-            violation(.oneVoteATerm, "\(replica.machine.id) votes for \(known) and \(candidate) in term \(term)")
+            blame(replica, .oneVoteATerm, "votes for \(known) and \(candidate) in term \(term)")
         }
         votes[vote] = candidate
     }
 
     /// A snapshot must match the committed log.
     private func check(_ snapshot: Snapshot, by replica: SimulatedReplica) {
-        let number = replica.machine.number
+        let record = records[replica.machine.number]
         guard let known = committed.entry(at: snapshot.last.index), known == (snapshot.last, snapshot.chain) else {
-            return violation(
-                .appliedDifferently,
-                "\(replica.machine.id) goes on from \(snapshot.last), never committed"
-            )
+            return blame(replica, .appliedDifferently, "goes on from \(snapshot.last), never committed")
         }
-        if snapshot.last.index <= records[number].handedOut {
-            violation(.appliedDifferently, "\(replica.machine.id) goes back to \(snapshot.last)")
+        if snapshot.last.index <= record.handedOut {
+            blame(replica, .appliedDifferently, "goes back to \(snapshot.last)")
         }
         // E5: a snapshot has exactly the membership that was committed at its index.
         if committed.membership(at: snapshot.last.index) != snapshot.membership {
-            violation(.membershipDiffers, "\(replica.machine.id) goes on from \(snapshot.last) with other members")
+            blame(replica, .membershipDiffers, "goes on from \(snapshot.last) with other members")
         }
-        records[number].handedOut = snapshot.last.index
+        record.handedOut = snapshot.last.index
     }
 
     /// Records that the log on disk was trimmed to this snapshot.
     func trimmed(_ base: StoredSnapshot, by replica: SimulatedReplica) {
-        let number = replica.machine.number
-        if base.entry.index > records[number].handedOut {
-            violation(.durableThingsLost, "\(replica.machine.id) folds away \(base.entry), which it has not applied")
+        let record = records[replica.machine.number]
+        if base.entry.index > record.handedOut {
+            blame(replica, .durableThingsLost, "folds away \(base.entry), which it has not applied")
         }
-        records[number].stored.trim(through: base.entry)
-        records[number].written.trim(through: base.entry)
+        record.stored.trim(through: base.entry)
+        record.written.trim(through: base.entry)
     }
 
     /// Records that a log with lost entries was repaired with another member's snapshot.
@@ -91,31 +85,31 @@ extension Oracle {
 
     /// Records that these writes are durable.
     func persisted(_ batch: [Persist], by replica: SimulatedReplica) {
-        let number = replica.machine.number
+        let record = records[replica.machine.number]
         for persist in batch {
-            records[number].stored.apply(persist)
+            record.stored.apply(persist)
             if let hardState = persist.hardState {
-                records[number].storedHardState = hardState
+                record.storedHardState = hardState
                 if let vote = hardState.vote { recordVote(of: replica, for: vote, in: hardState.term) }
             }
         }
-        records[number].unsynced.removeFirst(batch.count)
+        record.unsynced.removeFirst(batch.count)
         let summary = replica.directory.log.summary
-        let ours = records[number].stored.entry(at: records[number].stored.last)
+        let ours = record.stored.entry(at: record.stored.last)
         if let ours, ours != (summary.last, summary.lastChain) {
-            violation(.storageDiffers, "\(replica.machine.id) has \(summary.last) on disk instead of \(ours.id)")
+            blame(replica, .storageDiffers, "has \(summary.last) on disk instead of \(ours.id)")
         }
         if replica.machine.kind == .witness { checkElectable(beside: replica) }
-        if replica.directory.hardState != records[number].storedHardState {
-            violation(.storageDiffers, "\(replica.machine.id) has \(replica.directory.hardState) on disk")
+        if replica.directory.hardState != record.storedHardState {
+            blame(replica, .storageDiffers, "has \(replica.directory.hardState) on disk")
         }
     }
 
     /// Records a process exit. Its unsynced writes may or may not be on disk.
     func ended(_ replica: SimulatedReplica) {
-        let number = replica.machine.number
-        records[number].role = .follower
-        records[number].commit = .zero
+        let record = records[replica.machine.number]
+        record.role = .follower
+        record.commit = .zero
     }
 
     /// Checks the state that a process recovered from its disk.

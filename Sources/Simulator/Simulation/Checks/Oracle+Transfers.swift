@@ -27,11 +27,11 @@ extension Oracle {
             let isSelf = id == replica.machine.id
             let hasLed = leaders.contains { isSelf ? $0.key >= term : $0.key > term && machines[$0.value].id == id }
             if !hasLed {
-                violation(.operatorMisled, "\(replica.machine.id) says that \(id) took over after term \(term)")
+                blame(replica, .operatorMisled, "says that \(id) took over after term \(term)")
             }
         case .timedOut:
             if replica.node.term == term, leaders[term] != replica.machine.number {
-                violation(.operatorMisled, "\(replica.machine.id) says that it leads on in term \(term)")
+                blame(replica, .operatorMisled, "says that it leads on in term \(term)")
             }
         case .notAccepted, .noSuccessor, .alreadyUnderWay: break
         }

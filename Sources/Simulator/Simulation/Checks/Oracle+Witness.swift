@@ -123,7 +123,7 @@ extension Oracle {
         watch.isDegraded = pair.status.isDegraded
         pairs[number] = watch
         if watch.isDegraded, !wasDegraded, !watch.isOut(pair.seen, replica.world.settings, now: replica.now) {
-            violation(.backupMisjudged, "\(replica.machine.id) goes on without its backup: \(pair.seen), \(watch)")
+            blame(replica, .backupMisjudged, "goes on without its backup: \(pair.seen), \(watch)")
         }
         // Rule 4: a backup that is back in sync must be electable if this leader fails.
         if !watch.isDegraded, wasDegraded, !records[pair.backup].reaches(watch.goal) {
@@ -140,7 +140,7 @@ extension Oracle {
         watchPair(of: replica)
         guard let pair = pair(ledBy: replica), let watch = pairs[pair.leader] else { return }
         if !watch.isDegraded, watch.isOut(pair.seen, replica.world.settings, now: replica.now) {
-            violation(.backupMisjudged, "\(replica.machine.id) waits for its backup: \(pair.seen), \(watch)")
+            blame(replica, .backupMisjudged, "waits for its backup: \(pair.seen), \(watch)")
         }
         // F11: entries that both voters have are committed without the witness.
         let both = min(pair.status.durable, pair.seen.match)
@@ -148,10 +148,7 @@ extension Oracle {
         if pair.status.membershipIndex <= commit, commit < both,
             records[pair.leader].written.entry(at: both)?.id.term == pair.status.term
         {
-            violation(
-                .witnessAwaited,
-                "\(replica.machine.id) and its backup have \(both) on disk; committed is only \(commit)"
-            )
+            blame(replica, .witnessAwaited, "and its backup have \(both) on disk; committed is only \(commit)")
         }
     }
 }

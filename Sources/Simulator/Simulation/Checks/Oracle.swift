@@ -90,6 +90,11 @@ final class Oracle {
         violations.append(Violation(rule, at: now, explanation))
     }
 
+    /// Reports a violation whose explanation starts with the name of the replica's node.
+    func blame(_ replica: SimulatedReplica, _ rule: Violation.Rule, _ deed: String) {
+        violation(rule, "\(replica.machine.id) \(deed)")
+    }
+
     /// A replica may exit only after an I/O error, or because it runs on a stale copy of its directory.
     func exited(_ replica: SimulatedReplica, because reason: String) {
         let machine = replica.machine
@@ -123,10 +128,10 @@ final class Oracle {
         let term = replica.node.term
         let commit = replica.node.commit
         if term < records[number].term {
-            violation(.termGoesBack, "\(replica.machine.id) goes from term \(records[number].term) to \(term)")
+            blame(replica, .termGoesBack, "goes from term \(records[number].term) to \(term)")
         }
         if commit < records[number].commit {
-            violation(.commitGoesBack, "\(replica.machine.id) goes from \(records[number].commit) to \(commit)")
+            blame(replica, .commitGoesBack, "goes from \(records[number].commit) to \(commit)")
         }
         checkWitness(replica)
         if role == .leader, commit > records[number].commit { checkCommit(ofPair: replica) }
@@ -148,7 +153,7 @@ final class Oracle {
 
     /// Called after the node has submitted all writes of this turn.
     func turnEnded(of replica: SimulatedReplica) {
-        let number = replica.machine.number
+        let record = records[replica.machine.number]
         let (role, term) = (replica.node.role, replica.node.term)
         recordCommit(by: replica)
         judgePair(of: replica)
@@ -156,8 +161,8 @@ final class Oracle {
         if let broken = replica.core.brokenRetentionInvariant {
             violation(.retentionInconsistent, "\(replica.machine.id): \(broken)")
         }
-        defer { records[number].role = role }
-        guard role == .leader, records[number].role != .leader else { return }
+        defer { record.role = role }
+        guard role == .leader, record.role != .leader else { return }
         replica.world.statistics.elections += 1
         replica.world.recordElection()
         if replica.world.isNeedless(electionOf: replica) { replica.world.statistics.needlessElections += 1 }
@@ -165,12 +170,9 @@ final class Oracle {
         checkElection(of: replica)
         // §5.4, Leader Completeness: a new leader has everything that was committed.
         if let last = committed.entry(at: committed.last), last.id.term < term,
-            !records[number].written.holds(last.id)
+            !record.written.holds(last.id)
         {
-            violation(
-                .leaderCompleteness,
-                "\(replica.machine.id) leads in term \(term) without committed entry \(last.id)"
-            )
+            blame(replica, .leaderCompleteness, "leads in term \(term) without committed entry \(last.id)")
         }
     }
 
@@ -189,10 +191,7 @@ final class Oracle {
         while committed.last < commit {
             let index = committed.last.next
             guard let (id, chain) = record.written.entry(at: index) else {
-                return violation(
-                    .commitGoesBack,
-                    "\(replica.machine.id) has no entry \(index), but \(commit) committed"
-                )
+                return blame(replica, .commitGoesBack, "has no entry \(index), but \(commit) committed")
             }
             committed.append(id, chain, membership: memberships[id])
             guard index == commit else { continue }
@@ -200,14 +199,11 @@ final class Oracle {
             let inForce = [record.membership ?? .empty, replica.node.membership]
             if !inForce.contains(where: { isHeldByQuorum(id, of: $0) }) {
                 let voters = replica.node.membership.voters.map(\.id)
-                violation(.committedWithoutQuorum, "\(replica.machine.id) commits \(id) without a quorum of \(voters)")
+                blame(replica, .committedWithoutQuorum, "commits \(id) without a quorum of \(voters)")
             }
         }
         if let ours = record.written.entry(at: commit), let known = committed.entry(at: commit), ours != known {
-            violation(
-                .appliedDifferently,
-                "\(replica.machine.id) commits \(ours.id) where others committed \(known.id)"
-            )
+            blame(replica, .appliedDifferently, "commits \(ours.id) where others committed \(known.id)")
         }
     }
 }

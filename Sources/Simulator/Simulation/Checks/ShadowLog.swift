@@ -61,10 +61,6 @@ struct ShadowLog: Equatable {
         return end
     }
 
-    mutating func append(_ entry: Entry) {
-        append(entry.id, entry.chain, membership: entry.decodedMembership)
-    }
-
     mutating func append(_ id: EntryID, _ chain: ChainValue, membership: Membership?) {
         precondition(id.index == last.next, "entry \(id) does not follow \(last)")
         terms.append(id.term)
@@ -98,7 +94,7 @@ struct ShadowLog: Equatable {
             self = ShadowLog(base: snapshot.last, memberships: [version])
         }
         if let index = persist.truncateAfter { truncate(after: index) }
-        for entry in persist.entries { append(entry) }
+        for entry in persist.entries { append(entry.id, entry.chain, membership: entry.decodedMembership) }
     }
 }
 

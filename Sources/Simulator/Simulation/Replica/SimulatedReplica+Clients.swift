@@ -95,7 +95,7 @@ extension SimulatedReplica {
                     bytesMax: 1 << 20
                 )
             }
-            oracle.readBack(entries, by: self)
+            oracle.check(entries, readBy: machine)
             let messages = entries.compactMap(RecordedMessage.init)
             answer(call, .read(RecordedRead(after: after, through: through, messages: messages)))
         } catch let error as StorageError where error.isCorruption {

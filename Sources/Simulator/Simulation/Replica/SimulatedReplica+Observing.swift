@@ -64,6 +64,6 @@ extension SimulatedReplica: ReplicaObserver {
 
     func restoredSnapshot() {
         lastTrim = broker.appliedIndex
-        oracle.adopted(by: self)
+        oracle.checkState(of: self)
     }
 }

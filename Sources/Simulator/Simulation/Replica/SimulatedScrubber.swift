@@ -89,7 +89,7 @@ private struct SimulatedRepairClient: CopySource {
                     )
                 )
             }
-            world.oracle(of: to).copied(copies, from: to)
+            world.oracle(of: to).check(copies, readBy: to)
             return .success(copies)
         } catch {
             return .failure(CopyUnavailable(reason: "\(id) can't read them: \(error)"))

@@ -82,7 +82,7 @@ final class SimulatedShell: ReplicaShell {
     ) {
         switch (work, outcome) {
         case (.readEntries(let wanted), .send(.appendEntries(let append), _, _)):
-            world.oracle(of: machine, in: wanted.epoch).readBack(append.entries, by: replica)
+            world.oracle(of: machine, in: wanted.epoch).check(append.entries, readBy: replica.machine)
         case (.persistBoot(let member, _, _), .deferredInput):
             machine.recordedBoots[member.id] = directory.recordedBoot(of: member.identity)
         case (.trim(_, _, _, let state), .trimmed):

@@ -43,12 +43,12 @@ extension Oracle {
         guard contents.cutThrough >= log.summary.base.index.rawValue else {
             // A repair has just replaced the start of the log, and the replica learns of it in its next turn.
             guard replica.machine.scrubber?.isIntact == true, replica.core.health.isIntact else { return }
-            return violation(.onlyCopyCut, "\(replica.machine.id) needs entries after \(contents.cutThrough)")
+            return blame(replica, .onlyCopyCut, "needs entries after \(contents.cutThrough)")
         }
         let found = try contents.directory.blocks.flatMap { try contents.read($0, in: log).items }
             .filter(\.isMessage).map(\.id)
         guard found != expected || contents.directory.messageCount != expected.count else { return }
-        violation(.survivorChanged, "\(replica.machine.id) has \(found) at \(index) instead of \(expected)")
+        blame(replica, .survivorChanged, "has \(found) at \(index) instead of \(expected)")
     }
 
     /// Compares some of a node's ledgers with a full scan. A wrong count stays wrong, so a later check finds it too.
@@ -70,7 +70,7 @@ extension Oracle {
             let machine = machines[backup]
             let hasLostData = machine.isLost || machine.corruptAt != nil
             guard !hasLostData, records[backup].stored.last.rawValue < newest else { continue }
-            violation(.onlyCopyCut, "\(replica.machine.id) trims although \(machine.id) lacks the carry at \(newest)")
+            blame(replica, .onlyCopyCut, "trims although \(machine.id) lacks the carry at \(newest)")
         }
     }
 }

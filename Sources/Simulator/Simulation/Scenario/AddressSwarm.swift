@@ -2,13 +2,8 @@ import Raft
 
 /// Generates moves, directory copies and upgrades. It has its own random stream, so seeds without them are unchanged.
 struct AddressSwarm {
-    private var random: SplitMix64
-    private let topology: Topology
-
-    init(seed: UInt64, topology: Topology) {
-        random = Seeds(seed: seed).random(.swarm, 7)
-        self.topology = topology
-    }
+    var random: SplitMix64
+    let topology: Topology
 
     mutating func change(_ knobs: inout Knobs, _ faults: inout [TimedFault]) {
         switch random.next(below: 12) {

@@ -3,20 +3,13 @@ import Raft
 /// Draws the faults that matter most to consumers: wrong clocks, overlapping outages and upgrades. It uses its own
 /// random numbers, so that seeds without workers are unchanged.
 struct ConsumerSwarm {
-    private var random: SplitMix64
-    private var releases: AddressSwarm
-    private let topology: Topology
-    private let knobs: Knobs
+    var random: SplitMix64
+    var releases: AddressSwarm
+    let topology: Topology
+    let knobs: Knobs
 
     /// Ten minutes, an hour and a day, in milliseconds. Each is longer than `ConsumerWorkload.longDelay`.
     private static let clockErrors: [Int] = [600_000, 3_600_000, 86_400_000]
-
-    init(seed: UInt64, topology: Topology, knobs: Knobs) {
-        random = Seeds(seed: seed).random(.swarm, 32)
-        releases = AddressSwarm(seed: seed, topology: topology)
-        self.topology = topology
-        self.knobs = knobs
-    }
 
     mutating func add(to faults: inout [TimedFault]) {
         guard knobs.workers > 0 else { return }

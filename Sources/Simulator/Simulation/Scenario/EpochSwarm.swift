@@ -4,13 +4,8 @@ import SimulatedDisk
 /// Generates promotions that lose entries or cause a split brain. It has its own random stream, so seeds without them
 /// are unchanged.
 struct EpochSwarm {
-    private var random: SplitMix64
-    private let topology: Topology
-
-    init(seed: UInt64, topology: Topology) {
-        random = Seeds(seed: seed).random(.swarm, 5)
-        self.topology = topology
-    }
+    var random: SplitMix64
+    let topology: Topology
 
     mutating func promote(_ knobs: inout Knobs, _ faults: inout [TimedFault]) {
         switch topology.description {

@@ -25,10 +25,10 @@ extension InjectedFault {
         case ("install", 2):
             guard let format = UInt8(rest[1]).flatMap(Format.init) else { return nil }
             self = .install(NodeID(rest[0]), format)
-        case (_, 1): self.init(verb, NodeID(rest[0]))
+        case (_, 1): self.init(verb, among: Self.faults(of: NodeID(rest[0])))
         case (_, 2):
             guard let number = Int(rest[1]) else { return nil }
-            self.init(verb, NodeID(rest[0]), number)
+            self.init(verb, among: Self.faults(of: NodeID(rest[0]), number))
         case ("crash", 3), ("trap", 3):
             guard let power = Self.power(named: rest[1]), let number = Int(rest[2]) else { return nil }
             let id = NodeID(rest[0])
@@ -42,36 +42,24 @@ extension InjectedFault {
         }
     }
 
-    private init?(_ verb: String, _ id: NodeID) {
-        switch verb {
-        case "start": self = .start(id)
-        case "pause": self = .pause(id)
-        case "resume": self = .resume(id)
-        case "hang": self = .hangDisk(id)
-        case "fill": self = .fillDisk(id)
-        case "ease": self = .healDisk(id)
-        case "wipe": self = .wipe(id)
-        case "promote": self = .promote(id)
-        case "demote": self = .membership(.demote(id))
-        case "readdress": self = .membership(.readdress(id))
-        case "backup": self = .backUp(id)
-        case "restore": self = .restore(id)
-        case "move": self = .move(id)
-        case "copy": self = .copy(id)
-        default: return nil
-        }
+    /// Selects the fault that `words` writes with this verb.
+    private init?(_ verb: String, among faults: [InjectedFault]) {
+        guard let fault = faults.first(where: { $0.words[0] == verb }) else { return nil }
+        self = fault
     }
 
-    private init?(_ verb: String, _ id: NodeID, _ number: Int) {
-        switch verb {
-        case "slow": self = .slowDisk(id, number)
-        case "fail": self = .failDisk(id, operation: number)
-        case "crowd": self = .crowdDisk(id, operation: number)
-        case "lack": self = .lackFile(id, operation: number)
-        case "jump": self = .jumpClock(id, number)
-        case "rate": self = .rateClock(id, number)
-        default: return nil
-        }
+    private static func faults(of id: NodeID) -> [InjectedFault] {
+        [
+            .start(id), .pause(id), .resume(id), .hangDisk(id), .fillDisk(id), .healDisk(id), .wipe(id), .promote(id),
+            .membership(.demote(id)), .membership(.readdress(id)), .backUp(id), .restore(id), .move(id), .copy(id),
+        ]
+    }
+
+    private static func faults(of id: NodeID, _ number: Int) -> [InjectedFault] {
+        [
+            .slowDisk(id, number), .failDisk(id, operation: number), .crowdDisk(id, operation: number),
+            .lackFile(id, operation: number), .jumpClock(id, number), .rateClock(id, number),
+        ]
     }
 
     var words: [String] {

@@ -3,13 +3,8 @@ import SimulatedDisk
 
 /// Generates membership changes. It has its own random stream, so seeds without them are unchanged.
 struct MemberSwarm {
-    private var random: SplitMix64
-    private let topology: Topology
-
-    init(seed: UInt64, topology: Topology) {
-        random = Seeds(seed: seed).random(.swarm, 2)
-        self.topology = topology
-    }
+    var random: SplitMix64
+    let topology: Topology
 
     /// Adds membership changes to the faults, in a third of the seeds.
     mutating func change(_ knobs: inout Knobs, _ faults: inout [TimedFault]) {

@@ -3,13 +3,8 @@ import SimulatedDisk
 
 /// Generates promotions. It has its own random stream, so seeds without them are unchanged.
 struct PromotionSwarm {
-    private var random: SplitMix64
-    private let topology: Topology
-
-    init(seed: UInt64, topology: Topology) {
-        random = Seeds(seed: seed).random(.swarm, 4)
-        self.topology = topology
-    }
+    var random: SplitMix64
+    let topology: Topology
 
     /// In a pair, one node has a long outage and the other is force-promoted. In other clusters, the promotion could
     /// lose messages and must be rejected.

@@ -5,16 +5,9 @@ package struct Scenario: Hashable, Sendable {
     /// Seeds the choices that the knobs and faults don't fix: each delay, each loss and the result of each torn write.
     package var seed: UInt64
     package var topology: Topology
-    package var knobs: Knobs
+    package var knobs = Knobs()
     /// The faults in chronological order.
-    package var faults: [TimedFault]
-
-    package init(seed: UInt64, topology: Topology, knobs: Knobs = Knobs(), faults: [TimedFault] = []) {
-        self.seed = seed
-        self.topology = topology
-        self.knobs = knobs
-        self.faults = faults
-    }
+    package var faults: [TimedFault] = []
 
     /// The names of all machines: the initial members, and spares that may join.
     package var machines: [NodeID] {

@@ -13,7 +13,8 @@ package struct Swarm {
 
     /// - Parameter topology: nil selects a random one.
     package static func scenario(seed: UInt64, topology: Topology? = nil) -> Scenario {
-        var random = Seeds(seed: seed).random(.swarm, 0)
+        let seeds = Seeds(seed: seed)
+        var random = seeds.random(.swarm, 0)
         let drawn = random.pick(
             ["1", "2", "2+w", "2+w", "2+w", "3", "3", "3", "3+l", "5", "5"].compactMap { Topology($0) }
         )
@@ -21,33 +22,33 @@ package struct Swarm {
         swarm.drawKnobs()
         swarm.drawKinds()
         var faults = swarm.drawFaults()
-        var members = MemberSwarm(seed: seed, topology: swarm.topology)
+        var members = MemberSwarm(random: seeds.random(.swarm, 2), topology: swarm.topology)
         members.change(&swarm.knobs, &faults)
         swarm.drawEchoes(seed: seed)
-        var survivors = PromotionSwarm(seed: seed, topology: swarm.topology)
+        var survivors = PromotionSwarm(random: seeds.random(.swarm, 4), topology: swarm.topology)
         survivors.promote(&swarm.knobs, &faults)
         // Lose no disks in these scenarios, which don't model their replacement.
         if faults.contains(where: { $0.fault.kind == .membership || $0.fault.kind == .promotion }) {
             faults.removeAll { $0.fault.losesDisk }
         }
-        var epochs = EpochSwarm(seed: seed, topology: swarm.topology)
+        var epochs = EpochSwarm(random: seeds.random(.swarm, 5), topology: swarm.topology)
         epochs.promote(&swarm.knobs, &faults)
         faults = Self.addingShortages(to: faults, seed: seed, swarm.topology, duration: swarm.knobs.duration)
-        var addresses = AddressSwarm(seed: seed, topology: swarm.topology)
+        var addresses = AddressSwarm(random: seeds.random(.swarm, 7), topology: swarm.topology)
         addresses.change(&swarm.knobs, &faults)
         swarm.drawLifecycle(seed: seed, &faults)
         swarm.drawKeys(seed: seed)
         swarm.drawRetention(seed: seed)
         swarm.drawWorkers(seed: seed)
         swarm.drawIdleness(seed: seed)
-        var consumers = ConsumerSwarm(seed: seed, topology: swarm.topology, knobs: swarm.knobs)
+        var consumers = ConsumerSwarm(
+            random: seeds.random(.swarm, 32),
+            releases: AddressSwarm(random: seeds.random(.swarm, 7), topology: swarm.topology),
+            topology: swarm.topology,
+            knobs: swarm.knobs
+        )
         consumers.add(to: &faults)
         return Scenario(seed: seed, topology: swarm.topology, knobs: swarm.knobs, faults: faults)
-    }
-
-    private init(random: SplitMix64, topology: Topology) {
-        self.random = random
-        self.topology = topology
     }
 
     // MARK: Sizes and times
