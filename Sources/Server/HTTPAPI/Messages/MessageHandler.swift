@@ -6,6 +6,7 @@ package final class MessageHandler: Sendable {
     package let configuration: APIConfiguration
     package let bodyLimits: MessageBody.Limits
     let log: any MessageLog
+    let source: any MessageSource
     package let origins: OriginPolicy
     let authorizer: Authorizer?
     private let logger: Logger
@@ -19,6 +20,7 @@ package final class MessageHandler: Sendable {
     ) {
         (self.configuration, bodyLimits) = (configuration, configuration.bodyLimits)
         self.log = log
+        source = log.source
         self.origins = origins
         self.authorizer = authorizer
         self.logger = logger

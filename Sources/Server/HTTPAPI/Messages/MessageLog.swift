@@ -3,7 +3,8 @@ package import Messaging
 package import Threads
 
 /// Where the message handlers store and read messages: a replica, or an external engine.
-package protocol MessageLog: MessageSource {
+package protocol MessageLog: Sendable {
+    var source: any MessageSource { get }
     /// Stores messages and responds to the client, now or later.
     func append(_ write: MessageWrite) throws(Problem)
 

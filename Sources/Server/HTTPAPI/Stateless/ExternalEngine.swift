@@ -1,7 +1,8 @@
+package import MessageQueries
 package import Messaging
 
 /// A message store that runs in other processes, and is partitioned by recipient.
-package protocol ExternalEngine: MessageLog, TokenAuthority {
+package protocol ExternalEngine: MessageLog, MessageSource, TokenAuthority {
     /// The latest known state. It does not block.
     var status: EngineStatus { get }
     /// The routes below `/consumers` that the engine supports.
@@ -9,6 +10,8 @@ package protocol ExternalEngine: MessageLog, TokenAuthority {
 }
 
 extension ExternalEngine {
+    package var source: any MessageSource { self }
+
     /// No token is ever revoked, because revocations need a Tandem cluster's log.
     package var revocations: KnownRevocations { noRevocations }
 }

@@ -1,6 +1,5 @@
 import HTTPAPI
 import MessageQueries
-import Messaging
 import Node
 import Raft
 import Replica
@@ -8,6 +7,8 @@ import Threads
 
 extension ReplicaLog {
     typealias ViewCompletion = @Sendable (Result<LogView, ReadFailure>) -> Void
+
+    var source: any MessageSource { replica }
 
     func beginRead(_ read: LogRead, completion: @escaping ViewCompletion) {
         let status = replica.status
@@ -108,30 +109,6 @@ extension ReplicaLog {
         }
     }
 
-    // MARK: MessageSource
-
-    var time: Timestamp { replica.time }
-
-    func message(id: UInt64, completion: @escaping @Sendable (Result<Message?, ReadFailure>) -> Void) {
-        replica.message(id: id, completion: completion)
-    }
-
-    func page(_ query: MessageQuery, completion: @escaping @Sendable (Result<QueryResult, ReadFailure>) -> Void) {
-        replica.page(query, completion: completion)
-    }
-
-    func place(
-        before moment: Timestamp,
-        through index: UInt64,
-        completion: @escaping @Sendable (Result<UInt64, ReadFailure>) -> Void
-    ) {
-        replica.place(before: moment, through: index, completion: completion)
-    }
-
-    func subscribe(to filter: MessageFilter, _ receive: @escaping @Sendable (FeedEvent) -> Void) -> MessageSubscription
-    {
-        replica.subscribe(to: filter, receive)
-    }
 }
 
 extension ReplicaStatus {

@@ -42,7 +42,7 @@ extension MessageHandler {
             guard case .since(let moment) = start else {
                 return begin(StreamStart(after: EventID(view.through, epoch: view.epoch)))
             }
-            log.place(before: moment, through: view.through) { result in
+            source.place(before: moment, through: view.through) { result in
                 switch result {
                 case .success(let place):
                     begin(
@@ -65,7 +65,7 @@ extension MessageHandler {
             every: Self.heartbeatInterval
         )
         let follower = SubscriptionCursor(
-            source: log,
+            source: source,
             memory: configuration.server.memory,
             filter: read.selection.filter,
             after: start.after.message,

@@ -20,7 +20,7 @@ extension MessageHandler {
             )
         }
         let follower = SubscriptionCursor(
-            source: log,
+            source: source,
             memory: configuration.server.memory,
             filter: selection.filter,
             after: page.scannedThrough,

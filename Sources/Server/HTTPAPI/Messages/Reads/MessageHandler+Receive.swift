@@ -22,7 +22,7 @@ package struct MessageRead: Sendable {
 extension MessageHandler {
     /// - Parameter mayStream: whether `Accept` alone may select a stream.
     package func parse(_ call: RoutedRequest, mayStream: Bool = true) throws(Problem) -> MessageRead {
-        var selection = try MessageSelection(call.query, limitMax: configuration.listLimitMax, now: log.time)
+        var selection = try MessageSelection(call.query, limitMax: configuration.listLimitMax, now: source.time)
         let types =
             selection.isFollowed
             ? [MediaType.lines, MediaType.events]
@@ -67,7 +67,7 @@ extension MessageHandler {
     }
 
     private func page(_ read: MessageRead, since moment: Timestamp, in view: LogView) {
-        log.place(before: moment, through: view.through) { [self] result in
+        source.place(before: moment, through: view.through) { [self] result in
             switch result {
             case .success(let place):
                 var read = read
@@ -92,7 +92,7 @@ extension MessageHandler {
         let (selection, exchange) = (read.selection, read.exchange)
         var query = selection.query(through: view.through, listLimit: configuration.listLimit)
         query.allowsEncoded = !selection.embedsJSON && selection.previewBytes == nil
-        log.page(query) { [self] result in
+        source.page(query) { [self] result in
             defer { turn?.end() }
             switch result {
             case .success(let page):

@@ -56,7 +56,7 @@ extension MessageHandler {
         otherwise absent: @escaping @Sendable () -> Void
     ) {
         inTurn(of: caller, for: exchange) { [self] turn in
-            log.message(id: id) { [self] result in
+            source.message(id: id) { [self] result in
                 // End the turn first, because `absent` may read again.
                 turn?.end()
                 switch result {

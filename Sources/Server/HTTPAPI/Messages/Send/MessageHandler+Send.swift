@@ -28,8 +28,8 @@ extension MessageHandler {
             try authorizer.charge(call, storedBytes: body.payloadBytes, messages: body.payloads.count)
         }
         let key = try IdempotencyKey.read(from: request, scope: call.caller.token?.owner ?? "")
-        let isExpired = body.hasTimes && body.overdue(at: log.time) != nil
-        if isExpired, key == nil { throw body.expiryProblem(at: log.time) }
+        let isExpired = body.hasTimes && body.overdue(at: source.time) != nil
+        if isExpired, key == nil { throw body.expiryProblem(at: source.time) }
         var reservation = granted
         if granted == nil, body.isBatch || inflated != nil, let cost = expansionCost(of: request, to: body) {
             reservation =
