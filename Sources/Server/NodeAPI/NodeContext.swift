@@ -23,26 +23,21 @@ final class NodeContext: Sendable {
     let copyMeter = CopyMeter()
     let scheduleSample = ScheduleSample()
 
-    init(
-        relay: Relay,
-        lifecycle: Lifecycle,
-        origins: OriginPolicy,
-        authorizer: Authorizer?,
-        activity: ConsumerActivity,
-        logger: Logger
-    ) {
+    init(relay: Relay, lifecycle: Lifecycle, activity: ConsumerActivity, logger: Logger) {
+        let replica = relay.replica
+        let scarcity = Scarcity(replica: replica)
         configuration = relay.configuration
-        replica = relay.replica
+        self.replica = replica
         self.relay = relay
         self.lifecycle = lifecycle
-        self.authorizer = authorizer
+        authorizer = Authorizer(configuration: configuration, authority: replica) { scarcity.affects($0) }
         self.activity = activity
         leaseReturn = LeaseReturn(relay: relay, logger: logger)
         log = ReplicaLog(relay: relay, lifecycle: lifecycle)
         messages = MessageHandler(
             configuration: configuration,
             log: log,
-            origins: origins,
+            origins: OriginPolicy(allowed: configuration.corsOrigins) { MemberOrigins(replica.status).contains($0) },
             authorizer: authorizer,
             logger: logger
         )

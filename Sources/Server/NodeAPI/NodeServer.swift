@@ -111,29 +111,19 @@ package final class NodeServer: Sendable {
     ) -> Router {
         let activity = activity ?? ConsumerActivity(replica: replica)
         let relay = Relay(configuration, replica: replica, sender: sender, waitingSender: waitingSender)
-        let origins = OriginPolicy(allowed: configuration.corsOrigins) { MemberOrigins(replica.status).contains($0) }
-        let scarcity = Scarcity(replica: replica)
-        let authorizer = Authorizer(configuration: configuration, authority: replica) { scarcity.affects($0) }
-        let node = NodeContext(
-            relay: relay,
-            lifecycle: lifecycle,
-            origins: origins,
-            authorizer: authorizer,
-            activity: activity,
-            logger: logger
-        )
+        let node = NodeContext(relay: relay, lifecycle: lifecycle, activity: activity, logger: logger)
         let hookEvents = HookEventHandler(node: node)
         let metrics = MetricsHandler(
             node: node,
             backlogs: BacklogSurvey(replica: replica, activity: activity, logger: logger),
             pusher: pusher,
-            http: HTTPMetrics(server: watch, authorizer: authorizer)
+            http: HTTPMetrics(server: watch, authorizer: node.authorizer)
         )
         var router = Router(
             routes: Routes.table(node, hookEvents: hookEvents, metrics: metrics, peers: peers, pusher: pusher),
             hosts: HostPolicy(configuration),
-            origins: origins,
-            authorizer: authorizer,
+            origins: node.messages.origins,
+            authorizer: node.authorizer,
             logger: logger,
             cluster: { replica.status.clusterID?.description }
         )

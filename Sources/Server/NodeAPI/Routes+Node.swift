@@ -38,14 +38,8 @@ extension Routes {
             Route(.get, "/", needs: .nothing, HomeHandler(node: node, health: health).page),
             Route(.get, "/console/{file}", needs: .nothing, Console.file),
 
-            Route(.post, PeerPath.replicate, needs: .peer, peers.handle),
-            Route(.post, PeerPath.vote, needs: .peer, peers.handle),
-            Route(.post, PeerPath.readIndex, needs: .peer, peers.handle),
-            Route(.post, PeerPath.takeOver, needs: .peer, peers.handle),
-            Route(.post, PeerPath.snapshot, needs: .peer, peers.handle),
-            Route(.post, PeerPath.repair, needs: .peer, peers.handle),
-            Route(.post, PeerPath.form, needs: .peer, peers.handle),
-        ] + common(health: health, version: node.configuration.version) + consumers(node) + schedules(node)
+        ] + PeerPath.all.map { Route(.post, $0, needs: .peer, peers.handle) }
+            + common(health: health, version: node.configuration.version) + consumers(node) + schedules(node)
             + overview(OverviewHandler(node: node, survey: metrics.backlogs))
             + retention(RetentionHandler(node: node, administration: administration))
             + hooks(HookHandler(node: node), events: hookEvents)
@@ -117,7 +111,7 @@ extension Routes {
 
             Route(.get, "/consumers", needs: .receive, query: ["prefix", "after", "limit"], consumers.list),
             Route(.put, "/consumers/{name}", needs: .receive, query: ["copies"], consumers.set),
-            Route(.patch, "/consumers/{name}", needs: .receive, query: ["copies"], consumers.change),
+            Route(.patch, "/consumers/{name}", needs: .receive, query: ["copies"], consumers.set),
             Route(.get, "/consumers/{name}", needs: .receive, consumers.show),
             Route(.delete, "/consumers/{name}", needs: .receive, query: ["copies"], consumers.remove),
             Route(

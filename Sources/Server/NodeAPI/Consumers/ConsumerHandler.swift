@@ -1,5 +1,7 @@
 import Consumers
 import HTTPAPI
+import HTTPServer
+import HTTPTypes
 import Messaging
 import Security
 
@@ -7,36 +9,25 @@ import Security
 struct ConsumerHandler: RouteHandler {
     let node: NodeContext
 
+    /// `PUT` creates the consumer or replaces its settings, and `PATCH` changes the given settings of an existing one.
     func set(_ call: RoutedRequest) throws(Problem) {
         let name = try call.consumerName()
+        let isPatch = call.exchange.request.method == .patch
         let fields = try messages.settingsFields(of: call)
         let (push, patch) = (try pushPatch(in: fields, of: call), try SettingsPatch(fields))
-        try update(name, start: fields.initialPosition(), for: call) { current in
+        let start = isPatch ? .after(0) : try fields.initialPosition()
+        let change: @Sendable (ConsumerSettings?) throws -> ConsumerSettings = { current in
+            if isPatch {
+                // Another user's consumer is reported like a missing one.
+                guard let current, call.caller.mayConsume(current.filter) else {
+                    throw Problem(ConsumerError.noSuchConsumer)
+                }
+                return try patch.applied(to: current, push: push, replacing: current)
+            }
             let settings = try patch.applied(to: ConsumerSettings(), push: push, replacing: current)
             try call.checkPreconditions(of: name, from: current, to: settings)
             return settings
         }
-    }
-
-    func change(_ call: RoutedRequest) throws(Problem) {
-        let name = try call.consumerName()
-        let fields = try messages.settingsFields(of: call)
-        let (push, patch) = (try pushPatch(in: fields, of: call), try SettingsPatch(fields))
-        try update(name, start: .after(0), for: call) { current in
-            // Another user's consumer is reported like a missing one.
-            guard let current, call.caller.mayConsume(current.filter) else {
-                throw Problem(ConsumerError.noSuchConsumer)
-            }
-            return try patch.applied(to: current, push: push, replacing: current)
-        }
-    }
-
-    private func update(
-        _ name: ExactText,
-        start: ConsumerOperation.Position,
-        for call: RoutedRequest,
-        _ change: @escaping @Sendable (ConsumerSettings?) throws -> ConsumerSettings
-    ) throws(Problem) {
         try node.begin(call, isRepeatable: true) { step in
             step.respond(to: step.updateRequest(for: name, start: start, change)) { consumer, isNew in
                 .resource(isNew: isNew) { $0.add(consumer, for: call.caller) }

@@ -16,6 +16,9 @@ struct HookSignature {
     /// In seconds since 1970, if the provider signs one.
     private let time: String?
 
+}
+
+extension HookSignature {
     private static let toleranceSeconds: UInt64 = 300
 
     /// Throws unless one of the hook's secrets has signed the request, and its time is close to `now`.
@@ -61,13 +64,6 @@ struct HookSignature {
             throw Problem(.signatureInvalid, "The header \(hmac.signatureHeader) must start with \(hmac.prefix).")
         }
         self.init(preamble: "", candidates: candidates, isBase64: hmac.isBase64, time: nil)
-    }
-
-    private init(preamble: String, candidates: [Substring], isBase64: Bool, time: String?) {
-        self.preamble = preamble
-        self.candidates = candidates
-        self.isBase64 = isBase64
-        self.time = time
     }
 
     private func matches(_ signed: [UInt8], key: [UInt8]) -> Bool {
