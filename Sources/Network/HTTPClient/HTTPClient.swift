@@ -93,6 +93,19 @@ package final class HTTPClient: ClientTransport {
         return try result.get()
     }
 
+    /// Sends a request and blocks until it completes. Only for threads that can afford to block.
+    package func exchange(_ request: HTTPClientRequest) -> Result<HTTPClientResponse, HTTPClientError> {
+        let answered = Semaphore()
+        let outcome = Mutex<Result<HTTPClientResponse, HTTPClientError>?>(nil)
+        send(request) { result in
+            outcome.withLock { $0 = result }
+            answered.signal()
+        }
+        answered.wait()
+        guard let result = outcome.withLock({ $0 }) else { preconditionFailure("a request completes with a result") }
+        return result
+    }
+
     /// Fails all unfinished requests with `.closed`, closes all connections, and waits for the client's thread to exit.
     /// It does not wait if called from a completion.
     package func close() {

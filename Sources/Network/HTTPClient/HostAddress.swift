@@ -13,6 +13,8 @@ package final class HostAddress: Sendable {
         case found(String)
         /// The name has not been resolved yet, or none of its addresses is reachable.
         case notFound
+
+        package var address: String? { if case .found(let address) = self { address } else { nil } }
     }
 
     private struct State {

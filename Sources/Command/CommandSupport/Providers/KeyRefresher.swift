@@ -3,7 +3,6 @@ import HTTPTransport
 import HTTPTypes
 import Logging
 package import Security
-import Synchronization
 import Threads
 
 /// Keeps the keys of one identity provider current. Each has its own thread, so that an outage delays no other.
@@ -114,22 +113,14 @@ package final class KeyRefresher: Sendable {
             timeout: .seconds(10),
             responseBytesMax: Self.documentBytesMax
         )
-        let outcome = Mutex<Result<HTTPClientResponse, HTTPClientError>?>(nil)
-        let finished = Semaphore()
-        client.send(request) { result in
-            outcome.withLock { $0 = result }
-            finished.signal()
-        }
-        finished.wait()
         // A query may contain a credential.
         let shown: Substring = url.prefix { $0 != "?" }
-        switch outcome.withLock({ $0 }) {
+        switch client.exchange(request) {
         case .success(let response) where response.status == .ok: return response.body
         case .success(let response): throw SecurityError("\(shown) responded with status \(response.status.code)")
         case .failure(let error) where error.tlsFailure != nil:
             throw SecurityError("the TLS connection to \(shown) failed; check its certificate and --issuer-ca")
         case .failure(let error): throw SecurityError("the request for \(shown) failed (\(error.cause))")
-        case nil: preconditionFailure("a request completes with a result")
         }
     }
 }

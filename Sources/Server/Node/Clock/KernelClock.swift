@@ -9,12 +9,6 @@ package struct KernelClock: Hashable, Sendable {
     /// The upper bound on the clock's error.
     package var maxErrorMilliseconds: Double
 
-    package init(isSynchronized: Bool, offsetMilliseconds: Double, maxErrorMilliseconds: Double) {
-        self.isSynchronized = isSynchronized
-        self.offsetMilliseconds = offsetMilliseconds
-        self.maxErrorMilliseconds = maxErrorMilliseconds
-    }
-
     /// Returns the current values, or nil if the kernel does not provide them.
     static func read() -> KernelClock? {
         var clock = cclock()

@@ -58,7 +58,7 @@ extension NodeRuntime: ConsumerService {
         inbox.send(.replica(.consumers(.inspect(completion))))
     }
 
-    package var recentConsumers: ConsumerSnapshot { publishedConsumers.snapshot }
+    package var recentConsumers: ConsumerSnapshot { publishedConsumers.withLock { $0 } }
 
     package func readSchedules<Value: Sendable>(
         _ query: @escaping @Sendable (RecordLookup) throws -> Value,
@@ -66,13 +66,4 @@ extension NodeRuntime: ConsumerService {
     ) {
         reader.read(completion) { [reader] in try query(reader.payloadLookup(in: reader.snapshot())) }
     }
-}
-
-/// Makes the applied consumer state available to all threads.
-final class PublishedConsumers: Sendable {
-    private let latest = Mutex(ConsumerSnapshot())
-
-    var snapshot: ConsumerSnapshot { latest.withLock { $0 } }
-
-    func publish(_ snapshot: ConsumerSnapshot) { latest.withLock { $0 = snapshot } }
 }

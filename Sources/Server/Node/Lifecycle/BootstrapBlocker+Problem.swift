@@ -3,65 +3,49 @@ import Replica
 import TandemAPI
 
 extension BootstrapBlocker {
-    var problem: ReplicaStatus.Problem {
+    var problem: ReplicaStatus.Problem { ReplicaStatus.Problem(name: name, detail: detail) }
+
+    private var name: StatusProblemName {
+        switch self {
+        case .waitingFor, .waitingToBeTold, .unreachable: .forming
+        case .differentLists, .anotherNode: .differentMembers
+        case .claimed, .clusterExists: .notAMember
+        case .diskFull: .diskFull
+        case .joining, .joinTargetUnreachable: .joining
+        }
+    }
+
+    private var detail: String {
         switch self {
         case .waitingFor(let missing):
-            ReplicaStatus.Problem(
-                name: .forming,
-                detail: "Bootstrap requires every listed member. Start these nodes, or make them reachable: "
-                    + missing.joined(separator: ", ") + "."
-            )
+            "Bootstrap requires every listed member. Start these nodes, or make them reachable: "
+                + missing.joined(separator: ", ") + "."
         case .waitingToBeTold:
-            ReplicaStatus.Problem(
-                name: .forming,
-                detail: "Waiting for the first listed voter, which bootstraps the cluster once all members respond."
-            )
+            "Waiting for the first listed voter, which bootstraps the cluster once all members respond."
         case .unreachable(let url, let members):
-            ReplicaStatus.Problem(
-                name: .forming,
-                detail: "Other members can't reach this node at \(url): \(members.joined(separator: ", ")). Correct "
-                    + "its URL in the --voter list of every node, or the network between them."
-            )
+            "Other members can't reach this node at \(url): \(members.joined(separator: ", ")). Correct "
+                + "its URL in the --voter list of every node, or the network between them."
         case .differentLists(let peer):
-            ReplicaStatus.Problem(
-                name: .differentMembers,
-                detail: "\(peer) was started with a different member list or order. Start every node with the same "
-                    + "--voter and --witness list."
-            )
+            "\(peer) was started with a different member list or order. Start every node with the same "
+                + "--voter and --witness list."
         case .anotherNode(let url, let listed, let found):
-            ReplicaStatus.Problem(
-                name: .differentMembers,
-                detail:
-                    "Expected node \(listed) at \(url), but found node \(found). Correct that node's --id, or the "
-                    + "URLs in --voter and --witness."
-            )
-        case .claimed(let claim, let id, let url): claim.problem(for: id, at: url)
+            "Expected node \(listed) at \(url), but found node \(found). Correct that node's --id, or the "
+                + "URLs in --voter and --witness."
+        case .claimed(let claim, let id, let url): claim.problem(for: id, at: url).detail
         case .diskFull(let detail):
-            ReplicaStatus.Problem(
-                name: .diskFull,
-                detail: "Not enough disk space to bootstrap the cluster: \(detail)"
-            )
+            "Not enough disk space to bootstrap the cluster: \(detail)"
         case .joining(let url, let reason):
-            ReplicaStatus.Problem(
-                name: .joining,
-                detail: "This node sent a join request to \(url). \(reason)"
-            )
+            "This node sent a join request to \(url). \(reason)"
         case .joinTargetUnreachable(let url, let reason):
-            ReplicaStatus.Problem(
-                name: .joining,
-                detail: "The --join node at \(url) is unreachable: \(reason). Start that node, or set --join to the "
-                    + "URL of another member. This node keeps retrying."
-            )
+            "The --join node at \(url) is unreachable: \(reason). Start that node, or set --join to the "
+                + "URL of another member. This node keeps retrying."
         case .clusterExists(let peer, let cluster):
-            ReplicaStatus.Problem(
-                name: .notAMember,
-                detail: "\(peer.id) already belongs to cluster \(cluster), but this node's data directory is new. If "
-                    + "this node's data is elsewhere, correct --data. If the data is lost, replace --voter with "
-                    + "--join \(peer.url) --rejoin to rejoin as a new member (a witness keeps --witness). Do the same "
-                    + "if \(peer.id) was restored from a backup. Otherwise, if you are "
-                    + "creating a new cluster, \(peer.id) was first started without the member list: stop it, delete "
-                    + "its data directory, including any messages, and restart it with the list."
-            )
+            "\(peer.id) already belongs to cluster \(cluster), but this node's data directory is new. If "
+                + "this node's data is elsewhere, correct --data. If the data is lost, replace --voter with "
+                + "--join \(peer.url) --rejoin to rejoin as a new member (a witness keeps --witness). Do the same "
+                + "if \(peer.id) was restored from a backup. Otherwise, if you are "
+                + "creating a new cluster, \(peer.id) was first started without the member list: stop it, delete "
+                + "its data directory, including any messages, and restart it with the list."
         }
     }
 }

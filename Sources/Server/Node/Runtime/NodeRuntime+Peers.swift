@@ -63,7 +63,7 @@ extension NodeRuntime {
     package func connectionEnded(with peer: NodeID) {
         guard let leader = published.leader, leader.id == peer else { return }
         DispatchQueue.global().async { [self] in
-            let address: String? = if case .found(let known) = addresses[leader.url].known { known } else { nil }
+            let address = addresses[leader.url].known.address
             let timeout = configuration.settings.electionTimeout
             if PortProbe.probe(url: leader.url, at: address, timeout: timeout) == .refused {
                 connectionRefused(by: peer)

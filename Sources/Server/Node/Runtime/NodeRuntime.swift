@@ -1,3 +1,4 @@
+import Consumers
 package import HTTPClient
 package import Logging
 package import MessageIndex
@@ -26,7 +27,8 @@ package final class NodeRuntime: Sendable {
     let inbox = Inbox<ThreadInput>()
     let answers = DeferredCompletions()
     let published: PublishedStatus
-    let publishedConsumers = PublishedConsumers()
+    /// The applied consumer state, for all threads.
+    let publishedConsumers = Mutex(ConsumerSnapshot())
     let lastConsumerCall = Atomic<UInt64>(0)
     let feed: MessageFeed
     let throttle: WriteThrottle
@@ -178,7 +180,7 @@ package final class NodeRuntime: Sendable {
         )
         if configuration.checksTokens { try published.revocations.load(from: core) }
         if formed.campaignsAtOnce { core.campaign() }
-        return ReplicaLoop(core: core, shell: shell, published: published, inbox: inbox, answers: answers)
+        return ReplicaLoop(core: core, shell: shell, node: self)
     }
 
     /// The status of this node and its cluster. Thread-safe and non-blocking.

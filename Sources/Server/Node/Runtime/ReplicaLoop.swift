@@ -35,18 +35,12 @@ final class ReplicaLoop {
     /// The minimum interval between full statuses on a busy node. Building one doubles the time of a short turn.
     private let publicationInterval: Duration
 
-    init(
-        core: ReplicaCore,
-        shell: ServerShell,
-        published: PublishedStatus,
-        inbox: Inbox<ThreadInput>,
-        answers: DeferredCompletions
-    ) {
+    init(core: ReplicaCore, shell: ServerShell, node: NodeRuntime) {
         self.core = core
         self.shell = shell
-        self.published = published
-        self.inbox = inbox
-        self.answers = answers
+        published = node.published
+        inbox = node.inbox
+        answers = node.answers
         publicationInterval = core.context.settings.raft.heartbeatInterval / 5
         monitor = TurnMonitor(electionTimeout: core.context.settings.raft.electionTimeout)
     }

@@ -4,6 +4,7 @@ import MessageQueries
 import Messaging
 import Raft
 import Replica
+import Synchronization
 
 /// The production `ReplicaShell`: connects a replica to the disk, the network and the message readers.
 final class ServerShell: ReplicaShell, ReplicaReporter {
@@ -73,7 +74,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
     func hide(_ deleted: IDSet) { reader.hide(deleted) }
     func enforce(_ list: RevocationList) { node.published.revocations.publish(list) }
 
-    func publish(_ snapshot: ConsumerSnapshot) { node.publishedConsumers.publish(snapshot) }
+    func publish(_ snapshot: ConsumerSnapshot) { node.publishedConsumers.withLock { $0 = snapshot } }
 
     func readCandidates(_ read: CandidateRead, token: UInt64) {
         reader.candidates(read) { [inbox, logger] result in

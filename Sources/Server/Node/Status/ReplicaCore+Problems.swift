@@ -6,24 +6,20 @@ import TandemAPI
 // The problems reported in `/status`.
 extension ReplicaCore {
     func problems(_ status: RaftStatus) -> [ReplicaStatus.Problem] {
-        var found: [ReplicaStatus.Problem] = []
         if let teller = status.removedBy {
             let detail = "This node was removed from the cluster while it was unreachable, according to \(teller)."
-            found.append(.init(name: .notAMember, detail: detail + Self.wayBack))
-            return found
+            return [.init(name: .notAMember, detail: detail + Self.wayBack)]
         }
         if context.isRemoved {
-            found.append(.init(name: .notAMember, detail: "This node was removed from the cluster." + Self.wayBack))
-            return found
+            return [.init(name: .notAMember, detail: "This node was removed from the cluster." + Self.wayBack)]
         }
         if let claim = requests.claim {
-            found.append(claim.problem(for: context.identity.id, at: context.settings.url))
-            return found
+            return [claim.problem(for: context.identity.id, at: context.settings.url)]
         }
         if let divergence = status.divergence {
-            found.append(.init(name: .promotedApart, detail: promotedApart(divergence, status)))
-            return found
+            return [.init(name: .promotedApart, detail: promotedApart(divergence, status))]
         }
+        var found: [ReplicaStatus.Problem] = []
         if let difference = status.historyDifference {
             found.append(.init(name: .historyDiffers, detail: historyDiffers(difference)))
             if difference.verdict != .open { return found }
@@ -32,32 +28,7 @@ extension ReplicaCore {
             found.append(.init(name: .historyDiffers, detail: hasStopped(peer.id), member: peer.id))
         }
         if status.leader == nil { found.append(.init(name: .noPrimary, detail: noPrimary)) }
-        if let reason = disk.diskSpace.lacking {
-            found.append(.init(name: .overloaded, detail: reason + " Writes resume automatically."))
-        } else if !disk.diskSpace.acceptsProposals
-            || status.role == .leader && disk.isRefusingWrites
-        {
-            found.append(
-                .init(
-                    name: .diskFull,
-                    detail:
-                        "The disk is full. Free disk space or lower the retention limits (tandem retention set). "
-                        + "Reads still work, and writes resume automatically."
-                )
-            )
-        } else if disk.diskSpace.isNearlyUsed(by: context.directory.log.storedBytes) {
-            let left = (disk.diskSpace.freeBytes ?? 0) >> 20
-            found.append(
-                .init(
-                    name: .diskFilling,
-                    detail:
-                        "The disk is almost full: \(left) MiB left. Free disk space or lower the retention limits "
-                        + "(tandem retention set)."
-                )
-            )
-        }
-        if let problem = health.problem { found.append(problem) }
-        if let problem = clockProblem { found.append(problem) }
+        found += [diskProblem(as: status.role), health.problem, clockProblem].compactMap { $0 }
         for peer in status.peers where peer.isOut {
             found.append(.init(name: .degraded, detail: degraded(without: peer), member: peer.id))
         }
@@ -67,6 +38,20 @@ extension ReplicaCore {
             found.append(.init(name: .memberUnreachable, detail: unreachable(peer.id), member: peer.id))
         }
         return found
+    }
+
+    private func diskProblem(as role: RaftElection.Role) -> ReplicaStatus.Problem? {
+        if let reason = disk.diskSpace.lacking {
+            return .init(name: .overloaded, detail: reason + " Writes resume automatically.")
+        }
+        let remedy = "Free disk space or lower the retention limits (tandem retention set)."
+        if !disk.diskSpace.acceptsProposals || (role == .leader && disk.isRefusingWrites) {
+            let detail = "The disk is full. \(remedy) Reads still work, and writes resume automatically."
+            return .init(name: .diskFull, detail: detail)
+        }
+        guard disk.diskSpace.isNearlyUsed(by: context.directory.log.storedBytes) else { return nil }
+        let left = (disk.diskSpace.freeBytes ?? 0) >> 20
+        return .init(name: .diskFilling, detail: "The disk is almost full: \(left) MiB left. \(remedy)")
     }
 
     /// Describes the members whose older version blocks new features, or can't read the cluster's data format.

@@ -40,11 +40,11 @@ final class PeerTransport: Sendable {
         let clock = message.clock.map { PeerClock(sent: Clocks.wallMicroseconds(), note: $0) }
         let address = node.addresses[message.url]
         func undelivered(_ reason: String) { report(RPCCompletion(of: message, .undelivered(reason: reason))) }
+        let known = address.known
+        if case .notFound = known { return undelivered("the host name is not resolved yet") }
         let outgoing: HTTPClientRequest
         do {
-            outgoing = try httpRequest(for: message, to: address, clock: clock)
-        } catch is HostNotFound {
-            return undelivered("the host name is not resolved yet")
+            outgoing = try httpRequest(for: message, at: known.address, clock: clock)
         } catch {
             return undelivered("can't encode the request: \(error)")
         }
@@ -80,10 +80,9 @@ final class PeerTransport: Sendable {
 
     // MARK: Requests
 
-    private func httpRequest(for message: OutboundRPC, to address: HostAddress, clock: PeerClock?) throws
+    private func httpRequest(for message: OutboundRPC, at ipAddress: String?, clock: PeerClock?) throws
         -> HTTPClientRequest
     {
-        let ipAddress = try findHost(address)
         let path: String
         let body: [UInt8]
         let isCompact = mediaType.isAccepted(by: message.receiver.incarnation)
@@ -124,17 +123,6 @@ final class PeerTransport: Sendable {
                 ? Self.appendStallTimeout + .milliseconds(1000 * body.count / Self.bytesPerSecondMin) : answerTimeout
         )
     }
-
-    /// Returns the resolved IP address, or nil if the URL already contains one.
-    private func findHost(_ address: HostAddress) throws(HostNotFound) -> String? {
-        switch address.known {
-        case .inURL: nil
-        case .found(let address): address
-        case .notFound: throw HostNotFound()
-        }
-    }
-
-    private struct HostNotFound: Error {}
 
     private func encode(
         _ body: some WirePlaceholder,

@@ -52,14 +52,14 @@ extension NodeRuntime {
             let host = addresses[member.url]
             let known = host.known
             guard known != .notFound else { continue }
-            var request = HTTPClientRequest.toPeer(
+            let request = HTTPClientRequest.toPeer(
                 at: member.url,
+                address: known.address,
                 PeerPath.form,
                 body,
                 timeout: .seconds(1),
                 connectTimeout: .seconds(1)
             )
-            if case .found(let address) = known { request.address = address }
             // A new primary needs one connection for heartbeats and one for entries.
             for _ in 0..<2 { client.send(request) { if case .failure = $0 { host.doubt() } } }
         }

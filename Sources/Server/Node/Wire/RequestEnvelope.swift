@@ -23,6 +23,23 @@ package struct RequestEnvelope<Body: WirePlaceholder>: WireObject {
     /// Addresses that members advertised, if they differ from the membership. Sent only by a removed node.
     package var addresses: [String: String]?
     package var body: Body
+
+    package static var empty: Self { Self(cluster: .empty, from: .empty, to: .empty, hlc: .zero, body: .empty) }
+
+    package mutating func code(_ field: inout some WireCoder) {
+        field("cluster", &cluster)
+        field("from", &from)
+        field("to", &to)
+        field("epoch", &epoch)
+        field("boot", &boot)
+        field("knownBoot", &knownBoot)
+        field("starts", &boots)
+        field("hlc", &hlc)
+        field("clock", &clock)
+        field("url", &url)
+        field("addresses", &addresses)
+        field("body", &body)
+    }
 }
 
 /// The sender and receiver of an RPC, decoded without its body.
@@ -30,6 +47,14 @@ struct EnvelopeHeader: WireObject {
     var cluster: ClusterID
     var from: MemberIdentity
     var to: MemberIdentity
+
+    static var empty: Self { Self(cluster: .empty, from: .empty, to: .empty) }
+
+    mutating func code(_ field: inout some WireCoder) {
+        field("cluster", &cluster)
+        field("from", &from)
+        field("to", &to)
+    }
 }
 
 /// The wire format of an RPC reply: its body and the sender's metadata.
@@ -62,38 +87,7 @@ package struct ReplyEnvelope<Body: WireValue>: WireObject {
     /// The reply. Absent if the request is ignored: for one of the reasons above, or because its sender is in another
     /// epoch or runs on a stale copy of its data directory.
     package var body: Body?
-}
 
-extension RequestEnvelope {
-    package static var empty: Self { Self(cluster: .empty, from: .empty, to: .empty, hlc: .zero, body: .empty) }
-
-    package mutating func code(_ field: inout some WireCoder) {
-        field("cluster", &cluster)
-        field("from", &from)
-        field("to", &to)
-        field("epoch", &epoch)
-        field("boot", &boot)
-        field("knownBoot", &knownBoot)
-        field("starts", &boots)
-        field("hlc", &hlc)
-        field("clock", &clock)
-        field("url", &url)
-        field("addresses", &addresses)
-        field("body", &body)
-    }
-}
-
-extension EnvelopeHeader {
-    static var empty: Self { Self(cluster: .empty, from: .empty, to: .empty) }
-
-    mutating func code(_ field: inout some WireCoder) {
-        field("cluster", &cluster)
-        field("from", &from)
-        field("to", &to)
-    }
-}
-
-extension ReplyEnvelope {
     package static var empty: Self { Self(from: .empty, hlc: .zero, diskFull: false) }
 
     package mutating func code(_ field: inout some WireCoder) {
