@@ -42,7 +42,7 @@ struct Tandem: AsyncParsableCommand {
             }
             try StandardOutput.close()
         } catch {
-            end(with: error, variables: variables)
+            end(with: error, variables: variables, warnings: UnknownVariables.warnings)
         }
     }
 
@@ -162,9 +162,5 @@ struct Tandem: AsyncParsableCommand {
             count += 1
         }
         return (command, count)
-    }
-
-    private static func end(with error: any Error, variables: [String]) -> Never {
-        end(with: error, variables: variables, warnings: UnknownVariables.warnings)
     }
 }

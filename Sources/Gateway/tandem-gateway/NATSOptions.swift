@@ -5,13 +5,11 @@ import JetStream
 /// Where the messages are stored.
 struct NATSOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            """
-            A NATS server, as nats://HOST:PORT or tls://HOST:PORT; repeatable. The URL may contain USER:PASSWORD@ or \
-            TOKEN@. Other users can see a command line, so pass such a URL in TANDEM_NATS.
-            """,
-            valueName: "url"
-        )
+        """
+        A NATS server, as nats://HOST:PORT or tls://HOST:PORT; repeatable. The URL may contain USER:PASSWORD@ or \
+        TOKEN@. Other users can see a command line, so pass such a URL in TANDEM_NATS.
+        """,
+        valueName: "url"
     )
     var nats: [String] = []
 

@@ -53,7 +53,7 @@ final class LineBatchTests: XCTestCase {
             XCTAssertEqual(contents(batch), ["\(number)"])
             batch.drop(1)
         }
-        XCTAssertTrue(batch.isEmpty)
+        XCTAssertTrue(batch.next.isEmpty)
     }
 
     func testBatchIsNotSplitAfterUnknownOutcomeOrOutage() throws {

@@ -7,14 +7,6 @@ package enum LogFormat: String, CaseIterable, ExpressibleByArgument, Sendable {
     case text
     /// Machine-readable: one JSON object per line.
     case json
-
-    /// Sends every log line of the process to standard error in this format. Must be called once.
-    package func install(level: Logger.Level) {
-        let format = self
-        LoggingSystem.bootstrap { label in
-            StandardErrorLogHandler(label: label, format: format, logLevel: level)
-        }
-    }
 }
 
 extension Logger.Level: @retroactive ExpressibleByArgument {}

@@ -11,8 +11,10 @@ package struct LogOptions: ParsableArguments {
     @Option("Log output format.", valueName: "format")
     package var logFormat = LogFormat.text
 
-    /// Applies these options to every log line of the process.
+    /// Sends every log line of the process to standard error. Must be called once.
     package func install() {
-        logFormat.install(level: logLevel)
+        LoggingSystem.bootstrap { [logFormat, logLevel] label in
+            StandardErrorLogHandler(label: label, format: logFormat, logLevel: logLevel)
+        }
     }
 }

@@ -34,20 +34,16 @@ package struct ProviderOptions: ParsableArguments {
     @Option("How often the providers' keys are fetched.", default: "5m")
     var issuerRefresh = Duration.seconds(300)
 
-    @Option(
-        help: ArgumentHelp("A value that the claim aud of a provider's token must have; repeatable.", valueName: "text")
-    )
+    @Option("A value that the claim aud of a provider's token must have; repeatable.", valueName: "text")
     var audience: [String] = []
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Scopes for a provider's tokens, as NAME=SCOPES or NAME:CLAIM=VALUE=SCOPES; repeatable. Separate scopes \
-            with spaces. {CLAIM} in a scope's name stands for the value of that claim. Add to:NAME or \
-            to-prefix:TEXT to limit the recipients of the grant's send scopes.
-            """,
-            valueName: "grant"
-        )
+        """
+        Scopes for a provider's tokens, as NAME=SCOPES or NAME:CLAIM=VALUE=SCOPES; repeatable. Separate scopes \
+        with spaces. {CLAIM} in a scope's name stands for the value of that claim. Add to:NAME or \
+        to-prefix:TEXT to limit the recipients of the grant's send scopes.
+        """,
+        valueName: "grant"
     )
     var grant: [String] = []
 

@@ -1,4 +1,5 @@
 package import ArgumentParser
+package import HTTPAPI
 package import TandemAPI
 
 /// An option type whose parser can explain why a value is invalid, which `ExpressibleByArgument` can't do.
@@ -8,9 +9,23 @@ package protocol OptionValue: Sendable {
     init(parsing argument: String) throws
 }
 
+/// A choice among the cases of an enum.
+extension OptionValue where Self: CaseIterable & RawRepresentable<String> {
+    package static var valueName: String { allCases.map(\.rawValue).joined(separator: "|") }
+
+    package init(parsing argument: String) throws {
+        guard let choice = Self(rawValue: argument) else {
+            throw ValidationError("Use \(Self.allCases.map(\.rawValue).joined(separator: " or ")).")
+        }
+        self = choice
+    }
+}
+
 extension Duration: OptionValue { package static var valueName: String { "duration" } }
 extension ByteCount: OptionValue { package static var valueName: String { "size" } }
 extension BaseURL: OptionValue { package static var valueName: String { "url" } }
+extension PushOrigin: OptionValue { package static var valueName: String { "url" } }
+extension SubjectUsage.Resource: OptionValue { package static var valueName: String { "resource" } }
 extension SocketAddress: OptionValue { package static var valueName: String { "host:port" } }
 
 /// Options that take their parser and their placeholder from their type. `default` is the text for the help.
@@ -35,6 +50,11 @@ extension Option {
         self.init(wrappedValue: wrappedValue, help: ArgumentHelp(help, valueName: valueName))
     }
 
+    package init<Element: ExpressibleByArgument>(wrappedValue: [Element], _ help: String, valueName: String)
+    where Value == [Element] {
+        self.init(wrappedValue: wrappedValue, help: ArgumentHelp(help, valueName: valueName))
+    }
+
     package init<Wrapped: ExpressibleByArgument>(_ help: String, valueName: String) where Value == Wrapped? {
         self.init(help: ArgumentHelp(help, valueName: valueName))
     }
@@ -42,7 +62,7 @@ extension Option {
 
 extension OptionValue {
     fileprivate static func help(_ abstract: String, default text: String?) -> ArgumentHelp {
-        text.map { ArgumentHelp(abstract, valueName: valueName, default: $0) }
-            ?? ArgumentHelp(abstract, valueName: valueName)
+        // The parser does not show the default of an option with a custom `transform`.
+        ArgumentHelp(text.map { "\(abstract) (default: \($0))" } ?? abstract, valueName: valueName)
     }
 }

@@ -12,10 +12,7 @@ extension ConsumerCommand {
 
         @OptionGroup(title: "Filter (can't change later)") var selection: FilterOptions
 
-        @Option(
-            help: ArgumentHelp("Where a new consumer starts: an id, or latest.", valueName: "id"),
-            transform: Receive.Place.init(parsing:)
-        )
+        @Option("Where a new consumer starts: an id, or latest.")
         var after: Receive.Place?
 
         @Option("Duration of a lease.")
@@ -45,7 +42,7 @@ extension ConsumerCommand {
         @Option("Lease a message only this long after it was stored; 0s means at once.")
         var delay: Duration?
 
-        @Option(help: ArgumentHelp("Set a label; repeatable. An empty value removes it.", valueName: "name=value"))
+        @Option("Set a label; repeatable. An empty value removes it.", valueName: "name=value")
         var label: [String] = []
 
         @Option("Protect unhandled messages from retention.", valueName: "true|false")
@@ -60,22 +57,15 @@ extension ConsumerCommand {
         @Option("Push messages to this URL. An empty value removes it.", valueName: "url")
         var push: String?
 
-        @Option(
-            help: ArgumentHelp(
-                "A whsec_ signing secret for --push; repeatable. Prefer TANDEM_PUSH_SECRET.",
-                valueName: "secret"
-            )
-        )
+        @Option("A whsec_ signing secret for --push; repeatable. Prefer TANDEM_PUSH_SECRET.", valueName: "secret")
         var pushSecret: [String] = []
 
         @Option(
-            help: ArgumentHelp(
-                """
-                A fixed header for --push; repeatable. Replaces the current ones, except Basic authentication. \
-                An empty value removes all. Prefer TANDEM_PUSH_HEADER.
-                """,
-                valueName: "name: value"
-            )
+            """
+            A fixed header for --push; repeatable. Replaces the current ones, except Basic authentication. \
+            An empty value removes all. Prefer TANDEM_PUSH_HEADER.
+            """,
+            valueName: "name: value"
         )
         var pushHeader: [String] = []
 

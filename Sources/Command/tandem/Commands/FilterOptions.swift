@@ -4,13 +4,13 @@ import TandemClient
 
 /// The options that select messages, for `tandem receive` and `tandem consumer set`.
 struct FilterOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Only messages for this recipient; repeatable.", valueName: "name"))
+    @Option("Only messages for this recipient; repeatable.", valueName: "name")
     var to: [String] = []
 
     @Option("Only messages for recipients that start with this text.", valueName: "text")
     var toPrefix: String?
 
-    @Option(help: ArgumentHelp("Only messages with this attribute; repeatable.", valueName: "name=value"))
+    @Option("Only messages with this attribute; repeatable.", valueName: "name=value")
     var match: [String] = []
 
     @Option("Only messages from this sender.", valueName: "name")

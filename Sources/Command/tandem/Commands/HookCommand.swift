@@ -96,14 +96,12 @@ struct HookCommand: AsyncParsableCommand {
         var from: String?
 
         @Option(
-            help: ArgumentHelp(
-                "The provider's signing secret; twice during a rotation. Prefer TANDEM_HOOK_SECRET.",
-                valueName: "secret"
-            )
+            "The provider's signing secret; twice during a rotation. Prefer TANDEM_HOOK_SECRET.",
+            valueName: "secret"
         )
         var hookSecret: [String] = []
 
-        @Option(help: ArgumentHelp("Keep this request header as an attribute; repeatable.", valueName: "name"))
+        @Option("Keep this request header as an attribute; repeatable.", valueName: "name")
         var header: [String] = []
 
         @Option("For hmac: the header that has the signature.", valueName: "name")

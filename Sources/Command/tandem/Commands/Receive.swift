@@ -27,14 +27,7 @@ struct Receive: AsyncParsableCommand {
     @Option("Print this consumer's unread messages, and acknowledge them.", valueName: "name")
     var consumer: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Only messages with a greater id. With --follow, latest selects only new messages.",
-            valueName: "id",
-            default: "0"
-        ),
-        transform: Place.init(parsing:)
-    )
+    @Option("Only messages with a greater id. With --follow, latest selects only new messages.", default: "0")
     var after = Place.id(0)
 
     @Option(
@@ -75,7 +68,9 @@ struct Receive: AsyncParsableCommand {
     }
 
     /// Where reading begins.
-    enum Place: Equatable, Sendable {
+    enum Place: Equatable, OptionValue {
+        static let valueName = "id"
+
         case id(UInt64)
         /// After every existing message.
         case latest

@@ -44,7 +44,7 @@ extension RecurringCommand {
         @Option("How long each message lasts, such as 10m.")
         var expires: Duration?
 
-        @Option(help: ArgumentHelp("Add an attribute; repeatable.", valueName: "name=value"))
+        @Option("Add an attribute; repeatable.", valueName: "name=value")
         var attribute: [String] = []
 
         @Option("The group of each message.", valueName: "name")

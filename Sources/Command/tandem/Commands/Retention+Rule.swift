@@ -107,12 +107,8 @@ extension Retention.Rule {
         @OptionGroup var limits: Retention.Limits
 
         @Option(
-            help: ArgumentHelp(
-                "At a size limit, refuse senders, or drop even unhandled messages. By default, the oldest of the "
-                    + "other messages are removed.",
-                valueName: "refuse|drop"
-            ),
-            transform: { try MessageRetention.WhenFull.choice(parsing: $0) }
+            "At a size limit, refuse senders, or drop even unhandled messages. By default, the oldest of the "
+                + "other messages are removed."
         )
         var whenFull: MessageRetention.WhenFull?
 

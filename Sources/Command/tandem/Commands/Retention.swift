@@ -120,25 +120,13 @@ extension Retention {
         @Flag(help: "Remove all limits.")
         var unlimited = false
 
-        @Option(
-            help: ArgumentHelp("Erase removed content from the disks within this time, or off.", valueName: "duration"),
-            transform: MessageRetention.Erasure.init(parsing:)
-        )
+        @Option("Erase removed content from the disks within this time, or off.")
         var eraseWithin: MessageRetention.Erasure?
 
-        @Option(
-            help: ArgumentHelp(
-                "If unhandled messages exceed half of --max-bytes, refuse their senders or drop the oldest.",
-                valueName: "refuse|drop"
-            ),
-            transform: { try MessageRetention.WhenFull.choice(parsing: $0) }
-        )
+        @Option("If unhandled messages exceed half of --max-bytes, refuse their senders or drop the oldest.")
         var whenFull: MessageRetention.WhenFull?
 
-        @Option(
-            help: ArgumentHelp("What a consumer with keep protects from the limits.", valueName: "messages|log"),
-            transform: { try MessageRetention.Keep.choice(parsing: $0) }
-        )
+        @Option("What a consumer with keep protects from the limits.")
         var keep: MessageRetention.Keep?
 
         private var keepsLimits: Bool { limits.isEmpty && !unlimited }
@@ -221,15 +209,13 @@ extension Retention {
     }
 }
 
-extension RawRepresentable where Self: CaseIterable, RawValue == String {
-    static func choice(parsing argument: String) throws -> Self {
-        if let choice = Self(rawValue: argument) { return choice }
-        throw ValidationError("Use \(allCases.map(\.rawValue).joined(separator: " or ")).")
-    }
-}
+extension MessageRetention.WhenFull: OptionValue {}
+extension MessageRetention.Keep: OptionValue {}
 
-extension MessageRetention.Erasure {
-    fileprivate init(parsing argument: String) throws {
+extension MessageRetention.Erasure: OptionValue {
+    package static var valueName: String { "duration" }
+
+    package init(parsing argument: String) throws {
         let least = Messaging.RetentionOptions.eraseWithinMin
         if argument == "off" {
             self = .off

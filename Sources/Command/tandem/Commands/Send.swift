@@ -33,13 +33,7 @@ struct Send: AsyncParsableCommand {
     @Option("Send the message only if this many nodes can store it.", valueName: "count")
     var copies: Int?
 
-    @Option(
-        help: ArgumentHelp(
-            "When the message expires: a duration such as 10m, or a time (UTC by default).",
-            valueName: "time"
-        ),
-        transform: Expiry.init(parsing:)
-    )
+    @Option("When the message expires: a duration such as 10m, or a time (UTC by default).")
     var expires: Expiry?
 
     @Option(
@@ -48,7 +42,7 @@ struct Send: AsyncParsableCommand {
     )
     var deliver: Expiry?
 
-    @Option(help: ArgumentHelp("Add an attribute; repeatable.", valueName: "name=value"))
+    @Option("Add an attribute; repeatable.", valueName: "name=value")
     var attribute: [String] = []
 
     @Option("The group, such as a customer, within which an ordered consumer keeps the order.", valueName: "name")
@@ -61,10 +55,8 @@ struct Send: AsyncParsableCommand {
     var priority: Int?
 
     @Option(
-        help: ArgumentHelp(
-            "Store nothing twice if the command is run again. Message N of standard input gets the key KEY:N.",
-            valueName: "key"
-        )
+        "Store nothing twice if the command is run again. Message N of standard input gets the key KEY:N.",
+        valueName: "key"
     )
     var idempotencyKey: String?
 

@@ -47,7 +47,7 @@ struct TokenCommand: ParsableCommand {
         @Option("Limit stored, keys, schedules or deletions in a day, on each node, as in stored=1GiB. Repeatable.")
         var quota: [QuotaSetting] = []
 
-        @Option(help: ArgumentHelp("Confine the token to names that start with this text.", valueName: "text"))
+        @Option("Confine the token to names that start with this text.", valueName: "text")
         var prefix: String?
 
         @Flag(help: "Print an access key for AWS SDKs instead of a token.")
@@ -102,10 +102,8 @@ struct TokenCommand: ParsableCommand {
         var issuer: String
 
         @Option(
-            help: ArgumentHelp(
-                "Confine the application to names that start with this text. Its tokens need it as tandem_prefix.",
-                valueName: "text"
-            )
+            "Confine the application to names that start with this text. Its tokens need it as tandem_prefix.",
+            valueName: "text"
         )
         var prefix: String?
 

@@ -19,12 +19,8 @@ struct UsageCommand: AsyncParsableCommand {
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
     @Option(
-        help: ArgumentHelp(
-            "Rank by requests (the default), rejections, storedBytes, keys, schedules, deletions, responseBytes or "
-                + "memoryBytes.",
-            valueName: "resource"
-        ),
-        transform: { try SubjectUsage.Resource.choice(parsing: $0) }
+        "Rank by requests (the default), rejections, storedBytes, keys, schedules, deletions, responseBytes or "
+            + "memoryBytes."
     )
     var by: SubjectUsage.Resource?
 

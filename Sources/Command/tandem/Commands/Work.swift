@@ -31,12 +31,7 @@ struct Work: AsyncParsableCommand {
     @Option("How long running commands may continue after SIGTERM or Ctrl-C.", default: "20s")
     var grace = Duration.seconds(20)
 
-    @Option(
-        help: ArgumentHelp(
-            "An exit status that makes the message a dead letter at once; repeatable.",
-            valueName: "status"
-        )
-    )
+    @Option("An exit status that makes the message a dead letter at once; repeatable.", valueName: "status")
     var deadStatus: [Int] = []
 
     @Flag(help: "Remove \(JobProcess.credentialVariables.joined(separator: ", ")) from the command's environment.")

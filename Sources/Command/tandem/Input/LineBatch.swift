@@ -21,8 +21,6 @@ struct LineBatch {
     private static let countMax = 500
     private static let bytesMax = 1 << 20
 
-    var isEmpty: Bool { items.isEmpty }
-
     func hasSpace(for message: OutgoingMessage) -> Bool {
         guard let first = items.first else { return true }
         // Send a message with a key alone. Batches depend on timing, so another run would form different ones.

@@ -6,14 +6,10 @@ import HTTPAPI
 /// Where push consumers may send requests, and how they get there.
 struct PushOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            """
-            Allow consumers to push to this origin, such as https://hooks.example.com; repeatable. Use the same list \
-            on all nodes. (default: none)
-            """,
-            valueName: "url"
-        ),
-        transform: PushOrigin.init(parsing:)
+        """
+        Allow consumers to push to this origin, such as https://hooks.example.com; repeatable. Use the same list \
+        on all nodes. (default: none)
+        """
     )
     var pushTo: [PushOrigin] = []
 

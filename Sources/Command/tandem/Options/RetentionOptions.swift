@@ -5,27 +5,15 @@ import Messaging
 /// How long a new cluster keeps its messages.
 struct RetentionOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            """
-            Maximum message age in a new cluster. To change the limits of an existing cluster, use tandem retention \
-            set.
-            """,
-            valueName: "duration",
-            default: "no limit"
-        ),
-        transform: Duration.init(parsing:)
+        "Maximum message age in a new cluster. To change the limits of an existing cluster, use tandem retention set.",
+        default: "no limit"
     )
     var retainAge: Duration?
 
-    @Option(
-        help: ArgumentHelp("Maximum message count in a new cluster.", valueName: "count", default: "no limit")
-    )
+    @Option("Maximum message count in a new cluster. (default: no limit)", valueName: "count")
     var retainMessages: UInt64?
 
-    @Option(
-        help: ArgumentHelp("Maximum total message size in a new cluster.", valueName: "size", default: "no limit"),
-        transform: ByteCount.init(parsing:)
-    )
+    @Option("Maximum total message size in a new cluster.", default: "no limit")
     var retainBytes: ByteCount?
 
     func validate() throws {

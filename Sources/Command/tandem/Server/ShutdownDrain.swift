@@ -47,9 +47,16 @@ struct ShutdownDrain {
         }
     }
 
-    /// Transfers leadership. Returns nil on a timeout, after which this node knows of no primary.
+    /// Transfers leadership. Returns nil after a second without a response, after which this node knows of no primary.
     private func transfer() async -> TransferOutcome? {
-        await outcome { replica.transferLeadership(to: nil, completion: $0) }
+        let (outcomes, continuation) = AsyncStream.makeStream(of: TransferOutcome.self)
+        replica.transferLeadership(to: nil) { continuation.yield($0) }
+        let limit = Task {
+            try await Task.sleep(for: .seconds(1))
+            continuation.finish()
+        }
+        defer { limit.cancel() }
+        return await outcomes.first { _ in true }
     }
 
     /// Waits for the outcome of the uncommitted writes that this node accepted as the primary. The next primary's first
@@ -64,17 +71,5 @@ struct ShutdownDrain {
     private static func handOverTimeout(with backups: [ReplicaStatus.Member]) -> Duration {
         let areGone = backups.allSatisfy { PortProbe.probe(url: $0.url, timeout: .milliseconds(100)) == .refused }
         return areGone ? timeoutWithoutBackup : handOverTimeout
-    }
-
-    /// The replica's response, or nil after a second.
-    private func outcome<Value: Sendable>(of ask: (@escaping @Sendable (Value) -> Void) -> Void) async -> Value? {
-        let (answers, answer) = AsyncStream.makeStream(of: Value.self)
-        ask { answer.yield($0) }
-        let limit = Task {
-            try await Task.sleep(for: .seconds(1))
-            answer.finish()
-        }
-        defer { limit.cancel() }
-        return await answers.first { _ in true }
     }
 }

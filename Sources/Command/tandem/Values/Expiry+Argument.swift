@@ -1,11 +1,14 @@
 import ArgumentParser
+import CommandSupport
 import Messaging
 
-extension Expiry {
+extension Expiry: OptionValue {
+    package static var valueName: String { "time" }
+
     /// Parses the formats that a node accepts in `expires`.
     ///
     /// - Throws: `ValidationError` with the expected format.
-    init(parsing argument: String) throws {
+    package init(parsing argument: String) throws {
         guard let expiry = Expiry(lenient: argument) else {
             throw ValidationError("Use a duration (10m, 2h or 7d), a time (2026-12-18T09:30:00Z) or a date.")
         }
