@@ -26,11 +26,6 @@ extension [UInt8] {
 extension Disk {
     /// The contents of a derived file, or nil if it is missing or unreadable and must be rebuilt.
     func derivedContents(of path: String) throws(StorageError) -> [UInt8]? {
-        do throws(StorageError) {
-            return try contents(of: path)
-        } catch {
-            guard error.isLostData else { throw error }
-            return nil
-        }
+        try ignoring({ $0.isLostData }, contents(of: path)) ?? nil
     }
 }

@@ -93,3 +93,17 @@ extension StorageError: CustomStringConvertible {
         cause.map { "\(message) (errno \($0))" } ?? message
     }
 }
+
+/// Evaluates `operation`, and returns nil if it fails with an error that the caller can tolerate.
+@discardableResult
+func ignoring<Value>(
+    _ isTolerable: (StorageError) -> Bool,
+    _ operation: @autoclosure () throws(StorageError) -> Value
+) throws(StorageError) -> Value? {
+    do {
+        return try operation()
+    } catch {
+        guard isTolerable(error) else { throw error }
+        return nil
+    }
+}

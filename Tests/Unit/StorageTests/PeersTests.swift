@@ -10,7 +10,7 @@ final class PeersTests: StorageTestCase {
     private let c = Membership.Member(id: "c", kind: .witness, incarnation: 31, url: "http://c:1")
 
     private func start(_ count: UInt64, of member: Membership.Member) -> PeerBootRecord {
-        PeerBootRecord(member, start: KnownBoot(count: count))
+        PeerBootRecord(peer: member.identity, start: KnownBoot(count: count), member: member)
     }
 
     /// A clone with the same boot count as the original has different boot IDs.

@@ -123,7 +123,8 @@ extension SegmentedLog {
             (id, chain) = (bootstrapRecord.id, bootstrapRecord.chain)
         }
         for index in lost.dropFirst(entries.count) {
-            id = EntryID(term: try termIfKnown(of: index) ?? id.term, index: index)
+            let knownTerm = try ignoring(\.isCorruption, identity(at: index).0.term)
+            id = EntryID(term: knownTerm ?? id.term, index: index)
             let entry =
                 index == lost.upperBound
                 ? Entry(standingInFor: id, chain: end, after: chain)
@@ -132,14 +133,5 @@ extension SegmentedLog {
             chain = entry.chain
         }
         return entries
-    }
-
-    private func termIfKnown(of index: LogIndex) throws(StorageError) -> Term? {
-        do throws(StorageError) {
-            return try identity(at: index).0.term
-        } catch {
-            guard error.isCorruption else { throw error }
-            return nil
-        }
     }
 }

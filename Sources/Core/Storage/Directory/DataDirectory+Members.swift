@@ -12,11 +12,7 @@ struct LoggedMemberships: Hashable, Sendable {
     /// Loads all readable membership entries. The log records the others as corrupt.
     init(_ log: SegmentedLog) throws(StorageError) {
         for index in log.summary.membershipIndexes {
-            do throws(StorageError) {
-                add([try log.entry(at: index)])
-            } catch {
-                guard error.isCorruption else { throw error }
-            }
+            if let entry = try ignoring(\.isCorruption, log.entry(at: index)) { add([entry]) }
         }
     }
 

@@ -7,16 +7,6 @@ package struct PeerBootRecord: Hashable, Sendable {
     package var start: KnownBoot
     /// The member's details when the boot was recorded. Nil in records written by earlier releases.
     package var member: Membership.Member?
-
-    package init(peer: MemberIdentity, start: KnownBoot) {
-        self.peer = peer
-        self.start = start
-    }
-
-    package init(_ member: Membership.Member, start: KnownBoot) {
-        self.init(peer: member.identity, start: start)
-        self.member = member
-    }
 }
 
 /// The result of comparing a peer's boot history with its recorded boot.
@@ -45,7 +35,7 @@ extension DataDirectory {
             var file = state.peers
             file.number += 1
             file.boots.removeAll { $0.peer == peer }
-            file.boots.append(PeerBootRecord(member, start: boots.latest))
+            file.boots.append(PeerBootRecord(peer: peer, start: boots.latest, member: member))
             try reserve.withSpace { () throws(StorageError) in try MirroredFile<PeersFile>(disk: disk).write(file) }
             state.peers = file
             published.withLock { $0.peerBoots = file.boots }

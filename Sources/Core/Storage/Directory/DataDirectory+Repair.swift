@@ -29,11 +29,7 @@ extension DataDirectory {
     /// Restores the first entry from the identity file, if it is lost and this node is an initial member.
     func repairBootstrapRecord() throws(StorageError) {
         guard let bootstrapRecord, log.corruption.lostRanges.first?.lowerBound == bootstrapRecord.index else { return }
-        do throws(StorageError) {
-            try repair([bootstrapRecord])
-        } catch {
-            guard error.code == .mismatch else { throw error }
-        }
+        try ignoring({ $0.code == .mismatch }, repair([bootstrapRecord]))
     }
 
     /// The first index of the lost tail, which this node may have acknowledged. Nil if the tail is intact.

@@ -284,14 +284,9 @@ package final class DataDirectory: Sendable {
 
     /// Whether the directory was deleted while this process had it open.
     package var isDeleted: Bool {
-        do throws(StorageError) {
-            // Checking the files also detects a directory that was emptied or lost its log.
-            if try disk.size(IdentityFile.path) == nil { return true }
-            return try log.isDeleted
-        } catch {
-            // Ignore the disk error, which the next write reports.
-            return false
-        }
+        // Checking the files also detects a directory that was emptied or lost its log. A disk error is ignored,
+        // because the next write reports it.
+        (try? disk.size(IdentityFile.path) == nil || log.isDeleted) ?? false
     }
 
     /// Whether directory entries are durable. False if the file system cannot sync directories, in which case a power
@@ -312,11 +307,7 @@ package final class DataDirectory: Sendable {
     /// Starts a new segment unless disk space or file descriptors have run out. A shortage may delay erasure, but must
     /// not block the entries that free space.
     private func startSegmentIfPossible() throws(StorageError) {
-        do throws(StorageError) {
-            try log.startSegment()
-        } catch {
-            guard error.isShortage else { throw error }
-        }
+        try ignoring(\.isShortage, log.startSegment())
     }
 
     private func flush(

@@ -176,12 +176,7 @@ struct HardStateFile: Sendable {
 
     /// Whether a slot is intact. If the newer slot is corrupt, an update must overwrite it and keep the intact slot.
     private func isReadable(_ offset: Int) throws(StorageError) -> Bool {
-        do throws(StorageError) {
-            return Self.isIntact(try file.read(at: offset, count: Self.copyBytes))
-        } catch {
-            guard error.isLostData else { throw error }
-            return false
-        }
+        try ignoring(\.isLostData, file.read(at: offset, count: Self.copyBytes)).map(Self.isIntact) ?? false
     }
 
     private func write(_ record: Record, at offset: Int) throws(StorageError) {

@@ -41,7 +41,8 @@ struct MirroredFile<Content: MirroredFileContent> {
             throw .damaged(first.file, at: first.offset, "neither the file nor its mirror can be read")
         }
         corruption += broken
-        if found != [content, content] { try restore(content) }
+        // Rewrite both copies. If the disk is full, one readable copy suffices until the next startup.
+        if found != [content, content] { try ignoring(\.isShortage, write(content)) }
         return content
     }
 
@@ -65,15 +66,6 @@ struct MirroredFile<Content: MirroredFileContent> {
                 try disk.rename(disk.temporary(of: path), to: path)
             }
             try disk.syncDirectory("")
-        }
-    }
-
-    /// Rewrites both copies. If the disk is full, one readable copy suffices until the next startup.
-    private func restore(_ content: Content) throws(StorageError) {
-        do throws(StorageError) {
-            try write(content)
-        } catch {
-            guard error.isShortage else { throw error }
         }
     }
 }

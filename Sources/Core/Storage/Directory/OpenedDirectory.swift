@@ -53,7 +53,8 @@ struct OpenedDirectory: Sendable {
         // A node needs all membership entries at startup, so verify them even in segments that recovery skipped.
         let memberships = try LoggedMemberships(log)
         corruption += log.corruption
-        try runRepair(log)
+        // Repair the corruption that needs no copies from peers. A full disk postpones that.
+        try ignoring(\.isShortage, log.repair([], withoutPayloads: false))
         let reserve = ReserveFile(disk: disk, bytes: settings.reserveBytes)
         try reserve.remake(for: base.map { MirroredFile<SnapshotFile>.bytesNeeded(for: $0) } ?? 0)
         try vote.countBoot(id: start)
@@ -170,15 +171,6 @@ struct OpenedDirectory: Sendable {
             recovery = try read(applied: .zero)
         }
         return try recovery.finish(latencies, derived, lose: lose)
-    }
-
-    /// Repairs corruption that needs no copies from peers. The repair is postponed if the disk is full.
-    private static func runRepair(_ log: SegmentedLog) throws(StorageError) {
-        do throws(StorageError) {
-            _ = try log.repair([], withoutPayloads: false)
-        } catch {
-            guard error.isShortage else { throw error }
-        }
     }
 
     /// Removes a segment left by a crash before the identity file recorded the cluster. Such a segment must be empty.

@@ -12,11 +12,7 @@ struct ReserveFile: Sendable {
     func remake(for needed: Int = 0) throws(StorageError) {
         let wanted = bytes == 0 ? 0 : max(bytes, needed)
         guard (try disk.size(Self.path) ?? 0) < wanted, try disk.freeBytes() >= 2 * wanted else { return }
-        do throws(StorageError) {
-            try disk.replace(Self.path, with: [UInt8](repeating: 0, count: wanted))
-        } catch {
-            guard error.isShortage else { throw error }
-        }
+        try ignoring(\.isShortage, disk.replace(Self.path, with: [UInt8](repeating: 0, count: wanted)))
     }
 
     /// Extends the file by a few MiB. Returns false if it is large enough, or the disk is too full.

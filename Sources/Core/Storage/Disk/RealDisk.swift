@@ -68,11 +68,7 @@ package final class RealDisk: Disk {
     }
 
     package func remove(_ path: String) throws(StorageError) {
-        do throws(StorageError) {
-            _ = try System.call("remove", shown(path)) { unlinkat(directory, path, 0) }
-        } catch {
-            guard error.code == .notFound else { throw error }
-        }
+        _ = try System.call("remove", shown(path), unless: ENOENT) { unlinkat(directory, path, 0) }
     }
 
     package func createDirectory(_ path: String) throws(StorageError) {

@@ -72,13 +72,8 @@ struct RecordLocation: Sendable {
     /// The record's header, which is nil if it can't be read, and its offset.
     func header(of index: LogIndex) throws(StorageError) -> (header: RecordHeader?, offset: Int) {
         let offset = try offset()
-        do throws(StorageError) {
-            let bytes = try file.file.read(at: offset, count: RecordHeader.byteCount)
-            let header = RecordHeader.decode(bytes, at: 0, key: file.header.key, offset: offset)
-            return (header?.id.index == index ? header : nil, offset)
-        } catch {
-            guard error.isLostData else { throw error }
-            return (nil, offset)
-        }
+        let bytes = try ignoring(\.isLostData, file.file.read(at: offset, count: RecordHeader.byteCount))
+        let header = bytes.flatMap { RecordHeader.decode($0, at: 0, key: file.header.key, offset: offset) }
+        return (header?.id.index == index ? header : nil, offset)
     }
 }

@@ -187,12 +187,8 @@ extension SegmentedLog {
         if case (let bytes?, let origin) = try span.read() { return (bytes, origin) }
         for (place, offset) in span.offsets.enumerated() {
             let end = place + 1 < span.offsets.count ? Int(span.offsets[place + 1]) : span.end
-            do throws(StorageError) {
-                _ = try span.file.file.read(at: Int(offset), count: end - Int(offset))
-            } catch {
-                guard error.isLostData else { throw error }
-                note(corruptionAt: Int(offset), of: span.first.advanced(by: place), in: span.file)
-            }
+            let bytes = try ignoring(\.isLostData, span.file.file.read(at: Int(offset), count: end - Int(offset)))
+            if bytes == nil { note(corruptionAt: Int(offset), of: span.first.advanced(by: place), in: span.file) }
         }
         return nil
     }

@@ -31,11 +31,7 @@ extension SegmentedLog {
             positions.withLock { $0.reset(to: id, chain) }
             writer.owed = [.number(batch + 1), .reset(id, chain)]
         }
-        do throws(StorageError) {
-            try recordReset()
-        } catch {
-            guard error.isShortage else { throw error }
-        }
+        try ignoring(\.isShortage, recordReset())
         try writer.withLock { _ throws(StorageError) in try removeEmptied() }
     }
 

@@ -76,14 +76,9 @@ struct FoundSegment {
 
     /// The header stored in the file, or nil if it is unreadable or has a different sequence number.
     private static func ownHeader(of file: any DiskFile, sequence: UInt64) throws(StorageError) -> SegmentHeader? {
-        do throws(StorageError) {
-            let (bytes, _) = try file.readChunks(count: SegmentHeader.byteCount)
-            let header = try SegmentHeader.decode(bytes, path: file.path)
-            return header.sequence == sequence ? header : nil
-        } catch {
-            guard case .damaged = error.code else { throw error }
-            return nil
-        }
+        let (bytes, _) = try file.readChunks(count: SegmentHeader.byteCount)
+        let header = try ignoring(\.isCorruption, SegmentHeader.decode(bytes, path: file.path))
+        return header?.sequence == sequence ? header : nil
     }
 }
 
@@ -93,25 +88,16 @@ private let sectorBytes = 512
 extension DiskFile {
     /// Reads `count` bytes, substituting zeros for unreadable sectors. Also returns the first such offset.
     func readChunks(at start: Int = 0, count: Int) throws(StorageError) -> ([UInt8], corruptAt: Int?) {
-        do throws(StorageError) {
-            return (try read(at: start, count: count), nil)
-        } catch {
-            guard error.isLostData else { throw error }
-        }
+        if let bytes = try ignoring(\.isLostData, read(at: start, count: count)) { return (bytes, nil) }
         var bytes: [UInt8] = []
         var corruptAt: Int?
         while bytes.count < count {
             let offset = start + bytes.count
             let piece = min(sectorBytes - offset % sectorBytes, count - bytes.count)
-            do throws(StorageError) {
-                let sector = try read(at: offset, count: piece)
-                bytes += sector
-                bytes.appendZeros(piece - sector.count)
-            } catch {
-                guard error.isLostData else { throw error }
-                corruptAt = corruptAt ?? offset
-                bytes.appendZeros(piece)
-            }
+            let sector = try ignoring(\.isLostData, read(at: offset, count: piece))
+            if sector == nil { corruptAt = corruptAt ?? offset }
+            bytes += sector ?? []
+            bytes.appendZeros(piece - (sector?.count ?? 0))
         }
         return (bytes, corruptAt)
     }

@@ -120,13 +120,9 @@ package struct LogRepair {
             guard case .success(let more) = source.copies(of: next...last), !more.isEmpty else { return false }
             copies += more
         }
-        do throws(StorageError) {
-            guard try log.chainContinues(from: base.entry, base.chain, with: copies) else { return false }
-        } catch {
-            // The entries after this snapshot are lost too. Another member's snapshot may still be usable.
-            if error.isCorruption { return false }
-            throw error
-        }
+        // If the entries after this snapshot are lost too, another member's snapshot may still be usable.
+        let continues = try ignoring(\.isCorruption, log.chainContinues(from: base.entry, base.chain, with: copies))
+        guard continues == true else { return false }
         try directory.begin(after: base)
         // Rewrite the first segment if it still has corrupt bytes, or the next startup cannot verify the next entry.
         try directory.repair([], withoutPayloads: withoutPayloads)
@@ -157,14 +153,8 @@ extension SegmentedLog {
         let summary = summary
         guard range.lowerBound > summary.base.index, range.lowerBound <= summary.last.index else { return [] }
         let last = min(range.upperBound, summary.last.index)
-        do throws(StorageError) {
-            return try entries(from: range.lowerBound, through: last, bytesMax: bytesMax)
-        } catch {
-            switch error.code {
-            case .damaged, .outOfRange: return []
-            default: throw error
-            }
-        }
+        let isUnreadable: (StorageError) -> Bool = { $0.isCorruption || $0.code == .outOfRange }
+        return try ignoring(isUnreadable, entries(from: range.lowerBound, through: last, bytesMax: bytesMax)) ?? []
     }
 }
 
