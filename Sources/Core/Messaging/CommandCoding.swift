@@ -51,57 +51,43 @@ extension Command {
     ///
     /// - Throws: like `init(payload:)`, for the part that is read.
     package static func key(of payload: [UInt8]) throws(ByteCodingError) -> StoredKey? {
-        var reader = try extensions(of: payload)
-        while !reader.isAtEnd {
-            guard try reader.number(bytes: 1) == UInt64(keyTag) else {
-                try reader.skip(lengthBytes: 4)
-                continue
-            }
-            let length = Int(try reader.number(bytes: 4))
-            let count = UInt32(try reader.number(bytes: 4))
-            let scope = try reader.text(lengthBytes: 1)
-            let text = try reader.text(length: length - 5 - scope.utf8.count)
-            guard count > 0, let key = IdempotencyKey(text, scope: scope) else {
-                throw ByteCodingError("\"\(text)\" is not a valid idempotency key")
-            }
-            return StoredKey(key: key, count: count)
+        guard var reader = try findExtension(in: keyTag...keyTag, payload) else { return nil }
+        let length = Int(try reader.number(bytes: 4))
+        let count = UInt32(try reader.number(bytes: 4))
+        let scope = try reader.text(lengthBytes: 1)
+        let text = try reader.text(length: length - 5 - scope.utf8.count)
+        guard count > 0, let key = IdempotencyKey(text, scope: scope) else {
+            throw ByteCodingError("\"\(text)\" is not a valid idempotency key")
         }
-        return nil
+        return StoredKey(key: key, count: count)
     }
 
     /// Whether a message expires, read without decoding it.
     ///
     /// - Throws: like `init(payload:)`, for the part that is read.
     package static func expires(_ payload: [UInt8]) throws(ByteCodingError) -> Bool {
-        try hasExtension(in: expiryTag...expiryTag, payload)
+        try findExtension(in: expiryTag...expiryTag, payload) != nil
     }
 
     /// When a message expires, read without decoding it; nil if it never does.
     package static func expiry(of payload: [UInt8]) throws(ByteCodingError) -> Timestamp? {
-        var reader = try extensions(of: payload)
-        while !reader.isAtEnd {
-            guard try reader.number(bytes: 1) == UInt64(expiryTag) else {
-                try reader.skip(lengthBytes: 4)
-                continue
-            }
-            _ = try reader.number(bytes: 4)
-            return try reader.expiry().moment(since: messageStamp(of: payload).timestamp)
-        }
-        return nil
+        guard var reader = try findExtension(in: expiryTag...expiryTag, payload) else { return nil }
+        _ = try reader.number(bytes: 4)
+        return try reader.expiry().moment(since: messageStamp(of: payload).timestamp)
     }
 
     /// Whether a message has JSON content, attributes or a schedule id.
     package static func hasJSONOrAttributes(_ payload: [UInt8]) throws(ByteCodingError) -> Bool {
-        try hasExtension(in: MessageExtras.Tag.ofThirdFormat, payload)
+        try findExtension(in: MessageExtras.Tag.ofThirdFormat, payload) != nil
     }
 
     package static func hasGroupOrPriority(_ payload: [UInt8]) throws(ByteCodingError) -> Bool {
-        try hasExtension(in: MessageExtras.Tag.ofFourthFormat, payload)
+        try findExtension(in: MessageExtras.Tag.ofFourthFormat, payload) != nil
     }
 
     /// Whether a message has any field besides its sender, recipient and content. An idempotency key is not a field.
     package static func hasOptionalFields(_ payload: [UInt8]) throws(ByteCodingError) -> Bool {
-        try hasExtension(in: 0...keyTag - 1, payload)
+        try findExtension(in: 0...keyTag - 1, payload) != nil
     }
 
     /// The fields by which a message is routed, read without copying the content; nil for other commands.
@@ -111,24 +97,22 @@ extension Command {
         try Envelope(payload: payload[...])
     }
 
-    private static func hasExtension(in tags: ClosedRange<UInt8>, _ payload: [UInt8]) throws(ByteCodingError) -> Bool {
-        var reader = try extensions(of: payload)
-        while !reader.isAtEnd {
-            if tags.contains(UInt8(try reader.number(bytes: 1))) { return true }
-            try reader.skip(lengthBytes: 4)
-        }
-        return false
-    }
-
-    /// A reader for the extensions after a message's content or a record's body; empty for other payloads.
-    @inline(__always) private static func extensions(of payload: [UInt8]) throws(ByteCodingError) -> ByteReader {
+    /// A reader that is just after the first of these tags; nil if the payload has none of them.
+    @inline(__always)
+    private static func findExtension(in tags: ClosedRange<UInt8>, _ payload: [UInt8]) throws(ByteCodingError)
+        -> ByteReader?
+    {
         var reader = ByteReader(payload[...])
         if payload.first == RecordPayload.kind {
             _ = try RecordPayload.body(from: &reader)
         } else {
             reader.position = try MessageLayout(payload)?.content.upperBound ?? payload.count
         }
-        return reader
+        while !reader.isAtEnd {
+            if tags.contains(UInt8(try reader.number(bytes: 1))) { return reader }
+            try reader.skip(lengthBytes: 4)
+        }
+        return nil
     }
 
     /// The payload of a message before it is stamped: its clock reading is zero.

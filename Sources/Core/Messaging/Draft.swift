@@ -77,10 +77,5 @@ package struct Draft: Hashable, Sendable {
         package var field: String
         /// The rule as the end of a sentence that begins with the field's name: "is empty".
         package var rule: String
-
-        package init(field: String, rule: String) {
-            self.field = field
-            self.rule = rule
-        }
     }
 }

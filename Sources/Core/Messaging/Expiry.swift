@@ -52,15 +52,8 @@ extension Expiry: LosslessStringConvertible {
 extension Expiry: Codable {
     /// Reads a duration such as `10m`, or a time.
     public init(from decoder: any Decoder) throws {
-        let container = try decoder.singleValueContainer()
-        let text = try container.decode(String.self)
-        guard let expiry = Expiry(text) else {
-            throw DecodingError.dataCorruptedError(
-                in: container,
-                debugDescription: "neither a duration such as 10m nor an RFC 3339 UTC time with milliseconds: \(text)"
-            )
-        }
-        self = expiry
+        let reason = "neither a duration such as 10m nor an RFC 3339 UTC time with milliseconds"
+        try self.init(decoding: decoder, otherwise: reason)
     }
 
     /// Encodes `description` as a string.

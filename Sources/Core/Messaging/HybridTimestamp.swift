@@ -48,15 +48,7 @@ extension HybridTimestamp: LosslessStringConvertible {
 extension HybridTimestamp: Codable {
     /// Reads the 16 digits.
     public init(from decoder: any Decoder) throws {
-        let container = try decoder.singleValueContainer()
-        let text = try container.decode(String.self)
-        guard let reading = HybridTimestamp(text) else {
-            throw DecodingError.dataCorruptedError(
-                in: container,
-                debugDescription: "not a hybrid timestamp of 16 hexadecimal digits: \(text)"
-            )
-        }
-        self = reading
+        try self.init(decoding: decoder, otherwise: "not a hybrid timestamp of 16 hexadecimal digits")
     }
 
     /// Writes the 16 digits.

@@ -56,20 +56,26 @@ extension Timestamp: LosslessStringConvertible {
 extension Timestamp: Codable {
     /// Reads the RFC 3339 form.
     public init(from decoder: any Decoder) throws {
-        let container = try decoder.singleValueContainer()
-        let text = try container.decode(String.self)
-        guard let timestamp = Timestamp(text) else {
-            throw DecodingError.dataCorruptedError(
-                in: container,
-                debugDescription: "not an RFC 3339 UTC time with milliseconds: \(text)"
-            )
-        }
-        self = timestamp
+        try self.init(decoding: decoder, otherwise: "not an RFC 3339 UTC time with milliseconds")
     }
 
     /// Writes the RFC 3339 form.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         try container.encode(description)
+    }
+}
+
+extension LosslessStringConvertible {
+    /// Decodes a value from its description.
+    ///
+    /// - Parameter reason: begins the error for any other text.
+    init(decoding decoder: any Decoder, otherwise reason: String) throws {
+        let container = try decoder.singleValueContainer()
+        let text = try container.decode(String.self)
+        guard let value = Self(text) else {
+            throw DecodingError.dataCorruptedError(in: container, debugDescription: "\(reason): \(text)")
+        }
+        self = value
     }
 }

@@ -22,10 +22,6 @@ package struct Carry: Equatable, Sendable {
         package var byteCount: Int { bytes.count + Self.overhead }
         /// Where a decoded item is in its carry's payload, including its id and length.
         package var location: Range<Int> { bytes.startIndex - Self.overhead..<bytes.endIndex }
-        /// The sender and recipient of a message; nil if the item is a schedule record.
-        package var parties: (sender: String, recipient: String)? {
-            get throws(ByteCodingError) { try Command.parties(of: Array(bytes.prefix(13 + 2 * Draft.partyBytesMax))) }
-        }
         /// Nil if the item is a schedule record.
         package var envelope: Envelope? {
             get throws(ByteCodingError) { try Envelope(payload: bytes) }

@@ -8,13 +8,11 @@ package struct RetentionRules: Hashable, Sendable {
     /// The number of prefixes of each length, so that a lookup tries only these lengths.
     private var prefixCounts: [Int] = []
     package private(set) var quotaCount: Int = 0
-    private var sizeLimitCount: Int = 0
 
     package init() {}
 
     package var count: Int { byName.count }
     package var isEmpty: Bool { byName.isEmpty }
-    package var hasSizeLimit: Bool { sizeLimitCount > 0 }
 
     /// All rules, in the byte order of their names.
     package var sorted: [RetentionRule] { byName.values.sorted { $0.name < $1.name } }
@@ -64,7 +62,6 @@ package struct RetentionRules: Hashable, Sendable {
         let bytes = ArraySlice(rule.recipient.text.utf8)
         let change = isPresent ? 1 : -1
         if rule.isQuota { quotaCount += change }
-        if rule.limitsSize { sizeLimitCount += change }
         guard rule.isPrefix else {
             byRecipient[bytes] = isPresent ? rule.name : nil
             return

@@ -18,10 +18,9 @@ package struct Envelope: Sendable {
     /// In the byte order of their names.
     package private(set) var attributes: [Attribute] = []
 
-    package init(sender: String, recipient: String, lane: LaneKey = .plain, attributes: [String: String] = [:]) {
+    package init(sender: String, recipient: String, attributes: [String: String] = [:]) {
         self.sender = sender
         self.recipient = recipient
-        self.lane = lane
         if !attributes.isEmpty { self.attributes = Attribute.sorted(attributes) }
     }
 
