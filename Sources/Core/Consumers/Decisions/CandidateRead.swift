@@ -53,7 +53,7 @@ package struct Candidates: Sendable {
 
     /// Whether the messages have reached a limit of their read.
     func isFull(limit: Int) -> Bool {
-        messages.count >= limit || messages.reduce(0) { $0 + $1.cachedBytes } >= CandidateRead.bytesMax
+        messages.count >= limit || messages.reduce(0) { $0 + $1.approximateBytes } >= CandidateRead.bytesMax
     }
 
     /// Performs a read of unread messages.
@@ -63,7 +63,7 @@ package struct Candidates: Sendable {
         for span in spans where bytes < CandidateRead.bytesMax {
             let found = try read(span)
             self.spans.append(found)
-            bytes = found.messages.reduce(bytes) { $0 + $1.cachedBytes }
+            bytes = found.messages.reduce(bytes) { $0 + $1.approximateBytes }
         }
     }
 

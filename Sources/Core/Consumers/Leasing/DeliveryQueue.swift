@@ -71,11 +71,12 @@ final class DeliveryQueue {
     var lanePrefetch: Int { max(prefetch / max(lanes.count, 1), groupBatch) }
 
     func load(_ message: Message) {
-        usage.bytes += message.cachedBytes - (loaded.updateValue(message, forKey: message.id)?.cachedBytes ?? 0)
+        usage.bytes +=
+            message.approximateBytes - (loaded.updateValue(message, forKey: message.id)?.approximateBytes ?? 0)
     }
 
     func unload(_ id: UInt64) {
-        if !loaded.isEmpty { usage.bytes -= loaded.removeValue(forKey: id)?.cachedBytes ?? 0 }
+        if !loaded.isEmpty { usage.bytes -= loaded.removeValue(forKey: id)?.approximateBytes ?? 0 }
     }
 
     fileprivate func missed(through id: UInt64) {

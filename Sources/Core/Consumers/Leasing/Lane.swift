@@ -10,10 +10,6 @@ final class CacheUsage {
     init(partOf total: CacheUsage? = nil) { self.total = total }
 }
 
-extension Message {
-    var cachedBytes: Int { 128 + sender.utf8.count + recipient.utf8.count + contentBytes }
-}
-
 /// The primary's cache of a consumer's next unread messages with one group and priority.
 final class Lane {
     enum Place {
@@ -59,13 +55,13 @@ final class Lane {
     func append(_ messages: some Sequence<Message>, through id: UInt64) {
         for message in messages {
             unread.append(message)
-            usage.bytes += message.cachedBytes
+            usage.bytes += message.approximateBytes
         }
         scanned = id
     }
 
     func removeFirst(_ count: Int = 1) {
-        for _ in 0..<count { usage.bytes -= unread.removeFirst().cachedBytes }
+        for _ in 0..<count { usage.bytes -= unread.removeFirst().approximateBytes }
     }
 
     func skip(through id: UInt64) {
@@ -75,7 +71,7 @@ final class Lane {
 
     func evict(_ removal: Removal) {
         guard let first = unread.first, first.id <= removal.ids.upperBound else { return }
-        for message in unread where removal.contains(message.id) { usage.bytes -= message.cachedBytes }
+        for message in unread where removal.contains(message.id) { usage.bytes -= message.approximateBytes }
         unread.removeAll { removal.contains($0.id) }
     }
 

@@ -97,7 +97,7 @@ final class LaneSet {
         lastArrival = id
         guard arrivals.count < DispatcherPart.stepsPerTurn else { return recordUnobserved(through: id) }
         arrivals.append(Arrival(id: id, lane: lane, message: message))
-        usage.bytes += message?.cachedBytes ?? 0
+        usage.bytes += message?.approximateBytes ?? 0
     }
 
     func recordUnobserved(through id: UInt64) {
@@ -110,7 +110,7 @@ final class LaneSet {
     func discoverArrivals(cachedMax: Int) {
         guard !needsDiscoveryRead, !arrivals.isEmpty else { return }
         for arrival in arrivals {
-            usage.bytes -= arrival.message?.cachedBytes ?? 0
+            usage.bytes -= arrival.message?.approximateBytes ?? 0
             guard arrival.id > discovered else { continue }
             let lane = discover(arrival.lane, first: arrival.id, through: arrival.id)
             // A lane caches its messages without gaps, so this one must wait on disk if an earlier one does.
@@ -230,7 +230,7 @@ final class LaneSet {
 
     private func uncacheArrivals(where isUncached: (UInt64) -> Bool) {
         for position in arrivals.indices where isUncached(arrivals[position].id) {
-            usage.bytes -= arrivals[position].message.take()?.cachedBytes ?? 0
+            usage.bytes -= arrivals[position].message.take()?.approximateBytes ?? 0
         }
     }
 }

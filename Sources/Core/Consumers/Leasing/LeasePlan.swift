@@ -50,7 +50,7 @@ struct LeasePlan {
 
     private mutating func add(_ message: Message) {
         messages.append(message)
-        bytes += message.cachedBytes
+        bytes += message.approximateBytes
         if consumer.settings.groupLimit != nil { countByGroup[message.lane.group, default: 0] += 1 }
     }
 

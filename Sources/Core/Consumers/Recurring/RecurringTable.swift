@@ -1,4 +1,3 @@
-import Coding
 import Messaging
 
 /// The limits on recurring messages, which the state stores in full.

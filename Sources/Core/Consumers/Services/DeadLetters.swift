@@ -121,7 +121,7 @@ final class DeadLetters: DispatcherPart {
                 reader.read(.ids(ids.filter { $0 >= id && queue.loaded[$0] == nil }), for: queue)
                 break
             }
-            let bytes = message.cachedBytes
+            let bytes = message.approximateBytes
             let fits = context.hasSpace(for: bytes)
             guard fits || (holdsRetention(id) && context.hasSpace(for: bytes, usingReserve: true)) else { break }
             var copy = Draft(copying: message)

@@ -69,10 +69,7 @@ package struct Schedule: Hashable, Sendable {
     var encodedSize: Int { 18 + payload.count }
 
     package func decoded(number: UInt64) -> ScheduledDraft {
-        guard case .message(let draft, _)? = try? Command(payload: payload) else {
-            preconditionFailure("the validated draft \(number) can't be decoded")
-        }
-        return ScheduledDraft(number: number, due: due, draft: draft)
+        ScheduledDraft(number: number, due: due, draft: Command.draft(ofOwn: payload))
     }
 
     /// Every initializer ensures that the payload is a message.

@@ -103,13 +103,6 @@ package struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable,
         return value
     }
 
-    /// The first element whose key is not less than `key`.
-    func first(from key: Key) -> Element? {
-        let (chunk, offset, _) = locate(key)
-        var elements = Iterator(chunks: chunks, chunk: chunk, offset: offset)
-        return elements.next()
-    }
-
     /// The elements with greater keys, or all if `key` is nil.
     package func elements(after key: Key?) -> Iterator {
         guard let key else { return makeIterator() }
