@@ -40,8 +40,6 @@ package final class ReplicaContext {
         observer?.stepped(with: event, from: role)
     }
 
-    func takeReady() -> Ready? { node.takeReady() }
-
     func fail(_ reason: String) { failure = failure ?? reason }
 
     package var isWitness: Bool { node.membership[identity.id]?.kind == .witness }

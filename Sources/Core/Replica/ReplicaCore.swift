@@ -186,7 +186,7 @@ package final class ReplicaCore: ReplicaComponent {
     }
 
     private func drainReady() {
-        while let ready = context.takeReady() { process(ready) }
+        while let ready = node.takeReady() { process(ready) }
         checkLeader()
     }
 

@@ -1,6 +1,5 @@
 package import Coding
 package import Consumers
-import Storage
 
 /// A replica's metrics. Counters start at zero on each boot.
 package struct ReplicaMetrics: Hashable, Sendable {

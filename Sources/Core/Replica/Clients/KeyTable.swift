@@ -99,7 +99,7 @@ extension KeyTable {
     /// The default limit on the log bytes that are read for keys at startup.
     package static let usualReadingBytes = 1 << 30
 
-    /// Reads keys from the log backwards from `last`, until it has `capacity` keys or has read `bytesMax` bytes.
+    /// Reads keys from the log backwards from `last`, until it has `usualCapacity` keys or has read `bytesMax` bytes.
     /// Entries that are trimmed meanwhile are skipped: their keys are recorded when their carries are applied.
     ///
     /// - Throws: `StorageError` if an entry can't be read, `ByteCodingError` if its bytes are not a command.
@@ -107,14 +107,13 @@ extension KeyTable {
         from log: SegmentedLog,
         _ contents: LogContents = LogContents(),
         through last: LogIndex,
-        capacity: Int = Self.usualCapacity,
         bytesMax: Int = Self.usualReadingBytes
     ) throws -> KeyTable {
         var found: [(key: Fingerprint, place: Place)] = []
         var end = last
         var bytes = 0
         var first: LogIndex { max(log.summary.base.index, LogIndex(contents.floor)) }
-        while end > first, found.count < capacity, bytes < bytesMax {
+        while end > first, found.count < usualCapacity, bytes < bytesMax {
             let start = LogIndex(max(first.rawValue, end.rawValue - min(end.rawValue, 1024))).next
             var piece: [(key: Fingerprint, place: Place)] = []
             var next = start
@@ -136,7 +135,7 @@ extension KeyTable {
             end = start.previous
         }
         for block in contents.directory.blocks.reversed() where block.summary.stubCount > 0 {
-            guard found.count < capacity, bytes < bytesMax else { break }
+            guard found.count < usualCapacity, bytes < bytesMax else { break }
             bytes += Int(block.summary.byteCount)
             do {
                 for stub in try contents.read(block, in: log).stubs.reversed() {
@@ -144,7 +143,7 @@ extension KeyTable {
                 }
             } catch let error as StorageError where error.code == .outOfRange {}
         }
-        var keys = KeyTable(capacity: capacity)
+        var keys = KeyTable()
         for (key, place) in found.reversed() { keys.insert(key, at: place) }
         return keys
     }

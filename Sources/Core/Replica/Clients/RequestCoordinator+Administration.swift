@@ -20,11 +20,6 @@ extension RequestCoordinator {
         context.step(.changeMembership(register(.change(completion)), change))
     }
 
-    func membershipOutcome(_ rejection: Rejection) -> MembershipOutcome {
-        if case .change(let refusal) = rejection { return .refused(refusal) }
-        return .notAccepted(NotAccepted(rejection) ?? notPrimary)
-    }
-
     func revoke(_ revocation: Revocation, _ completion: @escaping @Sendable (DirectiveOutcome) -> Void) {
         guard node.role != .leader || node.membership.format.allows(.revocations) else {
             return completion(.notAccepted(.notKnownToAll(.revocations)))
@@ -44,11 +39,6 @@ extension RequestCoordinator {
             ["epoch": "\(node.epoch.number)", "after": "\(node.epoch.fork)"]
         )
         return .promoted(epoch: node.epoch.number, mayLackAfter: mayLackAfter?.rawValue)
-    }
-
-    func promotionOutcome(_ rejection: Rejection) -> PromotionOutcome {
-        if case .promotion(let refusal) = rejection { return .refused(refusal) }
-        return .notAccepted(NotAccepted(rejection) ?? notPrimary)
     }
 
     var notPrimary: NotAccepted { peers.otherPrimary.map(NotAccepted.notPrimary) ?? .noPrimary }

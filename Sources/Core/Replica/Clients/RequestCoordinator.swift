@@ -2,7 +2,6 @@ import Coding
 import DequeModule
 import Messaging
 import Raft
-import Storage
 
 /// Owns client and operator requests from arrival to completion: proposes, holds or rejects them.
 package final class RequestCoordinator: ReplicaComponent {
@@ -205,8 +204,12 @@ package final class RequestCoordinator: ReplicaComponent {
             guard let reason = NotAccepted(rejection) else { return wait(for: read) }
             read.completion(.notAccepted(reason))
         case .transfer(let completion): completion(transferOutcome(rejection))
-        case .change(let completion): completion(membershipOutcome(rejection))
-        case .promote(let completion, _): completion(promotionOutcome(rejection))
+        case .change(let completion):
+            if case .change(let refusal) = rejection { return completion(.refused(refusal)) }
+            completion(.notAccepted(NotAccepted(rejection) ?? notPrimary))
+        case .promote(let completion, _):
+            if case .promotion(let refusal) = rejection { return completion(.refused(refusal)) }
+            completion(.notAccepted(NotAccepted(rejection) ?? notPrimary))
         case .directive(let completion): completion(.notAccepted(NotAccepted(rejection) ?? notPrimary))
         case .callback(let callback): callback(.rejected(ticket, rejection))
         }

@@ -206,14 +206,10 @@ package final class LogApplier: ReplicaComponent {
         guard installing == nil, let base = context.directory.base, base.entry.index > logStart else { return }
         logStart = base.entry.index
         context.step(.trimmed(through: base.entry, chain: base.chain))
-        if broker.appliedIndex < base.entry.index.rawValue {
-            do {
-                return restore(from: try ReplicatedState(base: base.state))
-            } catch {
-                return context.fail("can't read the snapshot's state: \(error)")
-            }
-        }
         do {
+            guard broker.appliedIndex >= base.entry.index.rawValue else {
+                return restore(from: try ReplicatedState(base: base.state))
+            }
             try state.awaitCarries(of: context.directory)
         } catch {
             return context.fail("can't read the snapshot's state: \(error)")

@@ -25,11 +25,8 @@ package final class Reachability {
 
     func recordUnanswered(_ peer: NodeID, now: Instant) {
         // Start a new run of failures if the last one is old, as it is after this node was a follower.
-        guard let known = silence[peer], now.since(known.last) < Self.silenceMax else {
-            silence[peer] = (now, now)
-            return
-        }
-        silence[peer] = (known.since, now)
+        let current = silence[peer].flatMap { now.since($0.last) < Self.silenceMax ? $0 : nil }
+        silence[peer] = (current?.since ?? now, now)
     }
 
     /// Records that the peer is running, and may vote soon.
