@@ -40,15 +40,13 @@ package final class HostAddress: Sendable {
     /// The current result. Starts a lookup if no address is known.
     package var known: Known {
         let known = state.withLock { $0.known }
-        if known == .notFound { search() }
+        if known == .notFound { doubt() }
         return known
     }
 
     /// Repeats the lookup. Called if a connection failed or a different node responded, because the host's address may
     /// have changed.
-    package func doubt() { search() }
-
-    private func search() {
+    package func doubt() {
         let mustBegin = state.withLock { state in
             let now = ContinuousClock.now
             let isTooSoon = state.searched.map { now - $0 < Self.searchInterval } ?? false

@@ -56,10 +56,7 @@ package final class StreamBuffer: Sendable {
     /// Adds a chunk. Returns false if the buffer is full, in which case the caller must offer the chunk again.
     package func take(_ piece: some Collection<UInt8>) -> Bool {
         let (reader, isTaken) = state.withLock { state -> (CheckedContinuation<[UInt8]?, Never>?, Bool) in
-            if let reader = state.reader {
-                state.reader = nil
-                return (reader, true)
-            }
+            if let reader = state.reader.take() { return (reader, true) }
             state.isFull = state.bytes.count >= Self.bytesMax
             if !state.isFull { state.bytes.append(contentsOf: piece) }
             return (nil, !state.isFull)
@@ -83,8 +80,7 @@ package final class StreamBuffer: Sendable {
         let reader = state.withLock { state in
             state.isOver = true
             state.bytes += rest
-            defer { state.reader = nil }
-            return state.reader
+            return state.reader.take()
         }
         reader?.resume(returning: take())
     }

@@ -25,10 +25,7 @@ package final class MessageSubscription: Sendable {
 
     /// Ends the subscription. Events in flight may still arrive. Thread-safe and idempotent.
     package func cancel() {
-        let end = end.withLock { end in
-            defer { end = nil }
-            return end
-        }
+        let end = end.withLock { $0.take() }
         end?()
     }
 }

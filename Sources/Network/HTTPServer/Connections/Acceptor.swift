@@ -71,15 +71,14 @@ final class Acceptor {
 
     /// The thread's entry point. Returns after ``AcceptorControl/stop()`` is called.
     static func run(_ environment: Environment, isReady: (HTTPServerError?) -> Void) {
-        let acceptor: Acceptor
         do throws(HTTPServerError) {
-            acceptor = try Acceptor(environment)
+            let acceptor = try Acceptor(environment)
+            isReady(nil)
+            while !environment.control.isStopping { acceptor.turn() }
+            acceptor.finish()
         } catch {
-            return isReady(error)
+            isReady(error)
         }
-        isReady(nil)
-        while !environment.control.isStopping { acceptor.turn() }
-        acceptor.finish()
     }
 
     private func turn() {

@@ -104,15 +104,9 @@ final class Connection {
     /// Ends the exchange, because its response is about to be sent.
     func endExchange(status: Int) { exchange.take()?.observer?.sending(status: status, after: .now - handledAt) }
 
-    var awaitsHead: Bool {
-        if case .awaitingHead = phase { return true }
-        return false
-    }
+    var awaitsHead: Bool { phase == .awaitingHead }
 
-    var isReceiving: Bool {
-        if case .receiving = phase { return true }
-        return false
-    }
+    var isReceiving: Bool { phase == .receiving }
 }
 
 /// Retains a small array's storage for the connection's next request. If a handler still references the array,

@@ -42,7 +42,7 @@ package final class Request: Sendable {
     }
 
     /// Creates a request that did not arrive over a socket, as in tests.
-    package init(
+    package convenience init(
         method: HTTPRequest.Method,
         target: String,
         path: String,
@@ -52,13 +52,9 @@ package final class Request: Sendable {
         transport: Transport = .plain,
         attachment: (any AnyObject & Sendable)? = nil
     ) {
-        self.transport = transport
-        self.attachment = attachment
-        reservation = nil
-        address = IPAddress(bits: 0)
         let target = RequestTarget(raw: target, path: path, authority: nil, query: query)
-        head = RequestHead(method: method, target: target, headers: HeaderBlock(headers))
-        self.body = body
+        let head = RequestHead(method: method, target: target, headers: HeaderBlock(headers))
+        self.init(head: head, body: body, transport: transport, attachment: attachment)
     }
 
     /// All headers in the order received. They are decoded on every access.

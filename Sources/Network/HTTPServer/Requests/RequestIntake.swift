@@ -1,13 +1,5 @@
 /// Collects a request's body. It performs no I/O, so that limits can be tested without sockets.
 struct RequestIntake {
-    enum Phase: Equatable {
-        /// Can transition to: `discarding`.
-        case receiving
-        /// The body was refused. It is read and discarded before the refusal is sent, so that the client can read the
-        /// refusal. This phase is final.
-        case discarding(Refusal)
-    }
-
     /// What to do at the end of the body.
     enum EndAction: Equatable {
         case handle(body: [UInt8])
@@ -23,7 +15,8 @@ struct RequestIntake {
         case close
     }
 
-    private(set) var phase = Phase.receiving
+    /// Set once the body is refused. The rest is read and discarded first, so that the client can read the refusal.
+    private(set) var refusal: Refusal?
     private var hasRefused = false
     private(set) var body: [UInt8]
     private(set) var receivedBytes = 0
@@ -43,22 +36,15 @@ struct RequestIntake {
         if let announcedBytes { body.reserveCapacity(min(announcedBytes, Self.reservedBytesMax, bodyBytesMax)) }
     }
 
-    /// The pending refusal, if the body is being discarded.
-    var refusal: Refusal? {
-        if case .discarding(let refusal) = phase { refusal } else { nil }
-    }
-
     /// Handles a chunk of the body.
     mutating func received(_ piece: some Collection<UInt8>) -> ChunkAction {
         receivedBytes += piece.count
         guard receivedBytes > bodyBytesMax else {
-            if keepsBody, phase == .receiving { body.append(contentsOf: piece) }
+            if keepsBody, refusal == nil { body.append(contentsOf: piece) }
             return .proceed
         }
         discard(because: .bodyTooLarge(limit: bodyBytesMax))
-        guard receivedBytes > bodyBytesMax + Self.discardedBytesMax, case .discarding(let refusal) = phase else {
-            return .proceed
-        }
+        guard receivedBytes > bodyBytesMax + Self.discardedBytesMax, let refusal else { return .proceed }
         if !hasRefused {
             hasRefused = true
             return .refuseNow(refusal)
@@ -68,15 +54,12 @@ struct RequestIntake {
 
     /// Discards the body, and refuses the request when it ends. Only the first refusal is kept.
     mutating func discard(because refusal: Refusal) {
-        guard phase == .receiving else { return }
-        phase = .discarding(refusal)
+        guard self.refusal == nil else { return }
+        self.refusal = refusal
         body = []
     }
 
     consuming func ended() -> EndAction {
-        switch phase {
-        case .receiving: .handle(body: body)
-        case .discarding(let refusal): .refuse(refusal)
-        }
+        if let refusal { .refuse(refusal) } else { .handle(body: body) }
     }
 }

@@ -18,11 +18,6 @@ package final class ResponseStream: Sendable {
         var state: StreamState
         var onEnd: (@Sendable () -> Void)?
         var onDrained: (@Sendable () -> Void)?
-
-        mutating func takeOnDrained() -> (@Sendable () -> Void)? {
-            defer { onDrained = nil }
-            return onDrained
-        }
     }
 
     let connectionID: ConnectionID
@@ -58,7 +53,7 @@ package final class ResponseStream: Sendable {
     package func cut() {
         let onDrained = shared.withLock { shared in
             shared.state.cut()
-            return shared.takeOnDrained()
+            return shared.onDrained.take()
         }
         onDrained?()
         inbox.post(.streamChanged(self))
@@ -95,7 +90,7 @@ package final class ResponseStream: Sendable {
     func next(atMost count: Int) -> StreamState.Supply {
         let (supply, onDrained) = shared.withLock { shared in
             let supply = shared.state.next(atMost: count)
-            return (supply, shared.state.bufferedBytes == 0 ? shared.takeOnDrained() : nil)
+            return (supply, shared.state.bufferedBytes == 0 ? shared.onDrained.take() : nil)
         }
         onDrained?()
         return supply
@@ -110,7 +105,7 @@ package final class ResponseStream: Sendable {
     func end() {
         let (onDrained, onEnd) = shared.withLock { shared in
             defer { shared.onEnd = nil }
-            return (shared.takeOnDrained(), shared.state.end() ? shared.onEnd : nil)
+            return (shared.onDrained.take(), shared.state.end() ? shared.onEnd : nil)
         }
         onDrained?()
         onEnd?()
