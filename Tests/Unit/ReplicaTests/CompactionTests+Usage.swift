@@ -45,6 +45,7 @@ extension CompactionTests {
     ]
 
     func testQuotaIsExactForEveryFilter() throws {
+        holdTime = .zero
         for filter in Self.filters {
             try start(format: .latest)
             try createQueue("queue", filter)

@@ -12,6 +12,8 @@ final class CompactionTests: XCTestCase {
     var replica: ReplicaOnPaper!
     /// Whether the replica learns how much space its disk has left.
     var reportsSpace = false
+    /// How long a write may wait for a primary. It is zero for a forwarded one.
+    var holdTime = Duration.seconds(5)
     private var calls: UInt64 = 0
 
     override func setUpWithError() throws { try start(format: .latest) }
@@ -72,7 +74,7 @@ final class CompactionTests: XCTestCase {
         let key = key.flatMap { IdempotencyKey($0) }
         let payloads = Command.unstampedPayloads(of: [draft], key: key)
         for _ in 0..<count {
-            let deadline = replica.now + .seconds(5)
+            let deadline = replica.now + holdTime
             replica.turn(
                 .write(.init(payloads: payloads, key: key, copies: 1, holdUntil: deadline, completion: told.record))
             )

@@ -6,11 +6,19 @@ import Storage
 protocol AdmittedWrite {
     /// Until when the request may wait for disk space.
     var holdUntil: Instant { get }
+    /// Whether the request was already held for `Verdict.awaitUsage`.
+    var hasAwaitedUsage: Bool { get }
     /// The approximate size of the request's messages in the log.
     var messageBytes: Int { get }
     /// The messages that a recipient's quota may refuse.
     var payloadsUnderQuota: [[UInt8]] { get }
     func firstFeature(missingFrom format: Format) -> Feature?
+}
+
+extension AdmittedWrite {
+    /// The new `holdUntil` of a request that waits for the usage. A forwarded request may not wait for a primary, but it
+    /// must wait for the usage, or a quota would judge it by outdated counts.
+    func usageDeadline(now: Instant) -> Instant { hasAwaitedUsage ? holdUntil : max(holdUntil, now + .seconds(1)) }
 }
 
 /// The checks that every client's write passes on the primary before it is proposed.
@@ -39,15 +47,16 @@ struct Admission {
         if format < .latest, let feature = write.firstFeature(missingFrom: format) {
             return .refuse(.notKnownToAll(feature))
         }
-        let mayWait = mayWait && requests.now < write.holdUntil
-        switch requests.retention.quotas.check(write.payloadsUnderQuota, requests.applier, mayWait: mayWait) {
+        let hasTime = requests.now < write.holdUntil
+        let mayAwaitUsage = mayWait && (hasTime || !write.hasAwaitedUsage)
+        switch requests.retention.quotas.check(write.payloadsUnderQuota, requests.applier, mayWait: mayAwaitUsage) {
         case .fits: break
         case .unknown: return .awaitUsage
         case .full(let recipient, let filling): return .refuse(.recipientFull(recipient.text, filling))
         }
         let bytes = write.messageBytes
         if hasSpace(for: purpose, bytes: pendingBytes + bytes) { return .admit }
-        if mayWait, isFreeingSpace { return .awaitSpace }
+        if mayWait, hasTime, isFreeingSpace { return .awaitSpace }
         return .refuse(recordLackOfSpace(bytes: bytes))
     }
 

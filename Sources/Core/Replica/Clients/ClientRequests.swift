@@ -18,6 +18,7 @@ package final class ClientWrite: Sendable {
     package let holdUntil: Instant
     /// Whether the write is held because the disks have no space for it.
     let awaitsSpace: Bool
+    let hasAwaitedUsage: Bool
     private let queue: (any WriteCompletionQueue)?
     private let handler: @Sendable (WriteOutcome) -> Void
 
@@ -28,6 +29,7 @@ package final class ClientWrite: Sendable {
         copies: Int,
         holdUntil: Instant,
         awaitsSpace: Bool = false,
+        hasAwaitedUsage: Bool = false,
         queue: (any WriteCompletionQueue)? = nil,
         completion: @escaping @Sendable (WriteOutcome) -> Void
     ) {
@@ -37,6 +39,7 @@ package final class ClientWrite: Sendable {
         self.copies = copies
         self.holdUntil = holdUntil
         self.awaitsSpace = awaitsSpace
+        self.hasAwaitedUsage = hasAwaitedUsage
         self.queue = queue
         handler = completion
     }
@@ -45,14 +48,16 @@ package final class ClientWrite: Sendable {
         if let queue { queue.add(outcome, for: handler) } else { handler(outcome) }
     }
 
-    var awaitingSpace: ClientWrite {
+    /// The same write, held for disk space, or otherwise for the usage of a recipient.
+    func held(forSpace: Bool, now: Instant) -> ClientWrite {
         ClientWrite(
             payloads: payloads,
             key: key,
             isRepetition: isRepetition,
             copies: copies,
-            holdUntil: holdUntil,
-            awaitsSpace: true,
+            holdUntil: forSpace ? holdUntil : usageDeadline(now: now),
+            awaitsSpace: forSpace,
+            hasAwaitedUsage: hasAwaitedUsage || !forSpace,
             queue: queue,
             completion: handler
         )

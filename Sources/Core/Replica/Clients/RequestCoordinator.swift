@@ -60,10 +60,10 @@ package final class RequestCoordinator: ReplicaComponent {
         case .awaitSpace:
             // Release the key until the write is proposed.
             hold(keys.release(write))
-            return waiting.heldWrites.append(write.awaitingSpace)
+            return waiting.heldWrites.append(write.held(forSpace: true, now: now))
         case .awaitUsage:
             hold(keys.release(write))
-            return waiting.heldWrites.append(write)
+            return waiting.heldWrites.append(write.held(forSpace: false, now: now))
         }
         // Timestamps within one turn are consecutive.
         let firstStamp = clock.stamp()

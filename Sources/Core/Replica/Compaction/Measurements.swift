@@ -83,11 +83,10 @@ final class Measurements: ReplicaComponent {
     /// Returns the ledger if the next run must survey it.
     func beginSurveyIfDue(_ broker: Broker) -> UsageLedger? {
         guard let ledger = usage.ledger, !ledger.recount.isRebuilding else { return nil }
-        if let last = lastSurvey, let survey {
+        if let last = lastSurvey, survey?.terms == RetentionTerms(ledger.state.broker) {
             // An erasure also depends on records and directives, which change no tally.
             let isWatching = broker.compaction.options.eraseWithin != nil && surveyedBasis != ledger.basis
-            guard version != last.version || isWatching || survey.terms != RetentionTerms(ledger.state.broker)
-            else { return nil }
+            guard version != last.version || isWatching else { return nil }
             let pause = tuning.pause(afterScanOf: 100 * ledger.tallies.count, under: broker.compaction.options)
             let hasPaused = now.since(last.at) >= max(pause, tuning.sampleInterval / 10)
             guard hasPaused || appended - last.appended >= urgentGrowth(broker) else { return nil }

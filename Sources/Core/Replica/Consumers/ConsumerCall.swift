@@ -36,6 +36,7 @@ package struct ConsumerCall: Sendable {
     let copies: Int
     /// When to refuse the request if no primary is known by then.
     package private(set) var holdUntil: Instant
+    private(set) var hasAwaitedUsage = false
     private let hold: Duration
     private let handler: @Sendable (ConsumerOutcome) -> Void
     private var next: NextLease?
@@ -89,6 +90,8 @@ package struct ConsumerCall: Sendable {
         if let lease { call.holdUntil = max(holdUntil, min(now, lease.until) + hold) }
         return call
     }
+
+    mutating func awaitUsage(now: Instant) { (holdUntil, hasAwaitedUsage) = (usageDeadline(now: now), true) }
 
     /// The id of the accompanying lease request, until it is detached.
     var nextID: UInt64? { next == nil ? nil : id + 1 }

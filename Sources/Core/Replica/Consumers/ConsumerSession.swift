@@ -131,7 +131,7 @@ final class ConsumerSession: ReplicaComponent {
             dispatcher.sweep()
         }
         let count = arrived.count
-        if !arrived.isEmpty, !node.isTransferring { arrived = arrived.filter { !take($0) } }
+        if !arrived.isEmpty, !node.isTransferring { arrived = arrived.compactMap(take) }
         let hasDecided = arrived.count != count
         endWaits()
         if !wasRejected, dispatcher.idleTime == .zero {
@@ -163,32 +163,33 @@ final class ConsumerSession: ReplicaComponent {
 
     // MARK: Deciding
 
-    /// Returns false if the request must be held.
-    private func take(_ call: ConsumerCall) -> Bool {
+    /// Returns the request if it must be held.
+    private func take(_ call: ConsumerCall) -> ConsumerCall? {
         if dispatcher.isBatchFull || call.messageBytes >= Self.largeBytes { propose() }
-        guard !wasRejected else { return false }
+        guard !wasRejected else { return call }
         switch call.key.map({ applier.keys.admit(nil, under: $0, applied: observed) }) ?? .new {
-        case .inFlight, .unknown: return false
+        case .inFlight, .unknown: return call
         case .stored(let ids) where dispatcher.mayBeRetry(call.request): replies.replay(ids, to: call)
         case .stored:
             let rule = "was already used for a request that did not acknowledge these messages; use a new key"
             replies.hold([(call, .failure(.invalid(field: "Idempotency-Key", rule: rule)))], until: lastProposed)
         case .new:
+            var call = call
             let verdict = check(call, mayWait: true)
+            if case .awaitUsage = verdict { call.awaitUsage(now: now) }
             switch verdict {
             case .awaitSpace, .awaitUsage:
                 releaseKey(of: call)
-                return false
+                return call
             case .admit, .refuse: break
             }
-            var call = call
             let next = call.detachNext(at: now)
             decidedCount += 1
             let isAccepted = decide(call, verdict)
             guard let next else { break }
             if isAccepted { decide(next, check(next, mayWait: false)) } else { next.completeEmpty() }
         }
-        return true
+        return nil
     }
 
     /// Returns whether the dispatcher accepted the request.

@@ -91,6 +91,9 @@ final class RetentionController: ReplicaComponent {
             usage.tick()
             cleaner.tick(isLeading: isLeading)
         }
+        // An operator who has changed a rule may look at the usage next.
+        let lacksRuleChange = usage.basis < fence.lastRuleChange && fence.lastRuleChange <= applier.appliedIndex
+        if lacksRuleChange, !usage.hasFailed { usage.tick() }
         if !applier.isInstallingSnapshot { usage.check(applier) }
         guard isLeading, !isBusy, isTick || cleaner.isDue else { return false }
         return enforce(applier.state, isTick: isTick)

@@ -168,6 +168,9 @@ final class RetentionRuleRouteTests: SystemTestCase {
         let stored: [Message] = try await client.messages().messages
         XCTAssertEqual(stored, [audit, unhandled])
 
+        try await eventually("the usage includes the messages") {
+            try await backup.expect(200, "GET /retention/usage").recipients.items.count == 2
+        }
         let usage: JSONValue = try await backup.expect(200, "GET /retention/usage")
         let rows: [String] = usage.recipients.items.map { "\($0.recipient) \($0.messages) \($0.unhandledMessages)" }
         XCTAssertEqual(rows, ["audit 1 0", "jobs 1 1"])
