@@ -47,7 +47,7 @@ struct LedgerAdvance {
         // `eraseWithin` decides how all deadlines are rounded.
         let keepsRounding = old.broker.compaction.options.eraseWithin == new.broker.compaction.options.eraseWithin
         let distance = log.bytes(after: ledger.basis, through: new.broker.appliedIndex)
-        guard keepsRounding, distance <= bytesMax else { throw NeedsRebuild() }
+        guard keepsRounding || ledger.deadlines.isEmpty, distance <= bytesMax else { throw NeedsRebuild() }
 
         try readEntries(through: new)
         let stale = try staleKeys(in: new)
@@ -97,7 +97,7 @@ struct LedgerAdvance {
         guard entry.kind == .record else { return }
         let record = try ConsumerRecord(body: RecordPayload.body(of: entry.payload))
         for change in record.changes { note(change) }
-        if old.broker.compaction.options.eraseWithin != nil, record.removesText { ledger.lastErasableRecord = id }
+        if record.removesText { ledger.lastErasableRecord = id }
     }
 
     private mutating func note(_ directive: Directive, at index: UInt64) {

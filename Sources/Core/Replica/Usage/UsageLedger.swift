@@ -41,7 +41,7 @@ struct UsageLedger: Sendable {
     private(set) var finishedCount = 0
     /// Whether there were too many tallies. A recipient without a rule then gets no new one, which bounds the memory.
     private(set) var isOverflowing = false
-    /// The last record that removed users' text from the state. Only recorded while erasure is on.
+    /// The last record that removed users' text from the state.
     var lastErasableRecord: UInt64 = 0
     var recount = Recount()
     /// Grows with the bytes of all postings, so it tells whether and how much the ledger has changed.

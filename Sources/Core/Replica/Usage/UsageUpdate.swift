@@ -95,7 +95,7 @@ package struct UsageUpdate: Sendable {
         if mayBeginRecount { ledger.recount.begin() }
         guard var scan = ledger.recount.scan else { return nil }
         let rules = PostingRules(state, precision: ledger.precision)
-        let findsErasable = ledger.recount.isRebuilding && state.broker.compaction.options.eraseWithin != nil
+        let findsErasable = ledger.recount.isRebuilding
         var reader = ItemReader(state.broker, in: log)
         var changes = UsageLedger.Changes()
         if scan.cursor < scan.end {
