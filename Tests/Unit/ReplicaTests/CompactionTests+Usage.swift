@@ -83,6 +83,18 @@ extension CompactionTests {
         try assertRefuses("jobs", .unclaimed(5))
     }
 
+    func testQuotaHoldsThroughConsecutiveRecounts() throws {
+        try send(2, to: "jobs")
+        try send(300, to: "audit")
+        try setQuota("jobs", 2)
+        for _ in 0..<2 {
+            try createQueue("jobs")
+            try assertRefuses("jobs", .unhandled(2))
+            try perform(.consumer("jobs", .remove))
+            try assertRefuses("jobs", .unclaimed(2))
+        }
+    }
+
     func testQuotaFreesSpaceAsMessagesAgeOrAreDeleted() throws {
         try setRule("chat") {
             $0.limits = RetentionPolicy(maxAge: 10_000, maxMessages: 2)

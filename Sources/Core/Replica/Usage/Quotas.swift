@@ -75,8 +75,10 @@ final class Quotas: ReplicaComponent {
             if amount.exceeds(rule.limits) { return refuse(recipient, .oversizedWrite) }
             let tally = usage.ledger?.tallies[recipient] ?? Tally()
             let proposed = recentTotals[recipient] ?? .zero
-            guard (tally.kept(under: rule) + proposed + amount).exceeds(rule.limits) else {
-                isUnknown = isUnknown || lacksEntries(applier) || usage.isAboutToCount(recipient)
+            let total = tally.kept(under: rule) + proposed + amount
+            let isOver = total.exceeds(rule.limits)
+            guard isOver, (total - usage.overdue(for: recipient, under: rule)).exceeds(rule.limits) else {
+                isUnknown = usage.hurryRecount(of: recipient) || lacksEntries(applier) || isUnknown
                 continue
             }
             // The entries that the ledger lacks may have made space.

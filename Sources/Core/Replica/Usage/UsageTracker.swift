@@ -29,6 +29,8 @@ final class UsageTracker: ReplicaComponent {
     var firstReleased: UInt64?
 
     private static let entriesPerUpdate: UInt64 = 1 << 14
+    /// Bounds the work of `overdue` in one turn.
+    private static let overdueMax = 2000
     /// How long writes wait for a recount. After that, a quota is checked against the messages counted so far.
     private static let recountWait = Duration.seconds(1)
 
@@ -59,10 +61,26 @@ final class UsageTracker: ReplicaComponent {
     /// Whether the ledger has everything that was applied, or did when a waiting request asked for it.
     func isFresh(_ broker: Broker) -> Bool { refreshedAt == now || hasFailed || !isBehind(broker) }
 
-    /// Whether a recount that concerns this recipient has just begun, and will probably finish soon.
-    func isAboutToCount(_ recipient: ExactText) -> Bool {
+    /// Ends the pause before a recount of this recipient, because its quota needs the result. Returns whether the recount
+    /// has just begun, so that it is worth waiting for.
+    func hurryRecount(of recipient: ExactText) -> Bool {
         guard let recount = books?.ledger.recount, !recount.isIdle, !hasFailed else { return false }
-        return now.since(recountBegan) < Self.recountWait && (recount.isRebuilding || recount.names(recipient))
+        guard recount.isRebuilding || recount.names(recipient) else { return false }
+        if nextRecount > now { (nextRecount, recountBegan, isDue) = (now, now, true) }
+        return now.since(recountBegan) < Self.recountWait
+    }
+
+    /// The messages that have expired or aged by a clock that is not trusted, so that the ledger still counts them. A
+    /// quota may ignore them, because that removes nothing.
+    func overdue(for recipient: ExactText, under rule: RetentionRule) -> Amount {
+        guard clock.retentionTime == nil, let ledger else { return .zero }
+        let time = clock.time.millisecondsSinceEpoch
+        var tally = Tally()
+        for (entry, amount) in ledger.deadlines.prefix(Self.overdueMax) {
+            guard entry.time <= time else { break }
+            if entry.key == recipient { tally[entry.standing] += amount }
+        }
+        return tally.kept(under: rule)
     }
 
     private func isBehind(_ broker: Broker) -> Bool {
