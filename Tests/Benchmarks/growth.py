@@ -67,7 +67,7 @@ def pair(small: int, large: int | None = None) -> Iterator[Nodes]:
 
 def settle(nodes: Nodes) -> None:
     for node in nodes:
-        wait_until_idle(node)
+        wait_until_idle(node, LONG_SECONDS_MAX)
 
 
 def call_each(nodes: Nodes, method: str, path: str, body: object = None) -> None:

@@ -259,7 +259,7 @@ def memory_and_time(process):
     return int(fields[21]) * os.sysconf("SC_PAGE_SIZE"), (int(fields[11]) + int(fields[12])) / ticks
 
 
-def wait_until_idle(servers):
+def wait_until_idle(servers, seconds=START_SECONDS_MAX):
     """Waits until background work, such as indexing, has ended."""
 
     def used():
@@ -270,4 +270,4 @@ def wait_until_idle(servers):
         time.sleep(0.3)
         return used() - before < 0.05
 
-    servers.wait(is_idle)
+    servers.wait(is_idle, seconds)
