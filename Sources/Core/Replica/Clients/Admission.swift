@@ -16,8 +16,8 @@ protocol AdmittedWrite {
 }
 
 extension AdmittedWrite {
-    /// The new `holdUntil` of a request that waits for the usage. A forwarded request may not wait for a primary, but it
-    /// must wait for the usage, or a quota would judge it by outdated counts.
+    /// The new `holdUntil` of a request that waits for the usage. A forwarded request may not wait for a primary, but
+    /// it must wait for the usage, or a quota would judge it by outdated counts.
     func usageDeadline(now: Instant) -> Instant { hasAwaitedUsage ? holdUntil : max(holdUntil, now + .seconds(1)) }
 }
 

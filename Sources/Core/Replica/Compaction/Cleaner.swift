@@ -168,8 +168,8 @@ final class Cleaner: ReplicaComponent {
     /// Called after a trim and when the free space has changed, because a pass may be waiting for a trim.
     func resumePass() { if isCompactingAsLeader { isDue = true } }
 
-    /// Called when the ledger has changed, because a survey may be due. A run that only measures would clear an obstacle,
-    /// so a blocked cleaner waits for the periodic check.
+    /// Called when the ledger has changed, because a survey may be due. A run that only measures would clear an
+    /// obstacle, so a blocked cleaner waits for the periodic check.
     func recordUsageChange() { if pass == nil, term.obstacle == nil, node.role == .leader { isDue = isEnabled } }
 
     /// Counts a client's payloads. Under heavy load, the log would grow by several segments between periodic checks.

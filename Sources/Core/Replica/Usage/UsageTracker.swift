@@ -61,8 +61,8 @@ final class UsageTracker: ReplicaComponent {
     /// Whether the ledger has everything that was applied, or did when a waiting request asked for it.
     func isFresh(_ broker: Broker) -> Bool { refreshedAt == now || hasFailed || !isBehind(broker) }
 
-    /// Ends the pause before a recount of this recipient, because its quota needs the result. Returns whether the recount
-    /// has just begun, so that it is worth waiting for.
+    /// Ends the pause before a recount of this recipient, because its quota needs the result. Returns whether the
+    /// recount has just begun, so that it is worth waiting for.
     func hurryRecount(of recipient: ExactText) -> Bool {
         guard let recount = books?.ledger.recount, !recount.isIdle, !hasFailed else { return false }
         guard recount.isRebuilding || recount.names(recipient) else { return false }
