@@ -270,6 +270,15 @@ for target in package.targets where serverModules.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)))
 }
 
+// Only `deploy/test` sets this variable, for a build that is otherwise unoptimized. The simulator and the tests spend
+// most of their time in these modules. A frontend flag takes precedence over the -Onone of the command line.
+if Context.environment["TANDEM_OPTIMIZE_CORE"] == "1" {
+    let core = ["Coding", "Consumers", "Messaging", "Raft", "Replica", "SimulatedDisk", "Simulation", "Storage"]
+    for target in package.targets where core.contains(target.name) {
+        target.swiftSettings?.append(.unsafeFlags(["-Xfrontend", "-O", "-assert-config", "Debug"]))
+    }
+}
+
 // Only `deploy/test fuzz` sets this variable. Modules without a parser are not instrumented, to save build time.
 if Context.environment["TANDEM_BUILD_FUZZER"] != nil {
     let optimized = ["Coding", "Messaging", "Security"]
