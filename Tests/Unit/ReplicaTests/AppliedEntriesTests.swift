@@ -3,6 +3,7 @@ import Raft
 import Storage
 import XCTest
 
+@testable import Node
 @testable import Replica
 
 /// Effects that must wait until an entry is applied or durable.
@@ -49,6 +50,22 @@ final class AppliedEntriesTests: XCTestCase {
         XCTAssertGreaterThan(turns, 2)
         XCTAssertEqual(told.all.count, 1)
         XCTAssertEqual(replica.core.applier.broker.messageCount, 9)
+    }
+
+    func testPrimaryIsReadyOnlyOnceEarlierTermsAreApplied() throws {
+        var tuning = ReplicaSettings.Tuning()
+        tuning.appliedPerTurnMax = 1
+        var replica = try ReplicaOnPaper(["a"], format: .third, tuning: tuning, hasMessage: true)
+        replica.core.campaign()
+        replica.turn()
+        try replica.writeAll()
+        let termStart = try XCTUnwrap(replica.core.node.leadingSince)
+        XCTAssertGreaterThanOrEqual(replica.core.node.status.commit, termStart)
+        XCTAssertLessThan(replica.core.applier.appliedIndex, termStart.rawValue)
+        XCTAssertFalse(replica.core.report(leaderContact: nil).isReady)
+
+        for _ in 1...termStart.rawValue { replica.turn() }
+        XCTAssertTrue(replica.core.report(leaderContact: nil).isReady)
     }
 
     /// Entries of term 2 that follow `first`.

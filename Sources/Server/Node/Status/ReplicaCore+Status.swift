@@ -101,7 +101,9 @@ extension ReplicaCore {
         guard health.isIntact, status.historyDifference == nil, requests.claim == nil else { return false }
         guard applier.broker.awaitedCarry == nil || context.isWitness else { return false }
         return switch status.role {
-        case .leader: status.isLeaderReady
+        case .leader:
+            // Requests wait for the entries of earlier terms, which can take seconds to apply after a crash.
+            context.node.leadingSince.map { applier.appliedIndex >= $0.rawValue } ?? false
         case .follower:
             status.leader.map { leader in
                 // Compare with a slightly older commit index, because under load a backup never has the latest entries.
