@@ -26,6 +26,38 @@ extension CompactionTests {
         XCTAssertEqual(broker.appliedIndex, last)
     }
 
+    /// The node does not trust a clock that keeps jumping.
+    private func runWithJumpingClock(for seconds: Int) throws {
+        for _ in 0..<seconds {
+            replica.wallOffset += 3_600_000_000
+            try run(for: 1, step: 1)
+            XCTAssertNil(replica.core.clock.retentionTime)
+        }
+    }
+
+    func testErasureWaitsForATrustedClockInsteadOfRepeating() throws {
+        try send(to: "chat")
+        try run(for: 20)
+        try send(60, to: "audit")
+        try run(for: 2)
+        try runWithJumpingClock(for: 1)
+        try setRule("chat") { $0.limits.maxAge = 10_000 }
+        try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 6000)))
+        try runWithJumpingClock(for: 10)
+        let erasure = broker.compaction.erasureIndex
+        XCTAssertGreaterThan(erasure, 0)
+        try runWithJumpingClock(for: 30)
+        XCTAssertEqual(broker.compaction.erasureIndex, erasure)
+        XCTAssertEqual(try stored("chat").count, 1)
+
+        try perform(.deleteMessage(stored("audit")[30].id))
+        try runWithJumpingClock(for: 10)
+        XCTAssertEqual(try stored("audit").count, 59, "a deletion needs no clock")
+
+        try run(for: 60)
+        XCTAssertEqual(try stored("chat").count, 0)
+    }
+
     func testErasureBeginsAlthoughARuleChangesDuringEveryStepOfTheCleaner() throws {
         try start(format: .latest) { $0.readBytes = 4000 }
         try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 60_000)))

@@ -204,6 +204,7 @@ final class Cleaner: ReplicaComponent {
         if term.erasure.mayBegin(under: broker.compaction.options, now: now) {
             guard let directive = term.erasure.begin(under: broker.compaction.options, clock) else { return false }
             isDue = fence.propose(directive)
+            if isDue { term.measurements.recordErasure() }
             return true
         }
         let hasProposed = announceFloor(of: LogContents(broker))
@@ -339,7 +340,8 @@ final class Cleaner: ReplicaComponent {
         if let survey = result.survey, survey.terms == RetentionTerms(state.broker) {
             quotas.beyondShare = survey.beyondShare
         }
-        if let hasRemovedContent = measurements.hasRemovedContent(in: state.broker) {
+        let hasTime = clock.retentionTime != nil
+        if let hasRemovedContent = measurements.hasRemovedContent(in: state.broker, hasTime: hasTime) {
             term.erasure.update(hasRemovedContent: hasRemovedContent, state.broker)
         }
 

@@ -29,6 +29,8 @@ final class Measurements: ReplicaComponent {
     private var surveyedBasis: UInt64 = 0
     /// The erasure that had finished when the latest scan began.
     private var scannedErasure: UInt64?
+    /// The version of the ledger when the latest erasure under the current rules began.
+    private var erasedVersion: UInt64?
     /// When to sample again without a change, because expired messages and key stubs turn into garbage over time.
     private var laterSamples: [Instant] = []
     /// Whether the last sample was taken without a trusted clock, so that it found nothing that has aged.
@@ -53,7 +55,9 @@ final class Measurements: ReplicaComponent {
     func recordGrowth(_ bytes: Int) { appended += bytes }
 
     /// A scan in progress continues. Otherwise frequent changes would prevent every erasure and size limit.
-    func recordRuleChange() { (lastSample, lastSurvey, lastScan) = (nil, nil, nil) }
+    func recordRuleChange() { (lastSample, lastSurvey, lastScan, erasedVersion) = (nil, nil, nil, nil) }
+
+    func recordErasure() { erasedVersion = version }
 
     // MARK: Samples
 
@@ -160,10 +164,12 @@ final class Measurements: ReplicaComponent {
     }
 
     /// Whether the log holds content to erase; nil until the measurements include this state's last erasure.
-    func hasRemovedContent(in broker: Broker) -> Bool? {
+    func hasRemovedContent(in broker: Broker, hasTime: Bool) -> Bool? {
         guard let survey, survey.finishedErasure == broker.compaction.erasureIndex else { return nil }
         // An erasure removes the excess that an earlier scan has found.
         let isExcessStored = hasExcess && !survey.limits.isEmpty && scannedErasure == broker.compaction.erasureIndex
-        return survey.hasRemovedContent || isExcessStored
+        // Without a trusted clock, an erasure keeps the messages that the ledger counts as aged. So would the next one.
+        let awaitsClock = !hasTime && survey.version == erasedVersion
+        return survey.hasRemovedText || isExcessStored || (survey.hasRemovedMessages && !awaitsClock)
     }
 }

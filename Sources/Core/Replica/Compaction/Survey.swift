@@ -13,8 +13,12 @@ struct Survey: Sendable {
     private(set) var beyondShare: Set<ExactText> = []
     /// Up to 100 recipients whose scheduled messages don't fit in their quotas.
     private(set) var overbooked: [ExactText] = []
-    /// Whether the log holds content that should be erased, apart from the excess of limits.
-    private(set) var hasRemovedContent: Bool
+    /// The version of the ledger.
+    let version: UInt64
+    /// Whether the log holds messages that should be erased, apart from the excess of limits.
+    private(set) var hasRemovedMessages = false
+    /// Whether the log holds users' text that a record has removed from the state.
+    let hasRemovedText: Bool
     /// The latest erasure that the ledger has seen; nil if it had not finished.
     let finishedErasure: UInt64?
     /// The report is full of recipients that have at least this size.
@@ -25,12 +29,13 @@ struct Survey: Sendable {
         terms = RetentionTerms(broker)
         usage = StorageUsage(measuredAt: time)
         finishedErasure = LogContents(broker).isErasing ? nil : broker.compaction.erasureIndex
-        hasRemovedContent = ledger.lastErasableRecord > broker.floor
+        version = ledger.version
+        hasRemovedText = ledger.lastErasableRecord > broker.floor
 
         var unruled: [(key: ExactText, tally: Tally)] = []
         for (key, tally) in ledger.tallies {
             let rule = ledger.rule(of: key)
-            hasRemovedContent = hasRemovedContent || tally.hasGarbage(under: rule)
+            hasRemovedMessages = hasRemovedMessages || tally.hasGarbage(under: rule)
             report(key, tally, under: rule)
             if let rule {
                 check(key, tally, under: rule)
