@@ -1,5 +1,6 @@
 import ArgumentParser
 import FoundationEssentials
+import Glibc
 import Simulation
 
 extension Topology: ExpressibleByArgument {
@@ -78,6 +79,8 @@ struct Run: ParsableCommand {
         if shrink, let rule = violations.first?.rule {
             let scenario = Swarm.scenario(seed: seed, topology: nodes)
             print("A shorter script that breaks \(rule.rawValue), for simulate replay:")
+            // Minimizing a run that never ends can take an hour, so a log must show the seed first.
+            fflush(nil)
             print(Shrinker.shrink(scenario, breaking: rule))
         }
     }
