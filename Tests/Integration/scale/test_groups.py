@@ -1,23 +1,37 @@
 """Order within groups while workers and primaries are killed. Speed is reported, not asserted."""
 
 import collections
+import contextlib
+import itertools
+import multiprocessing
 import os
 import time
 
-from harness import EXAMPLES, find_primary, kill
+import requests
+from harness import TIMEOUT, find_primary
 
 JOBS = int(os.environ.get("SCALE_COUNT", "1000000")) // 10
 GROUPS, WORKERS, ROUNDS, BATCH = JOBS // 100, 16, 10, 1000
-# The example worker, with a handler that appends the job and its lease to a file.
-WORKER = """
-import os, sys, worker
-worker.LEASE_SECONDS = 3
-log = os.open("deliveries", os.O_WRONLY | os.O_APPEND | os.O_CREAT)
-def record(delivery):
-    message = delivery["message"]
-    os.write(log, f"{message['group']} {message['content']} {delivery['lease'].split('-')[1]}\\n".encode())
-worker.work("jobs", int(sys.argv[1]), record)
-"""
+
+
+def work(nodes, batch, log):
+    """Appends each job and the stamp of its lease to `log`. The client packages don't show leases."""
+    output = os.open(log, os.O_WRONLY | os.O_APPEND)
+    session = requests.Session()
+    for node in itertools.cycle(nodes):
+        url = f"{node.url}/consumers/jobs"
+        # After any failure, try the next node. The jobs return when their leases expire.
+        with contextlib.suppress(requests.RequestException):
+            while True:
+                response = session.post(f"{url}/lease?wait=3s", json={"max": batch}, timeout=TIMEOUT)
+                response.raise_for_status()
+                deliveries = response.json()["deliveries"]
+                for delivery in deliveries:
+                    message, stamp = delivery["message"], delivery["lease"].split("-")[1]
+                    os.write(output, f"{message['group']} {message['content']} {stamp}\n".encode())
+                if leases := [delivery["lease"] for delivery in deliveries]:
+                    session.post(f"{url}/ack", json={"leases": leases}, timeout=TIMEOUT).raise_for_status()
+        time.sleep(0.05)
 
 
 def wait_for_progress(condition, progress):
@@ -32,7 +46,8 @@ def wait_for_progress(condition, progress):
 
 def test_groups_stay_in_order_through_kills_of_workers_and_primaries(sandbox, report):
     nodes = sandbox.cluster(3)
-    nodes[0].call("PUT", "/consumers/jobs", {"recipient": "jobs", "ordered": True, "attempts": 0, "backoff": []})
+    settings = {"recipient": "jobs", "ordered": True, "lease": "3s", "attempts": 0, "backoff": []}
+    nodes[0].call("PUT", "/consumers/jobs", settings)
     # Runs of five jobs of one group, so that most jobs must wait for their predecessor.
     sent: collections.Counter[str] = collections.Counter()
     jobs = []
@@ -43,12 +58,14 @@ def test_groups_stay_in_order_through_kills_of_workers_and_primaries(sandbox, re
     for first in range(0, JOBS, BATCH):
         nodes[0].call("POST", "/messages", jobs[first : first + BATCH])
 
-    def start(number):
-        urls = ",".join(nodes[(number + offset) % 3].url for offset in range(3))
-        environment = {"TANDEM_URL": urls, "PYTHONPATH": str(EXAMPLES), "PYTHONDONTWRITEBYTECODE": "1"}
-        return sandbox.start("python", "-c", WORKER, "1" if number % 2 else "10", env=environment)
-
     log = sandbox.write("deliveries", "")
+
+    def start(number):
+        arguments = (nodes[number % 3 :] + nodes[: number % 3], 1 if number % 2 else 10, log)
+        worker = multiprocessing.get_context("fork").Process(target=work, args=arguments)
+        worker.start()
+        sandbox.callback(worker.kill)
+        return worker
 
     def delivered():
         return log.read_bytes().count(b"\n")
@@ -62,8 +79,8 @@ def test_groups_stay_in_order_through_kills_of_workers_and_primaries(sandbox, re
     for step in range(1, ROUNDS + 1):
         wait_for_progress(lambda step=step: delivered() >= step * JOBS // (ROUNDS + 1), delivered)
         for number in (2 * step % WORKERS, (2 * step + 1) % WORKERS):
-            assert workers[number].poll() is None
-            kill(workers[number])
+            assert workers[number].is_alive()
+            workers[number].kill()
             workers[number] = start(number)
         find_primary(nodes).restart()
     wait_for_progress(lambda: delivered() >= JOBS and is_drained(), delivered)
