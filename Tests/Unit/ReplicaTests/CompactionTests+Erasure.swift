@@ -58,6 +58,23 @@ extension CompactionTests {
         XCTAssertEqual(try stored("chat").count, 0)
     }
 
+    func testPendingErasureOutlastsAShortTimeWithoutATrustedClock() throws {
+        try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 60_000)))
+        try send(200, to: "audit")
+        let draft = Draft(sender: "alice", recipient: "chat", content: "", expires: .after(.seconds(85)))
+        let payloads = Command.unstampedPayloads(of: [draft])
+        replica.turn(.write(.init(payloads: payloads, key: nil, copies: 1, holdUntil: replica.now) { _ in }))
+        try run(for: 100, step: 1)
+        XCTAssertGreaterThan(broker.compaction.erasureIndex, 0)
+        XCTAssertEqual(try stored("chat").count, 1, "the first erasure was within the grace period")
+
+        try runWithJumpingClock(for: 1)
+        try createQueue("other", keep: false)
+        try runWithJumpingClock(for: 2)
+        try run(for: 20, step: 1)
+        XCTAssertEqual(try stored("chat").count, 0)
+    }
+
     func testErasureBeginsAlthoughARuleChangesDuringEveryStepOfTheCleaner() throws {
         try start(format: .latest) { $0.readBytes = 4000 }
         try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 60_000)))
@@ -94,6 +111,17 @@ extension CompactionTests {
         try change(.policy(RetentionPolicy(maxMessages: 1100), RetentionOptions(eraseWithin: 60_000)))
         try run(for: 40, step: 10)
         XCTAssertEqual(Set(all).subtracting(try stored().map(\.id)), [all[0], all[1101]])
+    }
+
+    func testErasureKeepsUnhandledJobsAmongTheHandledOnesBeyondALimit() throws {
+        try createQueue("jobs")
+        try send(10, to: "jobs")
+        let leases = try lease(10, from: "jobs")
+        try perform(.consumer("jobs", .ack(Array(leases[3...]))))
+        try setRule("jobs") { $0.limits.maxMessages = 2 }
+        try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 60_000)))
+        try run(for: 24)
+        XCTAssertEqual(try stored("jobs").map(\.id), (leases.prefix(3) + leases.suffix(2)).map(\.id))
     }
 
     func testFrequentDeletionsShareOneErasurePerThirdOfTheErasureDeadline() throws {

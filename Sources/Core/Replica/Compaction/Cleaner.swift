@@ -250,7 +250,8 @@ final class Cleaner: ReplicaComponent {
         }
         let mayRemove = pass != nil || checksPolicy
         if !mayRemove { term.obstacle = nil }
-        guard mayRemove || takesSample || ledger != nil || measurements.scan != nil else { return nil }
+        let measures = takesSample || ledger != nil || measurements.scan != nil
+        guard mayRemove || measures || (hasTime && measurements.erasureAwaitsClock) else { return nil }
 
         term.isPolicyDue = false
         // Carrying two bytes for each byte of clients keeps the log within twice its live size.

@@ -31,6 +31,8 @@ final class Measurements: ReplicaComponent {
     private var scannedErasure: UInt64?
     /// The version of the ledger when the latest erasure under the current rules began.
     private var erasedVersion: UInt64?
+    /// Whether an erasure was left out for lack of a trusted clock. A run must decide again once there is one.
+    private(set) var erasureAwaitsClock = false
     /// When to sample again without a change, because expired messages and key stubs turn into garbage over time.
     private var laterSamples: [Instant] = []
     /// Whether the last sample was taken without a trusted clock, so that it found nothing that has aged.
@@ -169,7 +171,7 @@ final class Measurements: ReplicaComponent {
         // An erasure removes the excess that an earlier scan has found.
         let isExcessStored = hasExcess && !survey.limits.isEmpty && scannedErasure == broker.compaction.erasureIndex
         // Without a trusted clock, an erasure keeps the messages that the ledger counts as aged. So would the next one.
-        let awaitsClock = !hasTime && survey.version == erasedVersion
-        return survey.hasRemovedText || isExcessStored || (survey.hasRemovedMessages && !awaitsClock)
+        erasureAwaitsClock = survey.hasRemovedMessages && !hasTime && survey.version == erasedVersion
+        return survey.hasRemovedText || isExcessStored || (survey.hasRemovedMessages && !erasureAwaitsClock)
     }
 }
