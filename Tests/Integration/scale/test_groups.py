@@ -7,6 +7,7 @@ import multiprocessing
 import os
 import time
 
+import pytest
 import requests
 from harness import TIMEOUT, find_primary
 
@@ -44,6 +45,7 @@ def wait_for_progress(condition, progress):
         time.sleep(0.1)
 
 
+@pytest.mark.timeout(1800)
 def test_groups_stay_in_order_through_kills_of_workers_and_primaries(sandbox, report):
     nodes = sandbox.cluster(3)
     settings = {"recipient": "jobs", "ordered": True, "lease": "3s", "attempts": 0, "backoff": []}

@@ -33,6 +33,11 @@ final class TrustedTimeTests: XCTestCase {
         XCTAssertNil(trustedDays(offsets: [1], derived: [1, 1, 1], members: 5))
     }
 
+    /// Otherwise a schedule would be delivered with a timestamp before its due time.
+    func testTrustedTimeIsNeverAheadOfTheTimeThatStampsMessages() {
+        XCTAssertEqual(trustedDays(offsets: [1, 1], derived: [0, 0], members: 5), 0)
+    }
+
     func testExchangeFromBeforeTheProcessStartedIsIgnored() throws {
         let replica = try ReplicaOnPaper(["a", "b", "c"])
         let wall: Int64 = replica.core.context.wall
