@@ -12,8 +12,10 @@ package enum Format: UInt8, Comparable, Sendable {
     case fourth = 4
     /// Adds `removeHandled`, changes of filters, the totals of consumers, and key stubs that last for days.
     case fifth = 5
+    /// The format of version 0.5.0. It can change without a migration until that version is released.
+    case sixth = 6
 
-    package static let latest = Format.fifth
+    package static let latest = Format.sixth
 
     package static func < (one: Format, other: Format) -> Bool { one.rawValue < other.rawValue }
 }
