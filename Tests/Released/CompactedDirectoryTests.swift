@@ -77,12 +77,6 @@ final class CompactedDirectoryTests: SecuredArchiveTestCase {
         try call(200, "POST /hooks/github", event, options: ["--header", header])
     }
 
-    /// A new primary accepts messages until it has counted the stored ones.
-    private func assertQuotaRefuses() throws {
-        try waitUntilAvailable("GET /retention/usage")
-        try call(507, "POST /messages", #"{"sender":"shop","recipient":"inbox.bob","content":"third"}"#)
-    }
-
     @discardableResult
     private func callQueue(_ action: String, _ fields: String) throws -> [String: Any] {
         let options = try bearer("admin") + ["--header", "X-Amz-Target: AmazonSQS.\(action)"]

@@ -37,6 +37,12 @@ class SecuredArchiveTestCase: XCTestCase {
         }
     }
 
+    /// A new primary accepts messages until it has counted the stored ones.
+    func assertQuotaRefuses() throws {
+        try waitUntilAvailable("GET /retention/usage")
+        try call(507, "POST /messages", #"{"sender":"shop","recipient":"inbox.bob","content":"third"}"#)
+    }
+
     /// Compares JSON values. An object may have more members than expected.
     func assertContains(_ found: Any?, _ expected: Any, at path: String) {
         switch (found, expected) {
@@ -86,6 +92,12 @@ class SecuredArchiveTestCase: XCTestCase {
         let restore = ["restore", "backup", "--data", node.name, "--advertise", "https://127.0.0.1:\(node.port)"]
         try archive.run(clockForSwift + [TandemBinary.locate()] + restore)
         try await start([node])
+    }
+
+    /// Runs a client command against the first node, and returns its output.
+    func tandem(_ arguments: String...) throws -> String {
+        let connection = ["--url", "https://127.0.0.1:\(try archive.nodes[0].port)", "--secret", "secret"]
+        return try archive.run(clockForSwift + [TandemBinary.locate()] + arguments + connection)
     }
 
     func bearer(_ user: String) throws -> [String] {

@@ -1,4 +1,4 @@
-# What make-queues and make-compacted share: a secured cluster of a released program. Sourced, not run.
+# What the make-* scripts share: a secured cluster of a released program. Sourced, not run.
 # Besides the files that `make` describes, an archive has the secret, credentials, a backup, responses.json (what the
 # released program returned at the end) and time.txt (when that was).
 # shellcheck shell=bash
@@ -52,6 +52,20 @@ has_snapshots() {
 }
 
 has_message() { call GET "/messages?recipient=$1" | jq --exit-status '.messages[0]'; }
+
+is_gone() { ! call GET "/messages/$1"; }
+
+compact() {
+    local number last
+    call POST /messages '{"sender":"shop","recipient":"bulk","content":"with a key"}' --header 'Idempotency-Key: once' |
+        jq .id >removed.txt
+    for ((number = 0; number < 30; number++)); do last=$(send bulk "\"$(printf '%020000d' "$number")\""); done
+    call POST /consumers/bulk/ack "{\"through\":$last}"
+    await has_snapshots
+    await is_gone "$(<removed.txt)"
+    # A later pass would change the responses that `record` keeps.
+    await is_gone "$last"
+}
 
 record() { # TARGET ...
     local target
