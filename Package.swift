@@ -6,7 +6,6 @@ let deque = Target.Dependency.product(name: "DequeModule", package: "swift-colle
 let heap = Target.Dependency.product(name: "HeapModule", package: "swift-collections")
 let httpTypes = Target.Dependency.product(name: "HTTPTypes", package: "swift-http-types")
 let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
-let yams = Target.Dependency.product(name: "Yams", package: "Yams")
 
 let applePlatforms: [Platform] = [.macOS, .iOS, .macCatalyst, .tvOS, .watchOS, .visionOS]
 
@@ -26,7 +25,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
         .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
-        .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
     ],
     targets: [
         library("Sources/Core/Raft", ["CChecksum", "Coding", deque]),
@@ -100,12 +98,13 @@ let package = Package(
                 "TandemAPI", "Threads", argumentParser, httpTypes, logging,
             ]
         ),
+        library("Sources/Command/YAML", ["CYAML"]),
         program(
             "Sources/Command/tandem",
             [
                 "CSystem", "Coding", "CommandSupport", "HTTPAPI", "HTTPClient", "HTTPServer", "HTTPTransport",
                 "MessageIndex", "Messaging", "Node", "NodeAPI", "Raft", "SQS", "Security", "Storage", "TandemAPI",
-                "TandemClient", "Threads", argumentParser, httpTypes, logging, yams,
+                "TandemClient", "Threads", "YAML", argumentParser, httpTypes, logging,
             ]
         ),
 
@@ -123,6 +122,7 @@ let package = Package(
         cTarget("Sources/System/CGnuTLS", links: "gnutls"),
         cTarget("Sources/System/CMicroHTTPD", links: "microhttpd"),
         cTarget("Sources/System/CCurl", links: "curl"),
+        .systemLibrary(name: "CYAML", path: "Sources/System/CYAML", providers: [.apt(["libyaml-dev"])]),
         .systemLibrary(name: "CZlib", path: "Sources/System/CZlib", providers: [.apt(["zlib1g-dev"])]),
 
         tests("Tests/Unit/RaftTests", ["Raft"]),
@@ -215,7 +215,7 @@ let package = Package(
                 "Consumers", "Messaging", "OpenAPITestSupport", "ProcessTestSupport", "Raft", "Replica", "Security",
                 "TandemClient", "TandemTesting",
             ],
-            exclude: ["API", "Directories", "Encodings.txt", "Interface.txt", "releases.txt"]
+            exclude: ["API", "Directories", "Encodings.txt", "Interface.txt", "Packages", "releases.txt"]
         ),
 
         .systemLibrary(name: "CGnuTLSClient", path: "Tests/Support/CGnuTLSClient"),
@@ -235,7 +235,7 @@ let package = Package(
                 "Raft", "Replica", httpTypes, logging,
             ]
         ),
-        library("Tests/Support/OpenAPITestSupport", [httpTypes, yams]),
+        library("Tests/Support/OpenAPITestSupport", ["YAML", httpTypes]),
         library("Tests/Support/ProcessTestSupport", ["TandemTesting"]),
     ]
 )

@@ -1,5 +1,5 @@
 import Foundation
-import Yams
+import YAML
 
 /// This package's openapi.yaml, with helpers that resolve references.
 package struct OpenAPI {
@@ -27,10 +27,23 @@ package struct OpenAPI {
             .deletingLastPathComponent()
             .deletingLastPathComponent().appending(path: "openapi.yaml")
         text = try String(contentsOf: file, encoding: .utf8)
-        guard let root = try Yams.load(yaml: text) as? Object else {
+        guard let root = try YAMLReader.document(in: text).map(Self.value) as? Object else {
             throw Mistake(description: "openapi.yaml is not a mapping")
         }
         self.root = root
+    }
+
+    private static func value(of node: YAMLNode) -> Any {
+        switch node.content {
+        case .sequence(let items): return items.map(value)
+        case .mapping(let pairs):
+            return Object(uniqueKeysWithValues: pairs.map { ($0.key.scalar?.text ?? "", value(of: $0.value)) })
+        case .scalar(let scalar):
+            if scalar.isText { return scalar.text }
+            if ["", "null"].contains(scalar.text) { return NSNull() }
+            let readings: [Any?] = [Bool(scalar.text), Int(scalar.text), Double(scalar.text)]
+            return readings.compactMap { $0 }.first ?? scalar.text
+        }
     }
 
     /// The object at a path such as `components/schemas`.

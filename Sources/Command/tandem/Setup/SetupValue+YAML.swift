@@ -1,6 +1,6 @@
 import Coding
 import Messaging
-import Yams
+import YAML
 
 // MARK: Reading
 
@@ -9,34 +9,33 @@ extension SetupValue {
     private static let valuesMax: Int = 2_000_000
 
     init(yaml text: String) throws {
-        let root: Yams.Node?
+        let root: YAMLNode?
         do {
-            root = try Yams.Parser(yaml: text, resolver: .basic, encoding: .utf8).singleRoot()
-        } catch let error as YamlError {
+            root = try YAMLReader.document(in: text)
+        } catch let error as YAMLError {
             throw SetupError(error)
         }
         var budget = Self.valuesMax
-        self = try root.map { try SetupValue($0, line: $0.mark?.line ?? 1, budget: &budget) } ?? .null
+        self = try root.map { try SetupValue($0, line: $0.line, budget: &budget) } ?? .null
     }
 
-    private init(_ node: Yams.Node, line: Int, budget: inout Int) throws {
+    private init(_ node: YAMLNode, line: Int, budget: inout Int) throws {
         budget -= 1
         guard budget >= 0 else { throw SetupError(line, "The file has more than \(Self.valuesMax) values. Split it.") }
-        switch node {
+        switch node.content {
         case .scalar(let scalar): self.init(try Self.content(of: scalar, line: line), line: line)
         case .sequence(let sequence):
-            let items = try sequence.map { try SetupValue($0, line: $0.mark?.line ?? line, budget: &budget) }
+            let items = try sequence.map { try SetupValue($0, line: $0.line, budget: &budget) }
             self.init(.list(items), line: line)
         case .mapping(let mapping): self.init(.object(try Self.members(of: mapping, budget: &budget)), line: line)
-        case .alias: throw SetupError(line, "The alias has no anchor.")
         }
     }
 
     /// Only what JSON reads as a number is one, so `no`, `010` and `12:30` stay text.
-    private static func content(of scalar: Yams.Node.Scalar, line: Int) throws -> Content {
-        let (text, tag) = (scalar.string, scalar.tag.rawValue)
-        if tag == Tag.Name.str.rawValue { return .text(text) }
-        guard tag.isEmpty else {
+    private static func content(of scalar: YAMLNode.Scalar, line: Int) throws -> Content {
+        let text = scalar.text
+        if scalar.isText { return .text(text) }
+        if let tag = scalar.tag {
             throw SetupError(line, "Tags such as \(tag.excerpt) are not supported. Put text in quotes.")
         }
         if ["", "~", "null", "Null", "NULL"].contains(text) { return .literal("null") }
@@ -49,15 +48,15 @@ extension SetupValue {
         return true
     }
 
-    private static func members(of mapping: Yams.Node.Mapping, budget: inout Int) throws -> [Member] {
+    private static func members(of mapping: [YAMLNode.Pair], budget: inout Int) throws -> [Member] {
         var members: [Member] = []
         var inherited: [Member] = []
         for (key, node) in mapping {
-            let line = key.mark?.line ?? 1
+            let line = key.line
             guard let name = key.scalar else { throw SetupError(line, "A name must be text. Put it in quotes.") }
             let value = try SetupValue(node, line: line, budget: &budget)
-            guard name.string == "<<", name.style == .plain else {
-                members.append((name.string, value))
+            guard name.text == "<<", name.isPlain else {
+                members.append((name.text, value))
                 continue
             }
             for source in value.items ?? [value] {
@@ -71,19 +70,14 @@ extension SetupValue {
 }
 
 extension SetupError {
-    /// Yams's own description quotes the file, which may have a secret.
-    fileprivate init(_ error: YamlError) {
+    fileprivate init(_ error: YAMLError) {
         switch error {
-        case .scanner(let context, let problem, let mark, _), .parser(let context, let problem, let mark, _):
-            let place = context.map { " \($0.text) that starts in line \($0.mark.line)" } ?? ""
+        case .syntax(let problem, let line):
             let advice = "Indent with spaces, and quote text that starts with a symbol or has \": \"."
-            self.init(mark.line, "Invalid YAML: \(problem)\(place). \(advice)")
-        case .composer(let context, let problem, let mark, _):
-            self.init(mark.line, "Invalid YAML: \(context.map { $0.text + " " } ?? "")\(problem).")
-        case .duplicatedKeysInMapping(let names, let context): self.init(context.mark.line, repeated: names.first ?? "")
-        case .reader(let problem, let offset, _, let text):
-            self.init(text.prefix(offset ?? 0).count(where: \.isNewline) + 1, "Invalid YAML: \(problem).")
-        default: self.init(1, "Invalid YAML: \(error).")
+            self.init(line, "Invalid YAML: \(problem). \(advice)")
+        case .invalid(let problem, let line): self.init(line, "Invalid YAML: \(problem).")
+        case .repeatedKey(let name, let line): self.init(line, repeated: name)
+        case .library(let problem): self.init(1, "libyaml failed: \(problem).")
         }
     }
 }
@@ -91,19 +85,27 @@ extension SetupError {
 // MARK: Writing
 
 extension SetupValue {
-    func yaml() throws -> String { try Yams.serialize(node: node, width: -1, allowUnicode: true) }
+    private static let keywords: Set<String> = [
+        "", "~", "<<", "=", "null", "true", "false", "yes", "no", "on", "off", ".nan", ".inf", "+.inf", "-.inf",
+    ]
 
-    private var node: Yams.Node {
+    func yaml() throws -> String { try YAMLWriter.document(node) }
+
+    private var node: YAMLNode {
         switch content {
-        case .text(let text):
-            // Also quote what YAML 1.1 would misread, for the sake of other tools.
-            let isAmbiguous = Self.isNumber(text) || Resolver.default.resolveTag(of: .scalar(.init(text))) != .str
-            let needsQuotes = isAmbiguous || text.contains(where: \.isNewline)
-            return .scalar(.init(text, Tag(.str), needsQuotes ? .doubleQuoted : .any))
-        case .literal(let literal): return .scalar(.init(literal, Tag(.str), .plain))
-        case .list(let items): return .sequence(.init(items.map(\.node), .implicit, .flow))
-        case .object(let members):
-            return .mapping(.init(members.map { (SetupValue(.text($0.name)).node, $0.value.node) }))
+        case .text(let text): YAMLNode(.scalar(.init(text, isPlain: !Self.needsQuotes(text))))
+        case .literal(let literal): YAMLNode(.scalar(.init(literal, isPlain: true)))
+        case .list(let items): YAMLNode(.sequence(items.map(\.node)))
+        case .object(let members): YAMLNode(.mapping(members.map { (SetupValue(.text($0.name)).node, $0.value.node) }))
         }
+    }
+
+    /// For the sake of other tools, this includes what YAML 1.1 could read as a Boolean, a number or a time.
+    private static func needsQuotes(_ text: String) -> Bool {
+        if keywords.contains(text.lowercased()) || text.contains(where: \.isNewline) { return true }
+        let unsigned = text.drop { "+-".contains($0) }
+        guard let first = unsigned.first, first.isNumber || first == "." else { return false }
+        let hasRadix = ["0b", "0o", "0x"].contains { unsigned.hasPrefix($0) }
+        return hasRadix || unsigned.allSatisfy { $0.isNumber || "+-._:eETtZ \t".contains($0) }
     }
 }
