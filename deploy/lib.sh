@@ -34,17 +34,19 @@ program_scratch=$root/.build-package
 program_settings=("${build_settings[@]}" --package-path "$root" --scratch-path "$program_scratch"
     --configuration release --static-swift-stdlib -Xswiftc -cross-module-optimization)
 
-# What Swift needs to build and link Tandem on bare Debian 12, and the zone data that nodes and tests read.
-build_packages=(
-    binutils curl gcc git libc6-dev libcurl4-gnutls-dev libgnutls28-dev libmicrohttpd-dev libsqlite3-dev
-    libstdc++-12-dev pkg-config tzdata zlib1g-dev
+# What a build needs, as FILE=DEBIAN_PACKAGE. Nodes and tests read the zone data.
+build_requirements=(
+    ld=binutils curl=curl gcc=gcc git=git stdio.h=libc6-dev libstdc++.so=g++
+    curl/curl.h=libcurl4-gnutls-dev gnutls/gnutls.h=libgnutls28-dev microhttpd.h=libmicrohttpd-dev
+    sqlite3.h=libsqlite3-dev yaml.h=libyaml-dev zlib.h=zlib1g-dev /usr/share/zoneinfo/UTC=tzdata
 )
+build_packages=("${build_requirements[@]#*=}")
 # What deploy/package needs in addition.
-packaging_packages=(build-essential debhelper libnats-dev patchelf)
+packaging_packages=(build-essential debhelper libnats-dev patchelf pkg-config)
 
 has_apt() { hash dpkg-query apt-get 2>/dev/null; }
 
-# Installs the named Debian packages that are missing. Without apt, it only lists them.
+# Installs the named Debian packages that are missing, and never removes one. Without apt, it only lists them.
 need_packages() {
     local missing=() package
     if ! has_apt; then
@@ -63,11 +65,33 @@ need_packages() {
         apt=(sudo "${apt[@]}")
     fi
     say "Installing Debian packages: ${missing[*]}"
+    local install=("${apt[@]}" install --yes --no-remove --no-install-recommends "${missing[@]}") output
     # Package lists may be old or missing; an update is tried once, and only then.
-    "${apt[@]}" install --yes --no-install-recommends "${missing[@]}" >/dev/null 2>&1 && return 0
+    "${install[@]}" &>/dev/null && return 0
     "${apt[@]}" update >/dev/null || fail "apt-get update failed (see above); packages still missing: ${missing[*]}"
-    "${apt[@]}" install --yes --no-install-recommends "${missing[@]}" >/dev/null ||
-        fail "apt-get could not install (see above): ${missing[*]}"
+    output=$("${install[@]}" 2>&1) || fail "apt-get failed:
+$output
+This script never removes a package. To decide for yourself, run as root: apt-get install ${missing[*]}"
+}
+
+# Whether the header, library, file or program $1 is installed.
+has_file() {
+    case $1 in
+    *.h) gcc -E -include "$1" -x c /dev/null &>/dev/null ;;
+    *.so) [[ $(gcc -print-file-name="$1" 2>/dev/null) == /* ]] ;;
+    /*) [[ -e $1 ]] ;;
+    *) hash "$1" 2>/dev/null ;;
+    esac
+}
+
+# Installs a package only if its file is missing, because another one, such as libcurl4-openssl-dev, may provide it.
+# Usage: need_files FILE=DEBIAN_PACKAGE ...
+need_files() {
+    local requirement missing=()
+    for requirement in "$@"; do has_file "${requirement%=*}" || missing+=("$requirement"); done
+    ((${#missing[@]})) || return 0
+    has_apt || fail "not found: ${missing[*]%=*}. Install the equivalents of these Debian packages: ${missing[*]#*=}"
+    need_packages "${missing[@]#*=}"
 }
 
 # Ends the script where no Swift of version 6.3 or newer is found.
@@ -92,22 +116,14 @@ need_build_tools() {
 }
 
 need_libraries() {
-    local header missing=()
-    # Package names differ between distributions, so a system that has the tools and headers is left alone.
-    for header in microhttpd.h curl/curl.h gnutls/gnutls.h sqlite3.h zlib.h; do
-        gcc -E -include "$header" -x c /dev/null &>/dev/null || missing+=("$header")
-    done
-    hash curl gcc git 2>/dev/null || missing+=('curl, gcc or git')
-    [[ $(gcc -print-file-name=libstdc++.so 2>/dev/null) == /* ]] || missing+=(libstdc++.so)
-    ((${#missing[@]})) || return 0
-    has_apt || fail "not found: ${missing[*]}.
-Install curl, gcc, git and the development packages of libstdc++, libmicrohttpd, libcurl, GnuTLS, SQLite and zlib."
-    need_packages "${build_packages[@]}"
+    # Without a compiler, every header would seem to be missing.
+    need_files gcc=gcc stdio.h=libc6-dev
+    need_files "${build_requirements[@]}"
 }
 
 # Adds tandem-gateway to later builds.
 need_libnats() {
-    gcc -E -include nats/nats.h -x c /dev/null &>/dev/null || need_packages libnats-dev
+    need_files nats/nats.h=libnats-dev
     export WITH_LIBNATS=1
 }
 

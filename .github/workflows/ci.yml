@@ -17,7 +17,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.full && 360 || 60 }}
+    timeout-minutes: ${{ inputs.full && 360 || 90 }}
     container:
       image: swift:6.3-bookworm
       # The system tests mount file systems and create network namespaces.
@@ -29,8 +29,14 @@ jobs:
           fetch-depth: 0
       - name: Trust the checkout, which belongs to the runner's user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - if: inputs.full
-        uses: mamba-org/setup-micromamba@v2
+      - uses: actions/cache@v4
+        with:
+          # Linters, Python environments and the programs of released versions.
+          path: .build/tools
+          key: tools-${{ inputs.full }}-${{ hashFiles('Tests/Released/releases.txt', 'Tests/Tools/**', '**/requirements.txt') }}
+      - name: Replace the image's libcurl headers with those that the Debian package needs
+        run: apt-get update && apt-get install --yes --no-install-recommends bzip2 libcurl4-gnutls-dev
+      - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
       - run: .ci/run ${{ inputs.full && '--full' || '' }}

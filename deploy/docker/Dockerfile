@@ -4,6 +4,8 @@
 FROM docker.io/library/swift:6.3-bookworm AS build
 WORKDIR /src
 COPY deploy/lib.sh deploy/
+# This replaces the base image's libcurl4-openssl-dev, which the scripts would refuse to do.
+RUN apt-get update && apt-get install --yes --no-install-recommends libcurl4-gnutls-dev
 RUN bash -c 'source deploy/lib.sh && need_packages "${build_packages[@]}" "${packaging_packages[@]}"'
 COPY . .
 # The version of the packages. By default, deploy/package chooses one.
