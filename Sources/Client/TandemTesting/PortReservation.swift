@@ -4,7 +4,8 @@ import Glibc
 /// Reserves local ports for the lifetime of this value, so that no other throwaway cluster uses them, in this or
 /// another process.
 ///
-/// File locks hold the reservation, so a restarted node finds its port free. The ports are below the ephemeral range.
+/// File locks hold the reservation, so a restarted node finds its port free. The ports are below the ephemeral range,
+/// and above the fixed ports of the archived clusters in Tests/Released.
 package final class PortReservation: Sendable {
     package let ports: [UInt16]
     private let locks: [Int32]
@@ -14,7 +15,7 @@ package final class PortReservation: Sendable {
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         var ports: [UInt16] = []
         var locks: [Int32] = []
-        for port in Array(UInt16(20_000)..<30_000).shuffled() where ports.count < count {
+        for port in Array(UInt16(25_000)..<32_000).shuffled() where ports.count < count {
             let lock = open(folder.appendingPathComponent("\(port)").path, O_CREAT | O_RDWR | O_CLOEXEC, 0o600)
             guard lock >= 0 else { break }
             if flock(lock, LOCK_EX | LOCK_NB) == 0 && Self.isFree(port) {

@@ -9,7 +9,7 @@ package final class GatewayCluster: Sendable {
     /// The gateways come first.
     private let processes: [NodeProcess]
 
-    package static let skipReason = "tandem-gateway is not built: run deploy/test system"
+    package static let skipReason = "tandem-gateway is not built: run deploy/test gateway"
     package static var isBuilt: Bool {
         get throws { FileManager.default.isExecutableFile(atPath: try TandemBinary.locate() + "-gateway") }
     }

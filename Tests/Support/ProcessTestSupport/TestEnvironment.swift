@@ -9,6 +9,10 @@ package struct TestEnvironment: Sendable {
     /// Whether `TANDEM_URL` names another machine without the opt-in.
     package let ignoresURL: Bool
 
+    /// Flags for tests that need a stable primary, because a busy machine can exceed the default election timeout.
+    /// During an election, a write without an idempotency key may get 503 or 504.
+    package static let steady: [String] = ["--election-timeout", "1s"]
+
     package static let skipReason = "system test: set TANDEM_SYSTEM_TESTS=1, or run deploy/test system"
 
     /// This process's settings. The first access removes the variables that would lead child processes to the

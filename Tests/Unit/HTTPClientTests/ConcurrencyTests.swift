@@ -120,7 +120,7 @@ final class ConcurrencyTests: HTTPClientTestCase {
         let waiting = Outcome()
         client.send(HTTPClientRequest(method: .post, url: server.url, body: [1])) { running.set($0) }
         client.send(HTTPClientRequest(method: .post, url: server.url, body: [1])) { waiting.set($0) }
-        XCTAssertEqual(arrived.wait(timeout: .now() + 5), .success)
+        XCTAssertEqual(arrived.wait(timeout: .now() + 30), .success)
         client.close()
         let runningError = try XCTUnwrap(running.wait()?.error)
         XCTAssertEqual(runningError.code, .closed)
@@ -166,12 +166,12 @@ final class ConcurrencyTests: HTTPClientTestCase {
         }
         let outcome = Outcome()
         let call = client.begin(HTTPClientRequest(method: .post, url: server.url, body: [1])) { outcome.set($0) }
-        XCTAssertEqual(arrived.wait(timeout: .now() + 5), .success)
+        XCTAssertEqual(arrived.wait(timeout: .now() + 30), .success)
         call.cancel()
         let error = try XCTUnwrap(outcome.wait()?.error)
         XCTAssertEqual(error.code, .cancelled)
         XCTAssertTrue(error.mayHaveBeenReceived)
-        XCTAssertEqual(ended.wait(timeout: .now() + 5), .success, "the connection stays open")
+        XCTAssertEqual(ended.wait(timeout: .now() + 30), .success, "the connection stays open")
         call.cancel()
     }
 

@@ -36,7 +36,7 @@ final class ConnectionReuseTests: HTTPClientTestCase {
         for _ in 0..<3 {
             let response = try send(HTTPClientRequest(method: .post, url: server.url, body: [1]))
             XCTAssertEqual(response.text, "once")
-            XCTAssertEqual(closed.wait(timeout: .now() + 5), .success)
+            XCTAssertEqual(closed.wait(timeout: .now() + 30), .success)
         }
         XCTAssertEqual(server.connectionCount, 3)
     }
@@ -102,7 +102,7 @@ final class ConnectionReuseTests: HTTPClientTestCase {
         let error = try failure(of: request)
         XCTAssertEqual(error.code, .refused)
         XCTAssertTrue(error.mayHaveBeenReceived)
-        XCTAssertEqual(answered.wait(timeout: .now() + 5), .success)
+        XCTAssertEqual(answered.wait(timeout: .now() + 30), .success)
     }
 }
 

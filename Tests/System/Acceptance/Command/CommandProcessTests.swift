@@ -1,5 +1,6 @@
 import Foundation
 import ProcessTestSupport
+import SocketTestSupport
 import TandemClient
 import TandemTesting
 import XCTest
@@ -127,12 +128,15 @@ final class CommandProcessTests: CommandTestCase {
         let cluster = try await ThrowawayCluster.start(nodes: 3)
         self.cluster = cluster
         for node in ["b", "c"] { try cluster.pause(node) }
-        let start = ContinuousClock.now
+        let silent = try (1...15).map { _ in try TestServer { $0.waitForEnd() } }
+        defer { silent.forEach { $0.stop() } }
         // Node b is given on the command line, and c is discovered through a.
-        let status = try tandem("status", "--url", cluster.url(of: "a"), "--url", cluster.url(of: "b"))
+        let urls = [cluster.url(of: "a"), cluster.url(of: "b")] + silent.map(\.url)
+        let start = ContinuousClock.now
+        let status = try shell(#""$TANDEM" status --url "# + urls.joined(separator: " --url "))
         let time = start.duration(to: .now)
-        XCTAssertEqual(status.output.components(separatedBy: "no answer").count, 3, status.output)
-        XCTAssertLessThan(time, .seconds(3.5), "each of them may take 2 s")
+        XCTAssertEqual(status.output.ranges(of: "no answer").count, 17, status.output)
+        XCTAssertLessThan(time, .seconds(30), "one after the other, they take 34 s")
         for node in ["b", "c"] { try cluster.resume(node) }
     }
 

@@ -1,4 +1,5 @@
 import Foundation
+import ProcessTestSupport
 import TandemClient
 import TandemTesting
 import XCTest
@@ -43,7 +44,7 @@ final class DocumentedCommandTests: SystemTestCase {
     /// Runs the commands against a cluster in the state that `deploy/run` creates.
     private func run(_ commands: [Command], of page: String) async throws {
         // On a busy machine, the default election timeout could elect a different primary than documented.
-        let cluster = try await ThrowawayCluster.start(nodes: 2, witness: true, flags: ["--election-timeout", "600ms"])
+        let cluster = try await ThrowawayCluster.start(nodes: 2, witness: true, flags: TestEnvironment.steady)
         self.cluster = cluster
         _ = try await cluster.client().send(from: "alice", to: "bob", content: "hello")
         let data = cluster.directory.appendingPathComponent("data")

@@ -184,7 +184,7 @@ final class GatewayContractTests: CommandTestCase {
 
     private func requireBatchesAndSchedules() async throws {
         let status = try await node.get("/status").text
-        try XCTSkipIf(status.contains(/"batches": ?false/), "NATS is older than 2.12")
+        try XCTSkipIf(status.contains(/"batches": ?false/), "unsupported machine: NATS is older than 2.12")
     }
 
     func testABatchIsStoredOnce() async throws {

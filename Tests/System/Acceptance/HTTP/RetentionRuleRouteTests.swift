@@ -2,6 +2,7 @@ import Foundation
 import HTTPClient
 import HTTPTransport
 import HTTPTypes
+import ProcessTestSupport
 import TandemClient
 import TandemTesting
 import XCTest
@@ -19,7 +20,7 @@ final class RetentionRuleRouteTests: SystemTestCase {
 
     /// Starts a pair with a witness, and returns it with its backup.
     private func start() async throws -> (cluster: ThrowawayCluster, backup: API) {
-        let cluster = try await ThrowawayCluster.start(nodes: 2, witness: true)
+        let cluster = try await ThrowawayCluster.start(nodes: 2, witness: true, flags: TestEnvironment.steady)
         self.cluster = cluster
         let primary: String = try await cluster.primary()
         let backup: String = try XCTUnwrap(cluster.voters.first { $0 != primary })

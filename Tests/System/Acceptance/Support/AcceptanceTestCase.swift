@@ -90,7 +90,7 @@ private actor SharedNodes {
         let given = TestEnvironment.current.clusterURLs
         if !given.isEmpty { return given }
         if let cluster { return cluster.urls }
-        let started = try await ThrowawayCluster.start(nodes: 2, witness: true)
+        let started = try await ThrowawayCluster.start(nodes: 2, witness: true, flags: TestEnvironment.steady)
         cluster = started
         return started.urls
     }

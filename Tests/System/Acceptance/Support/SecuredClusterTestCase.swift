@@ -1,6 +1,7 @@
 import Foundation
 import HTTPClient
 import HTTPTransport
+import ProcessTestSupport
 import Security
 import TandemClient
 import TandemTesting
@@ -16,7 +17,7 @@ class SecuredClusterTestCase: SystemTestCase {
 
     func start(nodes: Int, witness: Bool = false, flags: [String] = []) async throws -> ThrowawayCluster {
         // On a busy machine, an election would leave the outcome of a revocation or a member change unknown.
-        let flags = flags + ["--log-level", "trace"] + (nodes > 1 ? ["--election-timeout", "600ms"] : [])
+        let flags = flags + ["--log-level", "trace"] + (nodes > 1 ? TestEnvironment.steady : [])
         let started = try await ThrowawayCluster.startSecured(nodes: nodes, witness: witness, flags: flags)
         cluster = started
         return started

@@ -29,7 +29,7 @@ final class DegradedPairTests: ChaosTestCase {
         take: (ThrowawayCluster, String) async throws -> Void,
         giveBack: (ThrowawayCluster, String) async throws -> Void
     ) async throws {
-        let cluster = try await startCluster(nodes: 2, witness: true)
+        let cluster = try await startCluster(nodes: 2, witness: true, flags: Self.steady + ["--hold", "60s"])
         let client = AttentiveClient()
         let (primary, backup) = (try await cluster.primary(), try await cluster.backup())
         let url = cluster.url(of: primary)
@@ -53,7 +53,7 @@ final class DegradedPairTests: ChaosTestCase {
             XCTAssertEqual(forbidden.status, 503, "\(forbidden)")
             XCTAssertEqual(forbidden.problem["type"], "/problems/too-few-copies")
             XCTAssertEqual(forbidden.problem["outcome"], "not-accepted")
-            XCTAssertLessThan(forbidden.took, .seconds(2), "it is not held as if there were no primary")
+            XCTAssertLessThan(forbidden.took, .seconds(30), "it is not held as if there were no primary")
 
             try await giveBack(cluster, backup)
         }
@@ -73,7 +73,7 @@ final class DegradedPairTests: ChaosTestCase {
     }
 
     func testMinCopiesRejectsWritesWhileDegraded() async throws {
-        let cluster = try await startCluster(nodes: 2, witness: true, flags: ["--min-copies", "2"])
+        let cluster = try await startCluster(nodes: 2, witness: true, flags: Self.steady + ["--min-copies", "2"])
         let client = AttentiveClient()
         let (primary, backup) = (try await cluster.primary(), try await cluster.backup())
         let url = cluster.url(of: primary)

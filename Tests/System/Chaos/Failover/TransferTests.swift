@@ -8,7 +8,7 @@ import XCTest
 /// Leadership transfers under load.
 final class TransferTests: ChaosTestCase {
     func testTransferLosesNoMessageAndFailsNoWrite() async throws {
-        let cluster = try await startCluster(nodes: 3)
+        let cluster = try await startCluster(nodes: 3, flags: Self.steady)
         let client = cluster.client()
         let load = Load(on: cluster.urls)
         var gaps: [Duration] = []
@@ -69,7 +69,7 @@ final class TransferTests: ChaosTestCase {
 
     /// Stops and restarts each node in turn, as in an upgrade.
     func testRollingRestartLosesNoMessageAndFailsNoWrite() async throws {
-        let cluster = try await startCluster(nodes: 3)
+        let cluster = try await startCluster(nodes: 3, flags: Self.steady)
         let load = Load(on: cluster.urls)
         try await load.waitForAcknowledgements()
         var gaps: [Duration] = []

@@ -32,8 +32,9 @@ final class ExampleTests: ChaosTestCase {
     private static let shell = ["bash", "\(folder)/messages.sh"]
     private static let python = ["python3", "\(folder)/messages.py"]
     private static let browser = "/usr/bin/chromium"
-    private static let pagePort = 18_000 + Int(getpid()) % 1000
-    private static let page = "http://127.0.0.1:\(pagePort)"
+    private static let reservation = Result { try PortReservation(count: 1) }
+    private static var pagePort: UInt16 { get throws { try reservation.get().ports[0] } }
+    private static var page: String { get throws { "http://127.0.0.1:\(try pagePort)" } }
 
     private static func swift() throws -> [String] {
         let folder = URL(fileURLWithPath: try TandemBinary.locate()).deletingLastPathComponent()
@@ -74,13 +75,14 @@ final class ExampleTests: ChaosTestCase {
 
     /// Starts a browser, which prints the page's console, and the page's web server.
     private func openPage(_ cluster: some Servers) throws -> [Running] {
-        let serve = ["python3", "-m", "http.server", "-b", "127.0.0.1", "-d", Self.folder, "\(Self.pagePort)"]
+        let serve = try ["python3", "-m", "http.server", "-b", "127.0.0.1", "-d", Self.folder, "\(Self.pagePort)"]
         let server = try start(serve, cluster)
         let urls = cluster.urls.joined(separator: ",").replacing("https:", with: "http:")
         let wish = "name=bob&nodes=\(urls)" + (token.map { "#token=\($0)" } ?? "")
         let profile = cluster.directory.appendingPathComponent("browser").path
         let options = ["--headless=new", "--no-sandbox", "--disable-gpu", "--enable-logging=stderr"]
-        let browser = [Self.browser, "--user-data-dir=\(profile)"] + options + ["\(Self.page)/messages.html?\(wish)"]
+        let page = try Self.page + "/messages.html?\(wish)"
+        let browser = [Self.browser, "--user-data-dir=\(profile)"] + options + [page]
         return [try start(browser, cluster), server]
     }
 

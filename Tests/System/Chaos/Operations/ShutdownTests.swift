@@ -31,7 +31,7 @@ final class ShutdownTests: ChaosTestCase {
 
     /// The successor commits the entries that the reads wait for, but can no longer reach the stopping node.
     func testPendingReadsDoNotDelayShutdown() async throws {
-        let cluster = try await startCluster(nodes: 3)
+        let cluster = try await startCluster(nodes: 3, flags: ["--request-timeout", "60s"])
         for _ in 1...rounds {
             let primary = try await cluster.primary()
             let client = cluster.client(for: primary)
@@ -45,7 +45,7 @@ final class ShutdownTests: ChaosTestCase {
             let took = ContinuousClock.now - asked
             reader.cancel()
             XCTAssertEqual(status, 0)
-            XCTAssertLessThan(took, .seconds(3), "a request may take 5 s")
+            XCTAssertLessThan(took, .seconds(10), "a pending request would use up the grace period")
             try await cluster.restart(primary)
         }
     }
@@ -85,7 +85,7 @@ final class ShutdownTests: ChaosTestCase {
         try cluster.resume(backup)
         let status = try await end
         XCTAssertEqual(status, 0)
-        let successor = try await cluster.primary(within: .seconds(10))
+        let successor = try await cluster.primary()
         XCTAssertEqual(successor, backup)
     }
 

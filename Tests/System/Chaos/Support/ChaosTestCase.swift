@@ -17,8 +17,7 @@ class ChaosTestCase: XCTestCase {
     private var network: TestNetwork?
     private var names: NameServer?
 
-    /// Flags for tests that need a stable primary, because a busy machine can exceed the default election timeout.
-    static let steady = ["--election-timeout", "1s"]
+    static let steady: [String] = TestEnvironment.steady
 
     /// Starts this test's cluster. It stops with the test, and prints its logs if the test failed.
     func startCluster(
