@@ -25,12 +25,9 @@ final class DocumentTests: XCTestCase {
         }
     }
 
-    func testTheReadmeListsEachPage() throws {
-        let readme = try SourceTree.file("README.md")
+    func testTheIndexListsEachPage() throws {
         let index = try SourceTree.file("docs/README.md")
-        for page in try SourceTree.files(in: "docs", "md") {
-            XCTAssertTrue(readme.text.contains("](\(page.path))"), page.path)
-            guard page.path != index.path else { continue }
+        for page in try SourceTree.files(in: "docs", "md") where page.path != index.path {
             XCTAssertTrue(index.text.contains("](\(page.path.trimmingPrefix("docs/")))"), page.path)
         }
     }

@@ -30,18 +30,20 @@ def commands(page: str) -> list[str]:
     return lines
 
 
-def three_free_ports() -> int:
+def three_free_ports(sandbox: Sandbox) -> int:
     """deploy/run needs consecutive ports. These are below the range from which the kernel assigns ports."""
 
-    def is_free(port: int) -> bool:
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                return False
+    def reserve(port: int) -> bool:
+        reservation = sandbox.enter_context(socket.socket())
+        try:
+            reservation.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+        # Only now, so that a node can bind the port, but another test can't reserve it.
+        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         return True
 
-    return next(first for first in range(12600, 12900, 3) if all(map(is_free, range(first, first + 3))))
+    return next(first for first in range(12600, 12900, 3) if all(map(reserve, range(first, first + 3))))
 
 
 class Clone:
@@ -50,7 +52,7 @@ class Clone:
     def __init__(self, sandbox: Sandbox) -> None:
         self.sandbox = sandbox
         self.directory: Path = sandbox.directory
-        self.port = three_free_ports()
+        self.port = three_free_ports(sandbox)
         self.ports = {str(12345 + offset): str(self.port + offset) for offset in range(3)}
         self.ports["8000"] = str(sandbox.port())
         for folder in ["deploy", "Sources/Client/Python"]:
