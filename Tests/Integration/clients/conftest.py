@@ -6,6 +6,7 @@ import pytest
 from harness import Sandbox
 from jetstream import Nats
 from secured import Secret
+from tandem_client import Tandem
 
 # No test trusts the system's CAs, and loading them is a quarter of the cost of starting a worker.
 os.environ["SSL_CERT_FILE"] = os.devnull
@@ -40,3 +41,16 @@ def secure(servers, secret):
 def gateway(servers):
     nats = Nats(servers)
     return nats.ready_gateway(*nats.flags(partitions=1))
+
+
+@pytest.fixture
+def client(plain):
+    return Tandem(plain.url)
+
+
+@pytest.fixture
+def queue(client, request):
+    # The name needs escaping in paths and in queries.
+    queue = client.queue(f"ü/ +&%{request.node.name}")
+    assert queue.create(attempts=1)
+    return queue

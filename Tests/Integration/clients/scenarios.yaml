@@ -1,15 +1,21 @@
 # What every worker must do. test_scenarios.py runs each row with the Swift, Python and JavaScript workers.
 #
-# A scenario worker takes the arguments QUEUE CONCURRENCY GRACE_SECONDS. Its handler prints "start NAME ATTEMPT", and
-# then does the item of the job's `do` for that attempt, or else the last one:
+# A scenario worker takes the arguments QUEUE CONCURRENCY GRACE_SECONDS [TIMEOUT_SECONDS]. Its handler prints
+# "start NAME ATTEMPT", and then does the item of the job's `do` for that attempt, or else the last one:
 #   return  returns the job's `value`
 #   raise   throws an ordinary error with the text "broken NAME"
 #   fail    asks for no retry, with the reason "hopeless NAME"
 #   retry   asks for a retry after 0.2 s, with the reason "later NAME"
 #   hold    returns `value` once a file NAME exists. If it is cancelled first, it prints "cancelled NAME" and throws.
+#   quit    is like hold, but returns when it is cancelled
+#   hang    never ends, and ignores a cancellation
+#   echo    prints "number N" with the job's `number`
+#   odd     throws what is most awkward in its language
+# worker.py has further items for faults that only Python has.
 #
 # The worker starts once the row's `jobs` are enqueued. Each step is a method of Scenario in test_scenarios.py.
-# Python's two kinds of handler share one worker, so only the rows with `asyncio` also run with a coroutine.
+# `python` uses threads. Its variants `asyncio` and `processes` run the rows that name them in `also`. A row with `only`
+# runs with just those workers. With `proxy`, the worker reaches the node through proxy.py.
 
 - name: a result is stored only if the sender asks
   concurrency: 4
@@ -31,7 +37,7 @@
     - failures: {b: hopeless b}
 
 - name: an error is retried, and its text is the dead letter's reason
-  asyncio: true
+  also: [asyncio, processes]
   queue: {attempts: 2, backoff: []}
   jobs:
     a: {do: [raise], result: true}
@@ -95,7 +101,7 @@
     - counts: {unread: 0, leased: 0, waiting: 1}
 
 - name: a lost lease cancels the handler, and frees its slot
-  asyncio: true
+  also: [asyncio, processes]
   queue: {lease: 1s}
   jobs: {a: {do: [hold]}, b: {}}
   steps:
@@ -116,7 +122,7 @@
     - counts: {unread: 1, leased: 0, waiting: 0}
 
 - name: after the grace period, a job is released and its attempt does not count
-  asyncio: true
+  also: [asyncio, processes]
   queue: {attempts: 1}
   grace: 0.1
   jobs: {a: {do: [hold]}}
@@ -142,3 +148,122 @@
   steps:
     - exits: 1
     - errors: The consumer does not exist
+
+- name: a handler that returns because it was cancelled has not finished its job
+  only: [python, asyncio, processes]
+  queue: {attempts: 1}
+  grace: 0.1
+  jobs: {a: {do: [quit], result: true}}
+  steps:
+    - output: [start a 1]
+    - signal: SIGTERM
+    - exits: 0
+    - output: [start a 1, cancelled a]
+    - counts: {leased: 0, waiting: 1, dead: 0}
+    - stored_results: 0
+
+- name: a timeout fails the attempt and frees the slot, whatever the handler does
+  only: [python, asyncio, processes]
+  queue: {attempts: 1}
+  timeout: 1
+  jobs: {a: {do: [hang], result: true}, b: {do: [quit], result: true}, c: {result: true}}
+  steps:
+    - failures: {a: timed out, b: timed out}
+    - results: {c: null}
+
+- name: an unusual error fails its attempt at once
+  only: [python, asyncio, processes]
+  queue: {attempts: 1, lease: 1h}
+  jobs: {a: {do: [odd]}, b: {result: true}}
+  steps:
+    - results: {b: null}
+    - counts: {leased: 0, dead: 1}
+
+- name: a large integer stays exact
+  only: [python]
+  jobs: {a: {do: [echo], number: 3889108265204450030}}
+  steps:
+    - output: [start a 1, number 3889108265204450030]
+
+- name: an integer of thousands of digits harms no other job
+  only: [python]
+  concurrency: 3
+  queue: {attempts: 1, lease: 1h}
+  jobs: {a: {result: true}, b: {digits: 4400}, c: {result: true}}
+  steps:
+    - results: {a: null, c: null}
+    - counts: {unread: 0, leased: 0}
+
+- name: a proxy's own response is an outage
+  only: [python]
+  proxy: true
+  steps:
+    - proxy_responds: 404
+    - proxy_responds: 403
+    - proxy_responds: 200
+    - add: {a: {result: true}}
+    - results: {a: null}
+
+- name: a proxy's own response cancels no job
+  only: [python]
+  proxy: true
+  queue: {lease: 3s, backoff: [1h]}
+  jobs: {a: {do: [hold], result: true}}
+  steps:
+    - output: [start a 1]
+    - proxy_responds: 404
+    - finish: a
+    - results: {a: null}
+    - output: [start a 1]
+
+- name: one request extends all leases, and a lost one cancels only its job
+  only: [python]
+  proxy: true
+  concurrency: 3
+  queue: {lease: 2s}
+  jobs: {a: {do: [hold]}, b: {do: [hold]}, c: {do: [hold]}}
+  steps:
+    - extends_together: 3
+    - delete: b
+    - outlasts_lease: a
+    - output: [start a 1, start b 1, start c 1, cancelled b]
+
+- name: a crash fails only its own job
+  only: [processes]
+  concurrency: 2
+  queue: {attempts: 1, lease: 1h}
+  jobs: {a: {do: [hold], result: true}, b: {do: [crash], result: true}, c: {do: [exit], result: true}}
+  steps:
+    - failures: {b: killed by SIGSEGV, c: "SystemExit: 3"}
+    - finish: a
+    - results: {a: null}
+
+- name: a handler that holds the GIL keeps its lease, and ends with its worker, as do its programs
+  only: [processes]
+  queue: {lease: 1s}
+  jobs: {a: {do: [freeze]}}
+  steps:
+    - output: [start a 1]
+    - outlasts_lease: a
+    - signal: SIGKILL
+    - exits: -9
+
+- name: a child that ignores a cancellation is killed
+  only: [processes]
+  queue: {lease: 1s, attempts: 1}
+  grace: 0
+  jobs: {a: {do: [freeze]}, b: {do: [freeze]}}
+  steps:
+    - output: [start a 1]
+    - delete: a
+    - output: [start a 1, start b 1]
+    - signal: SIGTERM
+    - exits: 0
+    - counts: {leased: 0, waiting: 1, dead: 0}
+
+- name: a handler that blocks the event loop keeps its lease
+  only: [asyncio]
+  queue: {lease: 1s}
+  jobs: {a: {do: [block]}}
+  steps:
+    - outlasts_lease: a

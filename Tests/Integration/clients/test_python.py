@@ -1,8 +1,6 @@
 """The Python package, apart from the rules that all workers share."""
 
 import asyncio
-import contextlib
-import http.server
 import itertools
 import multiprocessing
 import signal
@@ -12,47 +10,10 @@ import threading
 from datetime import datetime, timedelta, timezone
 
 import pytest
-import requests
 from harness import TANDEM, TIMEOUT, find_primary, kill, wait_until
+from proxy import Proxy
 from tandem_client import AsyncTandem, JobFailed, OutcomeUnknown, Rejected, ResultTimeout, Retry, Tandem, Unavailable
 from workers import PYTHON
-
-
-@pytest.fixture
-def client(plain):
-    return Tandem(plain.url)
-
-
-@pytest.fixture
-def queue(client, request):
-    # The name needs escaping in paths and in queries.
-    queue = client.queue(f"ü/ +&%{request.node.name}")
-    assert queue.create(attempts=1)
-    return queue
-
-
-@contextlib.contextmanager
-def lossy_proxy(url, losses):
-    """Forwards POST requests, and drops the first `losses` responses. Yields its own URL."""
-    counter = itertools.count()
-
-    class Proxy(http.server.BaseHTTPRequestHandler):
-        def do_POST(self):
-            headers = {name: value for name, value in self.headers.items() if name != "Host"}
-            body = self.rfile.read(int(self.headers["Content-Length"]))
-            response = requests.post(url + self.path, body, headers=headers, timeout=TIMEOUT)
-            if next(counter) >= losses:
-                self.send_response(response.status_code)
-                self.send_header("Content-Type", response.headers["Content-Type"])
-                self.end_headers()
-                self.wfile.write(response.content)
-
-    with http.server.HTTPServer(("127.0.0.1", 0), Proxy) as server:
-        threading.Thread(target=server.serve_forever, args=[0.01]).start()
-        try:
-            yield f"http://127.0.0.1:{server.server_port}"
-        finally:
-            server.shutdown()
 
 
 def test_messages_keep_their_content_across_pages(client):
@@ -65,10 +26,10 @@ def test_messages_keep_their_content_across_pages(client):
 
 
 def test_a_send_whose_response_is_lost_is_stored_once(plain, client):
-    with lossy_proxy(plain.url, losses=2) as url:
-        stored = Tandem(url).send("alice", "lossy", "one")
-    with lossy_proxy(plain.url, losses=1000) as url, pytest.raises(OutcomeUnknown) as unknown:
-        Tandem(url, timeout=0.5).send("alice", "lossy", "two")
+    with Proxy(plain.url, losses=2) as proxy:
+        stored = Tandem(proxy.url).send("alice", "lossy", "one")
+    with Proxy(plain.url, losses=1000) as proxy, pytest.raises(OutcomeUnknown) as unknown:
+        Tandem(proxy.url, timeout=0.5).send("alice", "lossy", "two")
     assert unknown.value.outcome == "unknown"
     repeated = client.send("alice", "lossy", "two", key=unknown.value.key)
     assert list(client.messages(recipient="lossy")) == [stored, repeated]
@@ -303,6 +264,11 @@ def test_bad_arguments_are_explained(queue, client):
         (lambda: queue.enqueue(1, gruop="a"), "gruop"),
         (lambda: queue.enqueue_many("text"), "list"),
         (lambda: queue.work(print, concurrency=0), "concurrency"),
+        (lambda: queue.work(print, processes=0), "processes"),
+        (lambda: queue.work(print, processes=2, concurrency=2), "either"),
+        (lambda: queue.work(print, max_jobs=2), "needs processes"),
+        (lambda: queue.work(print, timeout=0), "timeout"),
+        (lambda: queue.work(lambda job: 1, processes=1), "can't be sent to a child process"),
         (lambda: queue.work(None), "handler"),
     ]:
         with pytest.raises((ValueError, TypeError), match=text):
@@ -330,6 +296,9 @@ def test_the_fixture_starts_an_empty_node_and_hides_the_real_cluster(request, mo
     monkeypatch.setenv("TANDEM_BINARY", TANDEM)
     monkeypatch.setenv("TANDEM_URL", plain.url)
     monkeypatch.setenv("TANDEM_TOKEN", "of another cluster")
+    imported = [Tandem(), Tandem(plain.url)]
+    imported_async = AsyncTandem()
     fixture = request.getfixturevalue("tandem")
-    sent = Tandem().send("alice", "bob", "hello")
-    assert list(fixture.messages()) == [sent]
+    sent = [client.send("alice", "bob", "hello") for client in [Tandem(), *imported]]
+    sent.append(asyncio.run(imported_async.send("alice", "bob", "hello")))
+    assert list(fixture.messages()) == sent

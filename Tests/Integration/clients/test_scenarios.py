@@ -2,39 +2,61 @@
 
 import concurrent.futures
 import datetime
+import json
 import re
 import signal
 import time
 
 import pytest
+import requests
 import yaml
 from harness import TIMEOUT, Sandbox, wait_until
+from proxy import Proxy
 from tandem_client import JobFailed, Tandem
-from workers import COMMANDS, HERE, start_worker
+from workers import COMMANDS, HERE, processes_in, start_worker
 
 ROWS = yaml.safe_load((HERE / "scenarios.yaml").read_text())
+
+
+def applies(row, language):
+    if "only" in row:
+        return language in row["only"]
+    return language not in ("asyncio", "processes") or language in row.get("also", [])
+
+
 CASES = {
-    f"{language}: {row['name']}": (language, row)
-    for language in COMMANDS
-    for row in ROWS
-    if language != "asyncio" or row.get("asyncio")
+    f"{language}: {row['name']}": (language, row) for language in COMMANDS for row in ROWS if applies(row, language)
 }
 
 
 class Scenario:
     def __init__(self, sandbox, url, language, row):
         self.directory = sandbox.directory
+        self.url = url
         self.client = Tandem(url)
         self.queue = self.client.queue(self.directory.name.ljust(row.get("name_bytes", 0), "-"))
         self.path = f"/consumers/{self.queue.name}"
         if (settings := row.get("queue", {})) is not None:
             self.queue.create(**settings)
         self.jobs = {name: self.enqueue(name, **job) for name, job in row.get("jobs", {}).items()}
-        options = {name: row[name] for name in ("concurrency", "grace") if name in row}
+        options = {name: row[name] for name in ("concurrency", "grace", "timeout") if name in row}
+        if row.get("proxy"):
+            self.proxy = sandbox.enter_context(Proxy(url))
+            url = self.proxy.url
         self.worker = start_worker(sandbox, language, {"TANDEM_URL": url}, self.queue.name, **options)
 
-    def enqueue(self, name, do=("return",), value=None, **options):
-        return self.queue.enqueue({"name": name, "do": do} | ({"value": value} if value else {}), **options)
+    def enqueue(self, name, do=("return",), value=None, number=None, digits=0, **options):
+        content = {"name": name, "do": do} | ({"value": value} if value else {})
+        if not (number or digits):
+            return self.queue.enqueue(content, **options)
+        # Python can't write such an integer either.
+        message = {"sender": "test", "recipient": self.queue.name, "content": content | {"number": "NUMBER"}}
+        body = json.dumps(message).replace('"NUMBER"', str(number or "7" * digits))
+        response = requests.post(f"{self.url}/messages", body, headers={"Content-Type": "application/json"})
+        return self.queue.job(response.json()["id"])
+
+    def add(self, jobs):
+        self.jobs |= {name: self.enqueue(name, **job) for name, job in jobs.items()}
 
     def output(self, expected):
         """The worker has printed these lines, in any order, and no others."""
@@ -70,6 +92,28 @@ class Scenario:
         for name, reason in expected.items():
             assert self.state(name)["state"] == "dead" and reason in self.state(name)["reason"]
 
+    def details(self, expected):
+        for name, text in expected.items():
+            assert text in self.state(name)["detail"]
+
+    def names_worker(self, name):
+        assert self.state(name)["worker"].endswith(f":{self.worker.pid}")
+
+    def cancel(self, name):
+        assert self.client.request("POST", f"{self.path}/cancel", {"ids": [self.jobs[name].id]}) == {"count": 1}
+
+    def proxy_responds(self, status):
+        """The proxy responds to two requests with a page of its own."""
+        self.proxy.pages += [status] * 2
+        wait_until("the requests", lambda: not self.proxy.pages or self.worker.poll() is not None)
+        assert self.worker.poll() is None
+
+    def extends_together(self, count):
+        def sizes():
+            return [len(json.loads(body)["leases"]) for path, body in self.proxy.requests if "/extend" in path]
+
+        wait_until(f"one extension of {count} leases", lambda: count in sizes())
+
     def outlasts_lease(self, name):
         """The job is still leased after its present lease would have ended."""
 
@@ -91,6 +135,7 @@ class Scenario:
 
     def exits(self, status):
         assert self.worker.wait(TIMEOUT) == status
+        wait_until("the end of its children", lambda: not processes_in(self.directory))
 
 
 def run(directory, url, language, row):

@@ -1,10 +1,19 @@
-"""The Python worker for scenarios.yaml. With --asyncio, its handler is a coroutine."""
+"""The Python worker for scenarios.yaml. A first argument --asyncio or --processes replaces the threads."""
 
 import asyncio
+import ctypes
 import os
+import resource
+import subprocess
 import sys
+import time
 
 from tandem_client import AsyncTandem, Fail, Retry, Tandem, TandemError
+
+
+class Odd(BaseException):
+    def __str__(self):
+        raise ValueError("not printable")
 
 
 def say(line):
@@ -12,7 +21,7 @@ def say(line):
 
 
 def begin(job):
-    """Returns whether the job is to be held."""
+    """Returns the action, unless it raises."""
     name, actions = job.content["name"], job.content["do"]
     say(f"start {name} {job.attempt}")
     action = actions[min(job.attempt, len(actions)) - 1]
@@ -22,40 +31,73 @@ def begin(job):
         raise Fail(f"hopeless {name}")
     if action == "retry":
         raise Retry(f"later {name}", after=0.2)
-    return action == "hold"
+    if action == "odd":
+        raise Odd
+    if action == "echo":
+        say(f"number {job.content['number']}")
+    if action == "exit":
+        sys.exit(3)
+    if action == "crash":
+        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+        ctypes.string_at(0)
+    if action == "block":
+        time.sleep(600)
+    if action == "freeze":
+        seconds = job.content.get("seconds", 600)
+        with subprocess.Popen(["sleep", str(seconds)]):
+            # Unlike CDLL, PyDLL keeps the GIL during a call.
+            ctypes.PyDLL(None).sleep(seconds)
+    return action
+
+
+def is_held(job, action):
+    return action in ("hold", "quit") and not os.path.exists(job.content["name"])
 
 
 def handle(job):
-    is_held = begin(job)
-    while is_held and not os.path.exists(job.content["name"]):
+    action = begin(job)
+    if action == "hang":
+        time.sleep(600)
+    while is_held(job, action):
         if job.cancelled.wait(0.02):
             say(f"cancelled {job.content['name']}")
+            if action == "quit":
+                return "unfinished"
             raise RuntimeError("cancelled")
     return job.content.get("value")
 
 
 async def handle_async(job):
-    is_held = begin(job)
-    try:
-        while is_held and not os.path.exists(job.content["name"]):
+    action = begin(job)
+    while action == "hang" or is_held(job, action):
+        try:
             await asyncio.sleep(0.02)
-    except asyncio.CancelledError:
-        say(f"cancelled {job.content['name']}")
-        raise
+        except asyncio.CancelledError:
+            say(f"cancelled {job.content['name']}")
+            if action == "quit":
+                return "unfinished"
+            if action == "hold":
+                raise
     return job.content.get("value")
 
 
-async def work_async(queue, concurrency, grace):
+async def work_async(queue, **options):
     async with AsyncTandem() as tandem:
-        await tandem.queue(queue).work(handle_async, concurrency=concurrency, grace=grace)
+        await tandem.queue(queue).work(handle_async, **options)
+
+
+def main(queue, slots, grace, timeout=None):
+    options: dict = {"processes" if "--processes" in sys.argv else "concurrency": int(slots), "grace": float(grace)}
+    if timeout:
+        options["timeout"] = float(timeout)
+    if "--asyncio" in sys.argv:
+        asyncio.run(work_async(queue, **options))
+    else:
+        Tandem().queue(queue).work(handle, **options)
 
 
 if __name__ == "__main__":
-    queue, concurrency, grace = sys.argv[-3], int(sys.argv[-2]), float(sys.argv[-1])
     try:
-        if "--asyncio" in sys.argv:
-            asyncio.run(work_async(queue, concurrency, grace))
-        else:
-            Tandem().queue(queue).work(handle, concurrency=concurrency, grace=grace)
+        main(*(argument for argument in sys.argv[1:] if not argument.startswith("--")))
     except TandemError as error:
         sys.exit(str(error))

@@ -5,6 +5,7 @@ from ._client import AsyncTandem
 from ._errors import Fail, JobFailed, OutcomeUnknown, Rejected, ResultTimeout, Retry, TandemError, Unavailable
 from ._handlers import Job
 from ._queue import AsyncJobHandle, AsyncQueue
+from ._tasks import Task
 
 __all__ = [
     "AsyncJobHandle",
@@ -21,5 +22,6 @@ __all__ = [
     "Retry",
     "Tandem",
     "TandemError",
+    "Task",
     "Unavailable",
 ]

@@ -1,19 +1,16 @@
-"""The asyncio client."""
+"""The calls of both clients, and the asyncio client."""
 
 from __future__ import annotations
 
-import asyncio
 import os
 from collections.abc import AsyncGenerator, Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 from urllib.parse import parse_qs, quote, urlsplit
 
-import aiohttp
-
 from ._errors import TandemError
 from ._queue import AsyncQueue
 from ._settings import Settings
-from ._transport import LAST_PAUSE, Transport, is_temporary, log, new_session, target
+from ._transport import LAST_PAUSE, Transport, is_temporary, log, target
 from ._values import JSON, Duration, SendOptions, camel_case, duration, message, time_text
 
 if TYPE_CHECKING:
@@ -22,41 +19,9 @@ if TYPE_CHECKING:
 _SUBSCRIPTION_WAIT = 20
 
 
-class AsyncTandem:
-    """A client for one event loop at a time. Use it with `async with`, or call `close`.
-
-    The defaults come from TANDEM_URL, TANDEM_TOKEN or TANDEM_TOKEN_FILE, and TANDEM_CA. A call tries one node after
-    another for up to `timeout`.
-    """
-
-    def __init__(
-        self,
-        url: str | Sequence[str] | None = None,
-        *,
-        token: str | Callable[[], str] | None = None,
-        ca: str | os.PathLike[str] | None = None,
-        timeout: Duration = 15,
-    ) -> None:
-        self._own_session: aiohttp.ClientSession | None = None
-        self._loop: asyncio.AbstractEventLoop | None = None
-        self._transport = Transport(Settings(url, token, ca, timeout), self._session)
-
-    def _session(self) -> aiohttp.ClientSession:
-        # A client that was created on import can outlive a loop, for example with asyncio.run or in tests.
-        if not self._own_session or (self._loop and self._loop.is_closed()):
-            self._own_session, self._loop = new_session(), asyncio.get_running_loop()
-        return self._own_session
-
-    async def close(self) -> None:
-        session, self._own_session = self._own_session, None
-        if session:
-            await session.close()
-
-    async def __aenter__(self) -> AsyncTandem:
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
+class Client:
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
 
     def queue(self, name: str) -> AsyncQueue:
         return AsyncQueue(self._transport, name)
@@ -103,7 +68,7 @@ class AsyncTandem:
                     (on_gap or _warn_of_gap)(parameters["after"])
                 elif wait and is_temporary(error):
                     log.warning("The subscription is interrupted; retrying: %s", error)
-                    await asyncio.sleep(LAST_PAUSE)
+                    await self._transport.network.sleep(LAST_PAUSE)
                 else:
                     raise
                 continue
@@ -117,6 +82,36 @@ class AsyncTandem:
         if not path.startswith("/"):
             raise ValueError(f"The path {path!r} must start with a slash.")
         return await self._transport.call(method.upper(), quote(path, safe="/?&=%+:,"), body, key=key)
+
+
+class AsyncTandem(Client):
+    """A client that event loops can share. A loop's connections end with it, or with `async with` or `close`.
+
+    The defaults come from TANDEM_URL, TANDEM_TOKEN or TANDEM_TOKEN_FILE, and TANDEM_CA. A call tries one node after
+    another for up to `timeout`.
+    """
+
+    def __init__(
+        self,
+        url: str | Sequence[str] | None = None,
+        *,
+        token: str | Callable[[], str] | None = None,
+        ca: str | os.PathLike[str] | None = None,
+        timeout: Duration = 15,
+    ) -> None:
+        from ._sessions import Sessions
+
+        self._sessions = Sessions()
+        super().__init__(Transport(Settings(url, token, ca, timeout), self._sessions))
+
+    async def close(self) -> None:
+        await self._sessions.close()
+
+    async def __aenter__(self) -> AsyncTandem:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
 
 
 def _with_content(stored: JSON, content: object) -> JSON:

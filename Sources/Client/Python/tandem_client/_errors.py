@@ -32,6 +32,10 @@ class Unavailable(TandemError):
     """No node could serve the request in time, or there is no space. Nothing was stored."""
 
 
+class Intercepted(Unavailable, Rejected):
+    """Another server responded, such as a proxy. It may be restarting, or the URL may be wrong."""
+
+
 class OutcomeUnknown(TandemError):
     """The write may have been stored. To repeat a send safely, pass this error's `key`."""
 

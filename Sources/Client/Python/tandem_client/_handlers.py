@@ -1,25 +1,29 @@
-"""Runs a user's handler, as a task or in a thread."""
+"""Calls a user's handler, and turns whatever it does into an outcome."""
 
 from __future__ import annotations
 
 import asyncio
-import concurrent.futures
 import contextlib
 import inspect
-import os
-import queue
-import signal
+import json
 import threading
-from collections.abc import Callable, Iterator
-from typing import Any, Protocol
+import traceback
+from collections.abc import Awaitable, Callable, Coroutine, Iterator, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass, field
+from typing import Any, Literal, Union
 
-from ._values import JSON
+from ._errors import Fail, Retry
+from ._threads import notify, run_inline
+from ._values import JSON, RESULT_ATTRIBUTE, duration, encode, without_none
+
+_TEXT_BYTES_MAX = 8000
 
 
 class Job:
-    """What a handler gets. `cancelled` is set if the lease is lost or the grace period ends: stop working then."""
+    """What a handler gets. `cancelled` is set if the lease is lost or the time is up: stop working then."""
 
-    def __init__(self, delivery: JSON) -> None:
+    def __init__(self, delivery: JSON, is_last_attempt: bool = False) -> None:
         self.message: JSON = delivery["message"]
         self.attempt: int = delivery["attempt"]
         # A delayed job keeps the ID that its sender got.
@@ -28,107 +32,149 @@ class Job:
         self.group: str | None = self.message.get("group")
         self.attributes: dict[str, str] = dict(self.message.get("attributes", {}))
         self.cancelled = threading.Event()
+        self._is_last_attempt = is_last_attempt
+        # Passes a cancellation on to the task or the process that runs the job.
+        self._interrupt: Callable[[], object] | None = None
+
+    def _cancel(self) -> None:
+        if not self.cancelled.is_set():
+            self.cancelled.set()
+            if interrupt := self._interrupt:
+                interrupt()
 
 
-class Stop(Protocol):
-    """An event of `threading` or `asyncio`."""
-
-    def is_set(self) -> bool: ...
-
-
-# The workers that a signal stops, and whether each runs on the main thread. Only that thread can handle signals.
-_stops: dict[threading.Event, bool] = {}
-_replaced_handlers: dict[int, Any] = {}
+Hook = Callable[[Job], Union[Iterator[Any], AbstractContextManager[Any]]]
+_Settled = tuple[object, Union[BaseException, None]]
+Bridge = Callable[[Coroutine[Any, Any, _Settled]], _Settled]
+"""Blocks until an event loop has run the coroutine."""
 
 
-def _restore_signals() -> None:
-    while _replaced_handlers:
-        number, handler = _replaced_handlers.popitem()
-        signal.signal(number, handler or signal.SIG_DFL)
+@dataclass(frozen=True)
+class Outcome:
+    """The request that ends a lease."""
+
+    action: Literal["ack", "nack", "release"]
+    fields: JSON = field(default_factory=dict)
+    # The content of the result, if the sender asked for one.
+    result: JSON | None = None
+    error: BaseException | None = None
 
 
-def _stop_all(*_: object) -> None:
-    for event in list(_stops):
-        event.set()
-    _restore_signals()
+RELEASE = Outcome("release")
 
 
-if hasattr(os, "register_at_fork"):
-    # A process that a handler forks would otherwise ignore SIGTERM.
-    os.register_at_fork(after_in_child=_restore_signals)
-    os.register_at_fork(after_in_child=_stops.clear)
-
-
-@contextlib.contextmanager
-def stop_on_signals(stop: Stop | None) -> Iterator[Stop]:
-    """Without an event of the caller's, yields one that the first SIGTERM or SIGINT sets. A second acts as usual."""
-    if stop is not None:
-        if not hasattr(stop, "is_set"):
-            raise TypeError(f"stop must be an Event of threading or asyncio, not {stop!r}.")
-        yield stop
-        return
-    event = threading.Event()
-    is_main = _stops[event] = threading.current_thread() is threading.main_thread()
-    if is_main and not _replaced_handlers:
-        for number in (signal.SIGTERM, signal.SIGINT):
-            _replaced_handlers[number] = signal.signal(number, _stop_all)
-    try:
-        yield event
-    finally:
-        _stops.pop(event, None)
-        if is_main and True not in list(_stops.values()):
-            _restore_signals()
+def failure(reason: str, is_final: bool = False) -> Outcome:
+    return Outcome("nack", without_none({"reason": _shortened(reason), "dead": is_final or None}))
 
 
 class Handler:
-    """Its threads are daemons, unlike those of an executor, so that a stuck job can't keep the process alive."""
-
-    def __init__(self, function: Callable[[Job], object]) -> None:
-        if not callable(function):
-            raise TypeError(f"The handler must be a function that takes a job, not {function!r}.")
-        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
-            raise TypeError("The handler has a yield, so calling it would not run the job. Use return instead.")
+    def __init__(self, function: Callable[[Job], object], hooks: Sequence[Hook] = ()) -> None:
+        check_function(function)
+        self.is_async = inspect.iscoroutinefunction(function)
         self._function = function
-        self._is_async = inspect.iscoroutinefunction(function)
-        self._calls: queue.SimpleQueue[tuple[Job, concurrent.futures.Future[object]] | None] = queue.SimpleQueue()
-        self._threads = 0
-        self._running = 0
+        self._hooks = hooks
 
-    async def run(self, job: Job) -> object:
+    def timeout(self, job: Job) -> float | None:
+        """The limit for this job, if it has its own."""
+        return None
+
+    def reason(self, error: BaseException) -> str:
+        text = error_text(error)
+        return text if text and isinstance(error, (Fail, Retry)) else f"{type(error).__name__}: {text}"
+
+    def run_blocking(self, job: Job, bridge: Bridge) -> Outcome:
+        return run_inline(self.run(job, bridge))
+
+    async def run(self, job: Job, bridge: Bridge | None = None) -> Outcome:
+        """Never raises. A cancelled handler may have stopped early even if it returns, so its job is released."""
         try:
-            value = self._function(job) if self._is_async else await self._run_in_thread(job)
-            return await value if inspect.isawaitable(value) else value
-        except SystemExit as error:
-            # It would end the event loop, and leave the other jobs leased.
-            raise RuntimeError(f"the handler raised {error!r}") from error
+            value = None
+            with contextlib.ExitStack() as stack:
+                for hook in self._hooks:
+                    stack.enter_context(_context_manager(hook(job)))
+                value = await self._call(job, bridge)
+            return RELEASE if job.cancelled.is_set() else Outcome("ack", result=_result(job, value))
+        except BaseException as error:
+            return RELEASE if job.cancelled.is_set() else self._failure(error)
 
-    def close(self) -> None:
-        for _ in range(self._threads):
-            self._calls.put(None)
+    async def _call(self, job: Job, bridge: Bridge | None) -> object:
+        value = self._function(job)
+        if inspect.isawaitable(value):
+            value, error = bridge(_settle(job, value)) if bridge else await _settle(job, value)
+            if error is not None:
+                raise error
+        return value
 
-    async def _run_in_thread(self, job: Job) -> object:
-        self._running += 1
-        if self._running > self._threads:
-            self._threads += 1
-            threading.Thread(target=self._serve, name="tandem-job", daemon=True).start()
-        future: concurrent.futures.Future[object] = concurrent.futures.Future()
-        future.set_running_or_notify_cancel()
-        self._calls.put((job, future))
-        result = asyncio.wrap_future(future)
-        try:
-            return await asyncio.shield(result)
-        except asyncio.CancelledError:
-            # A thread can't be interrupted, so it keeps its slot. A second cancellation abandons it.
-            return await result
-        finally:
-            self._running -= 1
+    def _failure(self, error: BaseException) -> Outcome:
+        fields = failure(self.reason(error), isinstance(error, Fail)).fields
+        fields["detail"] = _shortened(traceback_text(error))
+        # A subclass may have skipped the initializer.
+        if isinstance(error, Retry) and (after := getattr(error, "after", None)) is not None:
+            fields["delay"] = duration(after)
+        return Outcome("nack", fields, error=error)
 
-    def _serve(self) -> None:
-        while call := self._calls.get():
-            job, future = call
-            try:
-                future.set_result(self._function(job))
-            except BaseException as error:
-                # Other errors would end the event loop, or don't fit into its futures.
-                is_ordinary = isinstance(error, Exception) and not isinstance(error, StopIteration)
-                future.set_exception(error if is_ordinary else RuntimeError(f"the handler raised {error!r}"))
+
+def check_function(function: object) -> None:
+    if not callable(function):
+        raise TypeError(f"The handler must be a function, not {function!r}.")
+    if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+        raise TypeError("The handler has a yield, so calling it would not run the job. Use return instead.")
+
+
+def error_text(error: BaseException) -> str:
+    try:
+        return str(error)
+    except Exception:
+        return "(its __str__ failed)"
+
+
+def traceback_text(error: BaseException) -> str:
+    try:
+        return "".join(traceback.format_exception(type(error), error, error.__traceback__))
+    except Exception:
+        # Formatting reads attributes of the error, whose __getattr__ may raise.
+        return "".join(traceback.format_tb(error.__traceback__))
+
+
+async def _settle(job: Job, pending: Awaitable[object]) -> _Settled:
+    """Returns the error too, because a task that raises SystemExit stops its event loop."""
+    task = asyncio.current_task()
+    assert task
+    job._interrupt = lambda: notify(task.get_loop(), task.cancel)
+    if job.cancelled.is_set():
+        task.cancel()
+    try:
+        return await pending, None
+    except BaseException as error:
+        return None, error
+    finally:
+        job._interrupt = None
+
+
+def _context_manager(value: Iterator[Any] | AbstractContextManager[Any]) -> AbstractContextManager[Any]:
+    if isinstance(value, AbstractContextManager):
+        return value
+    if not inspect.isgenerator(value):
+        raise TypeError(f"A hook of around must yield once or return a context manager, but it returned {value!r}.")
+    return contextlib.contextmanager(lambda: value)()
+
+
+def _result(job: Job, value: object) -> JSON | None:
+    return {"value": json_result(value)} if RESULT_ATTRIBUTE in job.message.get("attributes", {}) else None
+
+
+def json_result(value: object, normalize: Callable[[Any], Any] = lambda value: value) -> Any:
+    try:
+        # The copy keeps a repeated ack the same, even if the handler's value changes.
+        return json.loads(encode(normalize(value)))
+    except (TypeError, ValueError, RecursionError) as error:
+        # A retry would repeat the handler's effects, and fail again.
+        raise Fail(f"the handler's result is not JSON: {error}") from error
+
+
+def _shortened(text: str) -> str:
+    """The cluster needs valid UTF-8, and keeps only the beginning and the end of a long text."""
+    data = text.encode(errors="replace")
+    if len(data) > _TEXT_BYTES_MAX:
+        data = data[: _TEXT_BYTES_MAX // 2] + b"\n...\n" + data[-_TEXT_BYTES_MAX // 2 :]
+    return data.decode(errors="ignore")

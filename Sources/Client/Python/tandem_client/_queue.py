@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Coroutine, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
-from urllib.parse import quote
 
 from ._errors import JobFailed, ResultTimeout, TandemError
-from ._handlers import Job, Stop, stop_on_signals
+from ._handlers import Job
+from ._signals import Stop, stop_on_signals
+from ._tasks import TaskHandler, TaskQueue
 from ._transport import Transport, target
 from ._values import (
     JSON,
     RESULT_ATTRIBUTE,
     Duration,
     EnqueueOptions,
+    QueueSettings,
     camel_case,
+    consumer_path,
     duration,
     message,
     result_lifetime,
@@ -23,7 +26,7 @@ from ._values import (
     seconds,
     without_none,
 )
-from ._worker import Worker
+from ._worker import WorkOptions
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -31,20 +34,19 @@ if TYPE_CHECKING:
 _RESULT_WAIT = 10.0
 
 
-class AsyncQueue:
+class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
     """A consumer, and the recipient of the same name."""
 
     def __init__(self, transport: Transport, name: str) -> None:
         if not isinstance(name, str) or not name:
             raise ValueError(f"A queue's name must be text that is not empty, not {name!r}.")
-        self.name = name
-        self._transport = transport
-        self._path = "/consumers/" + quote(name, safe="")
+        super().__init__(transport, name)
+        self._path = consumer_path(name)
 
-    async def create(self, **settings: Any) -> bool:
+    async def create(self, **settings: Unpack[QueueSettings]) -> bool:
         """Creates the queue with these consumer settings. If it exists, this changes nothing and returns False."""
-        given = {camel_case(name): value for name, value in settings.items()}
-        for name in {"lease", "delay", "removeHandled"} & without_none(given).keys():
+        given: JSON = {camel_case(name): value for name, value in settings.items()}
+        for name in {"lease", "timeout", "delay", "removeHandled"} & without_none(given).keys():
             given[name] = duration(given[name])
         if isinstance(given.get("backoff"), (list, tuple)):
             given["backoff"] = [duration(step) for step in given["backoff"]]
@@ -54,7 +56,8 @@ class AsyncQueue:
             await self._transport.call("PUT", self._path, body, headers={"If-None-Match": "*"})
         except TandemError as error:
             if error.type == "not-on-this-engine" and "removeHandled" not in given:
-                return await self.create(**settings, remove_handled=None)
+                settings["remove_handled"] = None
+                return await self.create(**settings)
             if error.status == 412:
                 return False
             raise
@@ -85,25 +88,32 @@ class AsyncQueue:
         return [AsyncJobHandle(self, job.get("scheduled") or job["id"], job.get("due"), bool(result)) for job in stored]
 
     def job(self, id: int, due: str | None = None) -> AsyncJobHandle:
-        """The handle of a job that was enqueued elsewhere. For a delayed job, also pass its `due`."""
+        """The handle of a job that was enqueued elsewhere. Only a cluster of 0.4.0 needs a delayed job's `due`."""
         return AsyncJobHandle(self, int(id), due, has_result=True)
 
     async def work(
         self,
-        handler: Callable[[Job], object],
+        handler: Callable[[Job], object] | TaskHandler,
         *,
         concurrency: int = 1,
+        processes: int | None = None,
+        max_jobs: int | None = None,
+        timeout: Duration | None = None,
         grace: Duration = 20,
         until_empty: bool = False,
         stop: Stop | None = None,
     ) -> None:
         """Runs up to `concurrency` jobs at a time: as tasks for an `async def` handler, and otherwise in threads.
 
+        With `processes`, that many child processes run one job each, and are replaced after `max_jobs`. An attempt
+        fails after `timeout`. The handler `queue.tasks` runs the functions that `task` has registered.
+
         The worker stops once the event `stop` is set, or without one on SIGTERM and SIGINT, or when it is cancelled.
         Running jobs then have `grace` to finish. It outlasts outages, and raises only if it is rejected.
         """
+        options = WorkOptions(concurrency, processes, max_jobs, timeout, grace, until_empty)
         with stop_on_signals(stop) as event:
-            await Worker(self._transport, self.name, self._path, handler, concurrency, grace, until_empty, event).run()
+            await self._work(handler, options, event)
 
 
 class AsyncJobHandle:
@@ -114,9 +124,11 @@ class AsyncJobHandle:
         self.due = due
         self._queue = queue
         self._has_result = has_result
-        # A delayed job becomes a message with another ID, which a search finds.
-        self._message_id = None if due else id
-        self._search = target("/messages", {"recipient": queue.name, "since": due, "preview": 1, "limit": 1000})
+        # A delayed job becomes a message with another ID. Only for a cluster of 0.4.0 does the client search for that.
+        self._message_id = id
+        start: JSON = {"since": due} if due else {"after": id}
+        self._search = target("/messages", {"recipient": queue.name, **start, "preview": 1, "limit": 1000})
+        self._is_searching = False
 
     def __repr__(self) -> str:
         return f"<job {self.id} of {self._queue.name}>"
@@ -127,49 +139,75 @@ class AsyncJobHandle:
             raise ValueError(f"Job {self.id} has no result. Enqueue it with result=True.")
         name = self._queue.name
         deadline = time.monotonic() + seconds(timeout)
-        results = target("/messages", {"recipient": result_recipient(name, self.id), "sender": name, "content": "json"})
         # This is None if the server can't tell a job's state, so that only the result can be awaited.
         state: JSON | None = {}
         is_last_round = False
         while True:
-            page = await self._get(results, deadline, waits=state is None)
-            if page["messages"]:
-                return page["messages"][0]["content"]["value"]
-            if page["more"]:
-                results = page["next"]
-                continue
+            if stored := await self._stored_result(deadline, waits=state is None):
+                return stored["value"]
             self._check(state or {})
             if is_last_round:
-                is_scheduled = self._message_id is None
-                cause = f"It is due at {self.due}, or was cancelled." if is_scheduled else "Check that a worker runs."
+                due = (state or {}).get("due") or (self._is_searching and self.due)
+                cause = f"It is due at {due}." if due else "Check that a worker runs."
                 raise ResultTimeout(f"Job {self.id} of {name} has not finished in time. {cause}")
             if state is not None:
-                state = await self._await_state(deadline)
+                state = await self._read_state(deadline, waits=True)
             is_last_round = time.monotonic() >= deadline
+
+    async def _stored_result(self, deadline: float, waits: bool) -> JSON | None:
+        name = self._queue.name
+        filters = {"recipient": result_recipient(name, self.id), "sender": name, "content": "json"}
+        page: JSON = {"next": target("/messages", filters), "more": True}
+        while page["more"]:
+            page = await self._get(page["next"], deadline, waits)
+            if page["messages"]:
+                return dict(page["messages"][0]["content"])
+        return None
 
     def _check(self, state: JSON) -> None:
         if state.get("state") in ("dead", "moved"):
             reason = state.get("reason") or "the reason is no longer kept"
+        elif state.get("outcome") == "acked":
+            reason = "no result: the job succeeded, but its result was not asked for or has expired"
         elif state.get("state") == "done":
             reason = state.get("reason") or "no result: not asked for, expired, or the job was discarded or collapsed"
         else:
             return
         raise JobFailed(f"Job {self.id} of {self._queue.name} failed: {reason}", reason, state.get("attempt"))
 
-    async def _await_state(self, deadline: float) -> JSON | None:
-        while self._message_id is None:
-            page = await self._get(self._search, deadline, waits=True)
-            self._search = page["next"]
-            self._message_id = next((m["id"] for m in page["messages"] if m.get("scheduled") == self.id), None)
-            is_searching = page["more"] and time.monotonic() < deadline
-            if self._message_id is None and not is_searching:
-                return {}
+    async def _read_state(self, deadline: float, waits: bool) -> JSON | None:
+        """The state is empty for a job that a cluster of 0.4.0 has yet to deliver."""
+        if self._is_searching and not await self._find_message(deadline, waits):
+            return {}
+        may_have_other_id = self._message_id == self.id
         try:
-            return await self._get(f"{self._queue._path}/messages/{self._message_id}?preview=1", deadline, waits=True)
+            state = await self._get(f"{self._queue._path}/messages/{self._message_id}?preview=1", deadline, waits)
         except TandemError as error:
             if error.type in ("no-such-path", "not-on-this-engine"):
                 return None
-            raise
+            if error.type != "no-such-message" or not may_have_other_id:
+                raise
+            self._is_searching = bool(self.due) or "is a scheduled message" in str(error)
+            if not self._is_searching and not await self._find_message(deadline, waits=False):
+                raise
+        else:
+            # After compaction, version 0.4.0 reports any ID as done.
+            is_doubtful = state["state"] == "done" and "outcome" not in state
+            if not (is_doubtful and may_have_other_id and self.due):
+                return state
+            self._is_searching = True
+        return await self._read_state(deadline, waits)
+
+    async def _find_message(self, deadline: float, waits: bool) -> bool:
+        while True:
+            page = await self._get(self._search, deadline, waits)
+            self._search = page["next"]
+            for each in page["messages"]:
+                if each.get("scheduled") == self.id:
+                    self._message_id, self._is_searching = each["id"], False
+                    return True
+            if not page["more"] or time.monotonic() >= deadline:
+                return False
 
     async def _get(self, path: str, deadline: float, waits: bool) -> JSON:
         left = max(deadline - time.monotonic(), 0)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import ipaddress
 import os
 import re
@@ -14,6 +15,9 @@ from ._values import Duration, seconds
 
 
 class Settings:
+    # While the pytest fixture is active, these are the settings of its node.
+    of_test: Settings | None = None
+
     def __init__(
         self,
         url: str | Sequence[str] | None,
@@ -27,12 +31,20 @@ class Settings:
         self._token = _token_from_environment() if token is None else token
         ca = ca or os.environ.get("TANDEM_CA")
         self.tls = _trust(ca) if ca else None
+        default_url = os.environ.get("TANDEM_URL") or "127.0.0.1:12345,127.0.0.1:12346"
         if url is None:
-            url = os.environ.get("TANDEM_URL") or "127.0.0.1:12345,127.0.0.1:12346"
+            url = default_url
+        self._has_default_url = url in (default_url, default_url.split(","))
+        self._test_at_creation = Settings.of_test
         urls = url.split(",") if isinstance(url, str) else url
         self.nodes = [_node(each.strip(), has_ca=bool(ca), has_token=bool(self._token)) for each in urls]
         if not self.nodes:
             raise ValueError("The list of URLs is empty. Name at least one node.")
+
+    def effective(self) -> Settings:
+        """A client that read the environment before a test began must not send that test's jobs to a real cluster."""
+        test = Settings.of_test
+        return test if test and self._has_default_url and test is not self._test_at_creation else self
 
     def authorization(self) -> dict[str, str]:
         token = (self._token() if callable(self._token) else self._token or "").strip()
@@ -60,11 +72,17 @@ def _read(path: str | os.PathLike[str], role: str) -> str:
 
 def _trust(ca: str | os.PathLike[str]) -> ssl.SSLContext:
     text = "\n".join(line.strip() for line in _read(ca, "the CA file").splitlines() if line.isascii())
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     try:
-        context.load_verify_locations(cadata=text)
+        return _context(text)
     except (ssl.SSLError, ValueError) as error:
         raise ValueError(f"{ca} has no certificate. Use the cluster's CA file, tandem.secret.ca.pem.") from error
+
+
+@functools.lru_cache(maxsize=32)
+def _context(certificates: str) -> ssl.SSLContext:
+    """Clients that have the same context share their connections."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_verify_locations(cadata=certificates)
     return context
 
 

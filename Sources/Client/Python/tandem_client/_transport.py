@@ -1,24 +1,23 @@
-"""Sends a request to one node after another, until it is decided or its time is up."""
+"""Sends a request to one node after another, until it is decided or its time is up.
+
+This plan does no I/O of its own. It awaits a `Network`, which suspends for asyncio and blocks for the blocking client.
+"""
 
 from __future__ import annotations
 
-import asyncio
-import json
 import logging
 import re
+import ssl
 import time
 import uuid
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Protocol
 from urllib.parse import parse_qs, quote, urlencode, urlsplit
 
-import aiohttp
-from yarl import URL
-
-from ._errors import OutcomeUnknown, Rejected, TandemError, Unavailable
+from ._errors import Intercepted, OutcomeUnknown, Rejected, TandemError, Unavailable
 from ._settings import Settings
-from ._values import encode, seconds, without_none
+from ._values import decode, encode, seconds, without_none
 
 log = logging.getLogger("tandem_client")
 
@@ -26,11 +25,49 @@ FIRST_PAUSE = 0.05
 LAST_PAUSE = 1.0
 # A node gives up after 5 s by default. One that takes longer is probably cut off.
 ATTEMPT_SECONDS = 7.0
+# How long a connection may be idle and still be reused.
+IDLE_SECONDS = 15.0
 
 
-def new_session() -> aiohttp.ClientSession:
-    # Without a limit, long polls can't make an ack wait for a connection. Each call uses one at a time.
-    return aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0), cookie_jar=aiohttp.DummyCookieJar())
+@dataclass(repr=False)
+class Request:
+    method: str
+    node: str
+    path: str
+    body: bytes | None
+    headers: dict[str, str]
+    tls: ssl.SSLContext | None
+    limit: float
+
+    @property
+    def connect_limit(self) -> float:
+        return min(self.limit, 3) * 0.9
+
+
+@dataclass
+class Response:
+    status: int
+    # Look up names in lower case.
+    headers: Mapping[str, str]
+    body: bytes
+
+    @property
+    def content_type(self) -> str:
+        return self.headers.get("content-type", "").partition(";")[0]
+
+
+class NotConnected(Exception):
+    """Nothing was sent. The argument is the cause."""
+
+
+class NoResponse(Exception):
+    """The request may have arrived."""
+
+
+class Network(Protocol):
+    async def exchange(self, request: Request) -> Response: ...
+
+    async def sleep(self, seconds: float) -> None: ...
 
 
 def target(path: str, parameters: Mapping[str, Any]) -> str:
@@ -38,8 +75,11 @@ def target(path: str, parameters: Mapping[str, Any]) -> str:
 
 
 def is_temporary(error: TandemError) -> bool:
-    """Whether a later request may succeed. The status also shows a rejection that followed an unknown outcome."""
-    return not isinstance(error, Rejected) if error.status is None else _is_temporary_status(error.status, error.type)
+    """Whether a later request may succeed. Only Tandem can say that it won't: all else is an outage on the way."""
+    if error.status and error.type:
+        return _is_temporary_status(error.status, error.type)
+    # A proxy's limits on size also apply to the next request.
+    return error.status not in (413, 414)
 
 
 def _is_temporary_status(status: int, name: str) -> bool:
@@ -77,11 +117,14 @@ class _Call:
 
 
 class Transport:
-    def __init__(self, settings: Settings, session: Callable[[], aiohttp.ClientSession]) -> None:
+    def __init__(self, settings: Settings, network: Network) -> None:
         self._settings = settings
-        self._session = session
-        self._nodes = settings.nodes
+        self.network = network
         self.timeout = settings.timeout
+
+    @property
+    def settings(self) -> Settings:
+        return self._settings.effective()
 
     async def call(
         self,
@@ -116,7 +159,7 @@ class Transport:
         pause = FIRST_PAUSE
         while True:
             failures: list[_Failure] = []
-            for node in self._nodes:
+            for node in self.settings.nodes:
                 result = await self._attempt(call, node)
                 if isinstance(result, _Failure) and result.redirect:
                     result = await self._attempt(call, result.redirect)
@@ -127,58 +170,57 @@ class Transport:
                     break
             error = _most_informative([failure.error for failure in failures])
             delay = max(pause, *(failure.retry_after for failure in failures))
-            if isinstance(error, Rejected) or time.monotonic() + delay >= call.deadline:
+            if not isinstance(error, Unavailable) or time.monotonic() + delay >= call.deadline:
                 raise call.final(error)
-            await asyncio.sleep(delay)
+            await self.network.sleep(delay)
             pause = min(pause * 2, LAST_PAUSE)
 
     async def _attempt(self, call: _Call, node: str) -> Any:
         """Returns the JSON, or a `_Failure` after which another node may be tried."""
         left = max(call.deadline - time.monotonic(), FIRST_PAUSE)
-        limit = min(left, call.wait + max(ATTEMPT_SECONDS, self.timeout / max(len(self._nodes), 2)))
-        headers = {**call.headers, **self._settings.authorization()}
+        settings = self.settings
+        limit = min(left, call.wait + max(ATTEMPT_SECONDS, self.timeout / max(len(settings.nodes), 2)))
+        headers = {**call.headers, **self._identity()}
+        request = Request(call.method, node, call.path, call.body, headers, settings.tls, limit)
         try:
-            async with self._session().request(
-                call.method,
-                URL(node + call.path, encoded=True),
-                data=call.body,
-                headers=headers,
-                ssl=self._settings.tls or True,
-                allow_redirects=False,
-                timeout=aiohttp.ClientTimeout(total=limit, connect=min(limit, 3) * 0.9),
-            ) as response:
-                data = await response.read()
-        except aiohttp.ClientSSLError as error:
-            advice = "Check that the node uses TLS, and that TANDEM_CA is the cluster's CA file"
-            return _Failure(Rejected(f"TLS with {node} failed. {advice}: {error.__cause__ or error}"))
-        except (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError) as error:
+            response = await self.network.exchange(request)
+        except NotConnected as error:
             self._demote(node)
-            return _Failure(Unavailable(f"Can't connect to {node}: {error.__cause__ or error}"))
-        except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as error:
+            return _Failure(_connection_error(node, error.args[0]))
+        except NoResponse as error:
             self._demote(node)
-            # The repr of some of these errors has the request's headers, and thus the token.
             cause = str(error) or f"timed out after {limit:.1f} s"
             return self._doubt(call, _Failure(Unavailable(f"No response from {node}: {cause}")))
         if response.status >= 300:
-            return self._refusal(call, node, response, data)
-        self._prefer(response.headers.get("Primary", node))
-        if data and "json" not in response.content_type:
-            raise Rejected(f"{node}{call.path} returned {response.content_type}, not JSON. Check the URL.")
-        return json.loads(data) if data else None
+            return self._refusal(call, node, response)
+        value = _json(response)
+        needs_body = response.status == 200 and call.method != "HEAD"
+        if value is None and (response.body or needs_body):
+            text = f"{node}{call.path} returned {response.content_type or 'a response'}, not JSON. Check the URL."
+            return self._doubt(call, _Failure(Intercepted(text)))
+        self._prefer(response.headers.get("primary", node))
+        return value
 
-    def _refusal(self, call: _Call, node: str, response: aiohttp.ClientResponse, data: bytes) -> _Failure:
-        is_problem = response.content_type == "application/problem+json"
-        problem = {"status": response.status, **(json.loads(data) if is_problem and data else {})}
+    def _identity(self) -> dict[str, str]:
+        return self.settings.authorization()
+
+    def _refusal(self, call: _Call, node: str, response: Response) -> _Failure:
+        body = _json(response)
+        is_from_tandem = isinstance(body, dict) and str(body.get("type")).startswith("/problems/")
+        problem = {"status": response.status, **(body if is_from_tandem else {})}
         text = problem.get("detail") or f"{node} responded with status {response.status}."
         error = Unavailable(text, problem)
         if not _is_temporary_status(response.status, error.type):
-            raise call.final(Rejected(text, problem))
+            # The response to HEAD has no body that could show its origin.
+            if not is_temporary(error) or call.method == "HEAD":
+                raise call.final(Rejected(text, problem))
+            return _Failure(Intercepted(f"{text} That is not Tandem's response. Check the URL and the proxy.", problem))
         # Other nodes have no more space.
         if response.status == 507:
             raise call.final(error)
-        retry_after = response.headers.get("Retry-After", "")
+        retry_after = response.headers.get("retry-after", "")
         failure = _Failure(error, retry_after=int(retry_after) if retry_after.isdecimal() else 0)
-        primary = urlsplit(response.headers.get("Location") or (problem.get("primary") or {}).get("url", ""))
+        primary = urlsplit(response.headers.get("location") or (problem.get("primary") or {}).get("url", ""))
         if response.status < 500 and primary.netloc:
             # A redirect never leaves TLS, which would expose the token.
             failure.redirect = f"{'https' if node.startswith('https:') else primary.scheme}://{primary.netloc}"
@@ -194,10 +236,26 @@ class Transport:
 
     def _prefer(self, url: str) -> None:
         address = url.partition("//")[2]
-        self._nodes = sorted(self._nodes, key=lambda node: node.partition("//")[2] != address)
+        self.settings.nodes = sorted(self.settings.nodes, key=lambda node: node.partition("//")[2] != address)
 
     def _demote(self, failed: str) -> None:
-        self._nodes = sorted(self._nodes, key=lambda node: node == failed)
+        self.settings.nodes = sorted(self.settings.nodes, key=lambda node: node == failed)
+
+
+def _json(response: Response) -> Any:
+    """None if the body is not JSON."""
+    try:
+        return decode(response.body) if "json" in response.content_type else None
+    except ValueError:
+        return None
+
+
+def _connection_error(node: str, cause: BaseException) -> TandemError:
+    was_cut_off = isinstance(cause, (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError))
+    if isinstance(cause, ssl.SSLError) and not was_cut_off:
+        advice = "Check that the node uses TLS, and that TANDEM_CA is the cluster's CA file"
+        return Rejected(f"TLS with {node} failed. {advice}: {cause}")
+    return Unavailable(f"Can't connect to {node}: {str(cause) or 'timed out'}")
 
 
 def _most_informative(errors: list[TandemError]) -> TandemError:

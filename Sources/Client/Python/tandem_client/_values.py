@@ -5,9 +5,11 @@ from __future__ import annotations
 import json
 import math
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta, timezone
+from decimal import Decimal
 from typing import Any, TypedDict, Union
+from urllib.parse import quote
 
 JSON = dict[str, Any]
 Duration = Union[float, timedelta, str]
@@ -35,6 +37,37 @@ class EnqueueOptions(SendOptions, total=False):
     result: bool | Duration
 
 
+class QueueSettings(TypedDict, total=False):
+    recipient: str | None
+    recipients: Sequence[str] | None
+    recipient_prefix: str | None
+    sender: str | None
+    match: Mapping[str, Any] | None
+    after: int | str | None
+    lease: Duration | None
+    timeout: Duration | None
+    attempts: int | None
+    backoff: Sequence[Duration] | None
+    max_leased: int | None
+    ordered: bool | None
+    max_leased_per_group: int | None
+    max_batch_per_group: int | None
+    delay: Duration | None
+    collapse: bool | None
+    rate: str | None
+    rate_per_group: str | None
+    remove_handled: Duration | None
+    keep: bool | None
+    paused: bool | None
+    dead_to: str | None
+    labels: Mapping[str, str] | None
+    push: Mapping[str, Any] | None
+
+
+class WithLongInteger(JSON):
+    """An object that contains, at any depth, an integer with more digits than `int` parses. That is a `Decimal`."""
+
+
 def seconds(value: Duration) -> float:
     if isinstance(value, timedelta):
         value = value.total_seconds()
@@ -43,6 +76,13 @@ def seconds(value: Duration) -> float:
     if isinstance(value, bool) or not isinstance(value, (int, float)) or not 0 <= value < math.inf:
         raise ValueError(f'{value!r} is not a duration. Use seconds from 0, a timedelta, or text such as "10m".')
     return value
+
+
+def time_limit(timeout: Duration | None) -> float | None:
+    limit = None if timeout is None else seconds(timeout)
+    if limit == 0:
+        raise ValueError("The timeout must be longer than 0 seconds. Omit it for no limit.")
+    return limit
 
 
 def duration(value: Duration) -> str:
@@ -71,6 +111,28 @@ def result_lifetime(result: bool | Duration) -> str:
 
 def encode(value: object) -> bytes:
     return json.dumps(value, separators=(",", ":"), ensure_ascii=False, allow_nan=False).encode()
+
+
+def decode(data: bytes) -> Any:
+    """One message with a long integer must not make a whole page or lease unreadable."""
+    try:
+        return json.loads(data)
+    except ValueError:
+        return json.loads(data, parse_int=_integer, object_hook=_mark_long_integers)
+
+
+def _integer(digits: str) -> int | Decimal:
+    try:
+        return int(digits)
+    except ValueError:
+        return Decimal(digits)
+
+
+def _mark_long_integers(members: JSON) -> JSON:
+    def has_one(value: object) -> bool:
+        return any(map(has_one, value)) if isinstance(value, list) else isinstance(value, (Decimal, WithLongInteger))
+
+    return WithLongInteger(members) if any(map(has_one, members.values())) else members
 
 
 def without_none(fields: Mapping[str, Any]) -> JSON:
@@ -105,6 +167,10 @@ def message(
         "expires": None if expires is None else time_text(expires),
     }
     return without_none(fields)
+
+
+def consumer_path(queue: str) -> str:
+    return "/consumers/" + quote(queue, safe="")
 
 
 def result_recipient(queue: str, job: int) -> str:

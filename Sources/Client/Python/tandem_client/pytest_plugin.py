@@ -14,13 +14,14 @@ from pathlib import Path
 import pytest
 
 from . import Tandem, TandemError
+from ._settings import Settings
 
 _START_SECONDS = 30
 
 
 @pytest.fixture
 def tandem(monkeypatch: pytest.MonkeyPatch) -> Iterator[Tandem]:
-    """A client of a new, empty node. TANDEM_URL names that node during the test, so `Tandem()` also finds it."""
+    """A client of a new, empty node. During the test, every `Tandem()` uses that node, even an existing one."""
     program = shutil.which(os.environ.get("TANDEM_BINARY") or "tandem")
     if not program:
         pytest.fail("The tandem program was not found. Put it on the PATH, or set TANDEM_BINARY.", pytrace=False)
@@ -38,6 +39,7 @@ def tandem(monkeypatch: pytest.MonkeyPatch) -> Iterator[Tandem]:
             node = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
         try:
             monkeypatch.setenv("TANDEM_URL", f"http://{address}")
+            monkeypatch.setattr(Settings, "of_test", Settings(None, None, None, _START_SECONDS))
             _wait_until_ready(node, log)
             yield Tandem()
         finally:

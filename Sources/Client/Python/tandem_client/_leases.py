@@ -1,0 +1,282 @@
+"""A worker's requests: it leases jobs, keeps their leases, and reports their outcomes."""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import os
+import re
+import socket
+import threading
+import time
+from collections.abc import Callable, Coroutine, Mapping
+from typing import Any
+from urllib.parse import quote
+
+from ._connections import Connections
+from ._errors import Intercepted, Rejected, TandemError, Unavailable
+from ._run import Run
+from ._settings import Settings
+from ._threads import run_inline
+from ._transport import LAST_PAUSE, Network, Transport, is_temporary, log
+from ._values import JSON, RESULT_ATTRIBUTE, consumer_path, duration, result_recipient, seconds
+
+LEASES_MAX = 1000
+# A shorter lease could not be extended in time.
+LEASE_MIN = 1.0
+_EXTENSION_TIMEOUT_MIN = 2.0
+
+
+def worker_name() -> str:
+    return f"{re.sub('[^!-~]', '?', socket.gethostname())[:53]}:{os.getpid()}"
+
+
+class _WorkerTransport(Transport):
+    def __init__(self, settings: Settings, network: Network) -> None:
+        super().__init__(settings, network)
+        self._name = worker_name()
+
+    def _identity(self) -> dict[str, str]:
+        try:
+            return {**super()._identity(), "Tandem-Worker": self._name}
+        except Exception as error:
+            # The identity provider may be down, or the token's file is being replaced.
+            raise Unavailable(f"Can't get a token: {error}") from error
+
+
+class Consumer:
+    """An ack also leases the next job for its slot, and jobs that finish during an ack share the next one."""
+
+    def __init__(
+        self,
+        settings: Settings,
+        network: Network,
+        name: str,
+        accept: Callable[[JSON], None],
+        wants_jobs: Callable[[], bool],
+    ) -> None:
+        self.name = name
+        self.path = consumer_path(name)
+        self.status: JSON = {}
+        self.lease_seconds = LEASE_MIN
+        self.batch_max = LEASES_MAX
+        self.outlasts_outages = True
+        # The requests in flight that may return leases.
+        self.leasing: set[asyncio.Task[int]] = set()
+        self._transport = _WorkerTransport(settings, network)
+        self._accept = accept
+        self._wants_jobs = wants_jobs
+        self._unsent_acks: list[Run] = []
+        self._combined_ack: asyncio.Task[None] | None = None
+        self._acks_can_lease = True
+        self._acks_can_send = True
+
+    async def refresh(self) -> None:
+        status = await self._transport.call("GET", self.path)
+        if not isinstance(status, dict) or "lease" not in status:
+            raise Intercepted(f"The response to {self.path} is not a queue. Check the URL and the proxy.")
+        self.status = status
+        self.lease_seconds = max(seconds(status["lease"]), LEASE_MIN)
+        # With maxBatchPerGroup, only requests for one message each keep a group in order.
+        self.batch_max = LEASES_MAX if status.get("maxBatchPerGroup") is None else 1
+
+    async def is_empty(self) -> bool:
+        await self.refresh()
+        return not any(self.status.get(name) for name in ("unread", "unreadIsLowerBound", "leased", "waiting"))
+
+    async def lease(self, count: int, wait: int) -> int:
+        return await self._track(self._lease(min(count, self.batch_max), wait))
+
+    async def report(self, run: Run) -> None:
+        if run.outcome.action == "ack":
+            return await self._ack(run)
+        path = f"{self.path}/{run.outcome.action}"
+        body = {"leases": [run.lease], **run.outcome.fields}
+        try:
+            await self._persist(path, body)
+        except TandemError as error:
+            # Version 0.4.0 knows no detail, and a proxy may refuse a traceback.
+            if error.status not in (400, 403, 413, 422) or not body.pop("detail", None):
+                raise
+            await self._persist(path, body)
+
+    def close(self) -> None:
+        for request in self.leasing:
+            request.cancel()
+        if self._combined_ack:
+            self._combined_ack.cancel()
+
+    async def _lease(self, count: int, wait: int) -> int:
+        body = {"max": count, "for": duration(self.lease_seconds)}
+        return self._deliver(await self._post(f"{self.path}/lease?wait={wait}s", body))
+
+    def _deliver(self, response: Any) -> int:
+        deliveries = response.get("deliveries", []) if isinstance(response, dict) else []
+        for delivery in deliveries:
+            self._accept(delivery)
+        return len(deliveries)
+
+    def _track(self, request: Coroutine[Any, Any, int]) -> asyncio.Task[int]:
+        task = asyncio.ensure_future(request)
+        self.leasing.add(task)
+        task.add_done_callback(self.leasing.discard)
+        return task
+
+    async def _post(self, path: str, body: JSON, key: str | None = None) -> Any:
+        return await self._transport.call("POST", path, body, key=key, is_repeatable=True)
+
+    async def _persist(self, path: str, body: JSON, key: str | None = None) -> Any:
+        """Repeats a request through an outage until the grace period ends, so that a job does not run again."""
+        passes_other_requests = False
+        lease_end = time.monotonic() + self.lease_seconds
+        while True:
+            try:
+                return await self._post(path, body, key=key)
+            except TandemError as error:
+                # A dead letter can need space that only the acks of other jobs will free, and those need the slot.
+                is_stuck = error.status == 507 and path.endswith("/nack") and time.monotonic() > lease_end
+                if is_stuck or not self.outlasts_outages or not is_temporary(error):
+                    raise
+                is_intercepted = isinstance(error, Intercepted)
+                if is_intercepted and passes_other_requests:
+                    # A firewall objects to this body. Repeating it for ever would hold up every other ack.
+                    raise Rejected(str(error), {"status": 403, "type": "refused-by-proxy"}) from error
+                log.warning("Can't report jobs of %s yet; retrying: %s", self.name, error)
+                await asyncio.sleep(LAST_PAUSE)
+                passes_other_requests = is_intercepted and await self._is_reachable()
+
+    async def _is_reachable(self) -> bool:
+        try:
+            await self._transport.call("GET", self.path, timeout=LAST_PAUSE)
+        except TandemError:
+            return False
+        return True
+
+    async def _ack(self, run: Run) -> None:
+        if self.batch_max > 1 and len(self._unsent_acks) < LEASES_MAX:
+            if not self._unsent_acks or not self._combined_ack:
+                self._combined_ack = asyncio.ensure_future(self._ack_unsent(self._combined_ack))
+            batch = self._unsent_acks
+            batch.append(run)
+            try:
+                return await asyncio.shield(self._combined_ack)
+            except TandemError as error:
+                # An ack is atomic, so another job's lost lease or rejected result makes it fail too.
+                if len(batch) == 1 or is_temporary(error):
+                    raise
+        await self._track(self._ack_and_lease([run]))
+
+    async def _ack_unsent(self, previous: asyncio.Task[None] | None) -> None:
+        """One combined ack is in flight at a time, so no timer is needed."""
+        if previous and not previous.done():
+            await asyncio.wait([previous])
+        runs, self._unsent_acks = self._unsent_acks, []
+        await self._track(self._ack_and_lease(runs))
+
+    async def _ack_and_lease(self, runs: list[Run]) -> int:
+        body: JSON = {"leases": [run.lease for run in runs]}
+        results = [self._result(run) for run in runs if run.outcome.result]
+        if results and self._acks_can_send:
+            body["send"] = results
+        else:
+            for result in results:
+                await self._send_once(result)
+        if self._acks_can_lease and self._wants_jobs():
+            body["next"] = {"max": len(runs), "for": duration(self.lease_seconds)}
+        try:
+            # With the key, a repeated ack succeeds instead of reporting a lost lease.
+            return self._deliver(await self._persist(f"{self.path}/ack", body, key=body["leases"][0]))
+        except TandemError as error:
+            if "send" in body and error.type == "not-on-this-engine":
+                self._acks_can_send = False
+            elif "next" in body and error.problem.get("field") == "next":
+                # Version 0.2.0 can't lease in an ack.
+                self._acks_can_lease = False
+            else:
+                raise
+        return await self._ack_and_lease(runs)
+
+    def _result(self, run: Run) -> JSON:
+        return {
+            "sender": self.name,
+            "recipient": result_recipient(self.name, run.job.id),
+            "content": run.outcome.result,
+            "expires": run.job.message["attributes"][RESULT_ATTRIBUTE],
+        }
+
+    async def _send_once(self, result: JSON) -> None:
+        """A gateway can't store a result with the ack. A reused key means that an earlier run has stored one."""
+        try:
+            await self._persist("/messages", result, key=quote(result["recipient"], safe="")[-255:])
+        except TandemError as error:
+            if error.type != "key-reused":
+                raise
+
+
+class LeaseKeeper:
+    """Extends all of a worker's leases with one request.
+
+    It has its own thread and connection, so a handler can block the event loop or exhaust its executor.
+    """
+
+    def __init__(
+        self,
+        settings: Settings,
+        consumer: Consumer,
+        runs: Mapping[int, Run],
+        on_lost: Callable[[Run, str, TandemError], None],
+    ) -> None:
+        self._connections = Connections()
+        self._transport = _WorkerTransport(settings, self._connections)
+        self._consumer = consumer
+        self._runs = runs
+        self._on_lost = on_lost
+        self._has_stopped = threading.Event()
+        # The function that returns the token may read context variables.
+        context = contextvars.copy_context()
+        threading.Thread(target=context.run, args=[self._serve], name="tandem-leases", daemon=True).start()
+
+    def close(self) -> None:
+        self._has_stopped.set()
+
+    def _serve(self) -> None:
+        while not self._has_stopped.wait(self._extend_if_due()):
+            pass
+        self._connections.close()
+
+    def _extend_if_due(self) -> float:
+        """Returns the seconds until the next check."""
+        now = time.monotonic()
+        interval = self._consumer.lease_seconds / 3
+        # The copy is atomic, whereas iterating would race with the event loop.
+        runs = [run for run in dict(self._runs).values() if run.needs_lease and now < run.deadline]
+        due = min((run.extended_at for run in runs), default=now) + interval
+        if due > now:
+            # The queue's lease may be shortened in the meantime.
+            return min(due - now, LEASE_MIN / 2)
+        try:
+            for start in range(0, len(runs), LEASES_MAX):
+                self._extend({run.lease: run for run in runs[start : start + LEASES_MAX]})
+        except TandemError as error:
+            log.warning("Can't extend the leases of %s yet; retrying: %s", self._consumer.name, error)
+            return min(interval / 3, LAST_PAUSE)
+        for run in runs:
+            run.extended_at = now
+        return 0
+
+    def _extend(self, runs: dict[str, Run]) -> None:
+        lease_seconds = self._consumer.lease_seconds
+        # A silent node must not use up the lease. The next request goes to another one.
+        timeout = min(max(lease_seconds / 3, _EXTENSION_TIMEOUT_MIN), self._transport.timeout)
+        path = f"{self._consumer.path}/extend"
+        while runs:
+            body = {"leases": list(runs), "for": duration(lease_seconds)}
+            try:
+                run_inline(self._transport.call("POST", path, body, is_repeatable=True, timeout=timeout))
+                return
+            except TandemError as error:
+                if is_temporary(error):
+                    raise
+                # The request is atomic, so the other leases still need it.
+                for lease in runs.keys() & error.problem.get("leases", []) or list(runs):
+                    self._on_lost(runs.pop(lease), lease, error)

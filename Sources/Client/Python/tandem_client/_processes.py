@@ -1,0 +1,208 @@
+"""Runs each job in a child process, which can crash or be killed without harm to the other jobs.
+
+The pools of the standard library can't kill one job, and their children share locks that a crash leaves locked.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import collections
+import contextlib
+import multiprocessing
+import multiprocessing.util
+import os
+import pickle
+import signal
+import socket
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from ._child import LENGTH_BYTES, frame, serve
+from ._handlers import RELEASE, Handler, Job, Outcome, failure
+
+_START_SECONDS = 300
+# How long a child has for its exit handlers.
+_EXIT_SECONDS = 3
+_REMEDY = (
+    "Define the handler at the top level of a module, and call work() under `if __name__ == '__main__':`, "
+    "or use threads."
+)
+
+
+@dataclass
+class _Call:
+    job: Job
+    on_start: Callable[[], None]
+    outcome: asyncio.Future[Outcome]
+
+
+class ProcessPool:
+    """A `Runner`. A job waits for a child only while one is being replaced."""
+
+    def __init__(self, handler: Handler, size: int, max_jobs: int | None) -> None:
+        if os.name != "posix":
+            raise ValueError("Child processes need Linux or another Unix. Use threads on this system.")
+        try:
+            self._handler = frame(handler)
+        except Exception as error:
+            raise TypeError(f"The handler can't be sent to a child process: {error}. {_REMEDY}") from error
+        self.error: Exception | None = None
+        self._size = size
+        self._max_jobs = max_jobs
+        self._supervisors: list[asyncio.Task[None]] = []
+        self._has_started = asyncio.Event()
+        self._waiting: collections.deque[_Call] = collections.deque()
+        self._idle: list[_Child] = []
+        self._busy: dict[_Child, _Call] = {}
+
+    async def start(self) -> None:
+        self._supervisors = [asyncio.ensure_future(self._supervise()) for _ in range(self._size)]
+        await self._has_started.wait()
+
+    def run(self, job: Job, on_start: Callable[[], None]) -> asyncio.Future[Outcome]:
+        call = _Call(job, on_start, asyncio.get_running_loop().create_future())
+        self._waiting.append(call)
+        self._dispatch()
+        return call.outcome
+
+    def abandon(self, outcome: asyncio.Future[Outcome]) -> None:
+        for child, call in self._busy.items():
+            if call.outcome is outcome:
+                child.kill()
+
+    async def close(self) -> None:
+        for supervisor in self._supervisors:
+            supervisor.cancel()
+        if self._supervisors:
+            await asyncio.wait(self._supervisors)
+
+    def _dispatch(self) -> None:
+        while self._waiting and (self._idle or self.error):
+            call = self._waiting.popleft()
+            if self.error or call.job.cancelled.is_set():
+                call.outcome.set_result(RELEASE)
+                continue
+            child = self._idle.pop()
+            self._busy[child] = call
+            child.run(call.job)
+            call.on_start()
+
+    def _finish(self, child: _Child, outcome: Outcome) -> None:
+        call = self._busy.pop(child)
+        call.job._interrupt = None
+        call.outcome.set_result(outcome)
+
+    async def _supervise(self) -> None:
+        """Keeps one child running."""
+        try:
+            while True:
+                child = _Child(*await _open_channel())
+                try:
+                    await child.load(self._handler)
+                    await self._use(child)
+                finally:
+                    if child in self._idle:
+                        self._idle.remove(child)
+                    await child.end()
+                if call := self._busy.get(child):
+                    self._finish(
+                        child, RELEASE if call.job.cancelled.is_set() else failure(f"its process {child.fate}")
+                    )
+        except Exception as error:
+            self.error = error
+            self._has_started.set()
+            self._dispatch()
+
+    async def _use(self, child: _Child) -> None:
+        jobs = 0
+        # An outcome can arrive just after the kill. The next job must not go to that child.
+        while jobs != self._max_jobs and not child.is_killed:
+            self._idle.append(child)
+            if len(self._idle) == self._size:
+                self._has_started.set()
+            self._dispatch()
+            outcome = await child.receive()
+            if outcome is None:
+                return
+            self._finish(child, outcome)
+            jobs += 1
+
+
+async def _open_channel() -> tuple[asyncio.StreamReader, asyncio.StreamWriter, socket.socket]:
+    own_end, other_end = socket.socketpair()
+    return *await asyncio.open_connection(sock=own_end), other_end
+
+
+class _Child:
+    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, channel: socket.socket) -> None:
+        self.is_killed = False
+        self._reader = reader
+        self._writer = writer
+        # A fork would inherit the application's database connections, and locks that other threads hold.
+        self._process = multiprocessing.get_context("spawn").Process(target=serve, args=[channel], name="tandem-job")
+        with channel:
+            self._process.start()
+        # This also runs if the interpreter exits first, where multiprocessing would wait for the child.
+        self._kill_once = multiprocessing.util.Finalize(None, self._kill_group, exitpriority=0)
+
+    @property
+    def fate(self) -> str:
+        code = self._process.exitcode
+        if code is None:
+            return "stopped responding"
+        if code >= 0:
+            return f"exited with status {code}"
+        names = {each.value: each.name for each in signal.Signals}
+        return f"was killed by {names.get(-code, f'signal {-code}')}"
+
+    async def load(self, handler: bytes) -> None:
+        self._writer.write(handler)
+        timer = asyncio.get_running_loop().call_later(_START_SECONDS, self.kill)
+        try:
+            problem = await self.receive()
+        finally:
+            timer.cancel()
+        if problem is None:
+            await self._wait_for_exit()
+            problem = f"It took more than {_START_SECONDS} s." if self.is_killed else f"It {self.fate}."
+        if problem:
+            raise RuntimeError(f"A child process can't load the handler. {_REMEDY}\n{problem}")
+
+    def run(self, job: Job) -> None:
+        self._writer.write(frame(({"message": job.message, "attempt": job.attempt}, job._is_last_attempt)))
+        job._interrupt = lambda: self._writer.write(frame(None))
+
+    async def receive(self) -> Any:
+        """None once the child has ended."""
+        try:
+            length = int.from_bytes(await self._reader.readexactly(LENGTH_BYTES), "big")
+            return pickle.loads(await self._reader.readexactly(length))
+        except (asyncio.IncompleteReadError, ConnectionError):
+            return None
+
+    def kill(self) -> None:
+        self.is_killed = True
+        self._kill_once()
+        self._writer.close()
+
+    async def end(self) -> None:
+        self._writer.close()
+        try:
+            await self._wait_for_exit()
+        finally:
+            self.kill()
+            await self._wait_for_exit()
+
+    def _kill_group(self) -> None:
+        assert self._process.pid
+        # A child that is still starting has no group yet.
+        self._process.kill()
+        with contextlib.suppress(ProcessLookupError, PermissionError):
+            os.killpg(self._process.pid, signal.SIGKILL)
+
+    async def _wait_for_exit(self) -> None:
+        deadline = time.monotonic() + _EXIT_SECONDS
+        while self._process.is_alive() and time.monotonic() < deadline:
+            await asyncio.sleep(0.01)

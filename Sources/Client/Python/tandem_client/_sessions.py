@@ -1,0 +1,119 @@
+"""HTTP for asyncio. Only programs that need this module import it, because aiohttp is slow to load."""
+
+from __future__ import annotations
+
+import asyncio
+import collections
+import socket
+from collections.abc import AsyncGenerator
+
+import aiohttp
+from aiohttp.abc import AbstractResolver, ResolveResult
+from yarl import URL
+
+from ._threads import DaemonThreads
+from ._transport import IDLE_SECONDS, NoResponse, NotConnected, Request, Response
+
+
+class Sessions:
+    """A `Network` for any number of event loops. A WSGI server starts one for each request to an async view."""
+
+    def __init__(self) -> None:
+        self._pools: dict[asyncio.AbstractEventLoop, tuple[_Pool, AsyncGenerator[None, None]]] = {}
+
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    async def exchange(self, request: Request) -> Response:
+        loop = asyncio.get_running_loop()
+        if loop not in self._pools:
+            for other in list(self._pools):
+                if other.is_closed() and (ended := self._pools.pop(other, None)):
+                    await ended[1].aclose()
+            pool = _Pool()
+            lifetime = pool.lifetime()
+            self._pools[loop] = pool, lifetime
+            await lifetime.asend(None)
+        return await self._pools[loop][0].exchange(request)
+
+    async def close(self) -> None:
+        """Closes the connections of the running loop."""
+        if entry := self._pools.pop(asyncio.get_running_loop(), None):
+            await entry[1].aclose()
+
+
+class _Pool:
+    """The connections of one event loop."""
+
+    def __init__(self) -> None:
+        self._resolver = _Resolver()
+        self._session: aiohttp.ClientSession | None = None
+        self._requests: collections.Counter[aiohttp.ClientSession] = collections.Counter()
+
+    async def lifetime(self) -> AsyncGenerator[None, None]:
+        """Closing this generator closes the pool. An event loop does that when it shuts down."""
+        try:
+            yield
+        finally:
+            self._session = None
+            await self._resolver.close()
+            for session in list(self._requests):
+                await session.close()
+
+    async def exchange(self, request: Request) -> Response:
+        if not self._session:
+            # Without a limit, long polls can't make an ack wait for a connection.
+            connector = aiohttp.TCPConnector(limit=0, keepalive_timeout=IDLE_SECONDS, resolver=self._resolver)
+            self._session = aiohttp.ClientSession(connector=connector, cookie_jar=aiohttp.DummyCookieJar())
+        session = self._session
+        self._requests[session] += 1
+        try:
+            return await _exchange(session, request)
+        except NoResponse:
+            # A NAT that has forgotten this connection has forgotten the idle ones too.
+            if self._session is session:
+                self._session = None
+            raise
+        finally:
+            self._requests[session] -= 1
+            if session is not self._session and not self._requests[session]:
+                del self._requests[session]
+                await session.close()
+
+
+async def _exchange(session: aiohttp.ClientSession, request: Request) -> Response:
+    try:
+        async with session.request(
+            request.method,
+            URL(request.node + request.path, encoded=True),
+            data=request.body,
+            headers=request.headers,
+            ssl=request.tls or True,
+            allow_redirects=False,
+            timeout=aiohttp.ClientTimeout(total=request.limit, connect=request.connect_limit),
+        ) as response:
+            return Response(response.status, response.headers, await response.read())
+    except (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError) as error:
+        raise NotConnected(error.__cause__ or error) from None
+    except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as error:
+        # The repr of some of these errors has the request's headers, and thus the token.
+        raise NoResponse(str(error)) from None
+
+
+class _Resolver(AbstractResolver):
+    """aiohttp's resolver uses the loop's default executor, which the application can exhaust or shut down."""
+
+    def __init__(self) -> None:
+        self._threads = DaemonThreads("tandem-resolver")
+
+    async def resolve(
+        self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_INET
+    ) -> list[ResolveResult]:
+        found = await self._threads.run(lambda: socket.getaddrinfo(host, port, family, socket.SOCK_STREAM))
+        return [
+            ResolveResult(hostname=host, host=str(address[0]), port=port, family=kind, proto=protocol, flags=0)
+            for kind, _, protocol, _, address in found
+        ]
+
+    async def close(self) -> None:
+        self._threads.close()

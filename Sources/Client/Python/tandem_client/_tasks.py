@@ -1,0 +1,178 @@
+"""Functions as tasks. A job can only name a task that its queue has registered."""
+
+from __future__ import annotations
+
+import abc
+import copy
+import functools
+import importlib
+import inspect
+import sys
+import weakref
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
+
+from ._calls import call_content, continue_trace, parse_call, task_name, trace_attributes, unknown_task
+from ._handlers import Handler, Hook, Job, check_function
+from ._signals import Stop
+from ._transport import Transport
+from ._values import Duration, EnqueueOptions, time_limit
+from ._worker import Worker, WorkOptions
+
+if sys.version_info >= (3, 10):
+    from typing import ParamSpec
+else:
+    from typing_extensions import ParamSpec
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+P = ParamSpec("P")
+R = TypeVar("R")
+Handle = TypeVar("Handle")
+AnyHook = TypeVar("AnyHook", bound=Hook)
+
+# The queues that have tasks or hooks, in the order in which they got the first.
+_registered: weakref.WeakKeyDictionary[TaskQueue[Any], None] = weakref.WeakKeyDictionary()
+
+
+class Task(Generic[P, R, Handle]):
+    """A function that workers run. Calling it directly runs it here."""
+
+    def __init__(self, queue: TaskQueue[Handle], function: Callable[P, R], name: str, timeout: float | None) -> None:
+        functools.update_wrapper(self, function, updated=())
+        self.name = name
+        self._queue = queue
+        self._function = function
+        self._timeout = timeout
+        self._options: EnqueueOptions = {}
+
+    def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
+        return self._function(*args, **kwargs)
+
+    def using(self, **options: Unpack[EnqueueOptions]) -> Task[P, R, Handle]:
+        """A copy of the task that passes these options to its queue's `enqueue`."""
+        task = copy.copy(self)
+        task._options = {**self._options, **options}
+        return task
+
+    def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> Handle:
+        """Stores a job that calls the function. The arguments must be JSON."""
+        options = self._options.copy()
+        options["attributes"] = {**trace_attributes(), **(options.get("attributes") or {})}
+        return self._queue.enqueue(call_content(self.name, self._function, args, kwargs), **options)
+
+
+class TaskQueue(abc.ABC, Generic[Handle]):
+    """The tasks and hooks of a blocking or an asyncio queue."""
+
+    def __init__(self, transport: Transport, name: str) -> None:
+        self.name = name
+        self._transport = transport
+        self._tasks: dict[str, Task[..., Any, Any]] = {}
+        self._hooks: list[Hook] = []
+
+    @abc.abstractmethod
+    def enqueue(self, content: object, **options: Unpack[EnqueueOptions]) -> Handle: ...
+
+    @overload
+    def task(
+        self, function: Callable[P, R], /, *, name: str | None = None, timeout: Duration | None = None
+    ) -> Task[P, R, Handle]: ...
+
+    @overload
+    def task(
+        self, /, *, name: str | None = None, timeout: Duration | None = None
+    ) -> Callable[[Callable[P, R]], Task[P, R, Handle]]: ...
+
+    def task(self, function: Any = None, /, *, name: str | None = None, timeout: Duration | None = None) -> Any:
+        """A decorator that registers a function, under its own name by default. `timeout` replaces the worker's."""
+        if function is None:
+            return functools.partial(self.task, name=name, timeout=timeout)
+        check_function(function)
+        task = Task(self, function, name or function.__name__, time_limit(timeout))
+        _add(task, self._tasks)
+        _registered[self] = None
+        return task
+
+    def around(self, hook: AnyHook) -> AnyHook:
+        """A decorator for a function that wraps each job: it takes the job, and yields once to let it run.
+
+        It can also return a context manager. It runs in the handler's process and thread.
+        """
+        if not callable(hook) or inspect.iscoroutinefunction(hook) or inspect.isasyncgenfunction(hook):
+            raise TypeError(f"around needs a plain def that takes a job, even for an async handler, not {hook!r}.")
+        self._hooks.append(hook)
+        _registered[self] = None
+        return hook
+
+    @property
+    def tasks(self) -> TaskHandler:
+        """The handler with which `work` runs the registered tasks."""
+        return TaskHandler([self])
+
+    async def _work(self, function: Callable[[Job], object] | TaskHandler, options: WorkOptions, stop: Stop) -> None:
+        if isinstance(function, TaskHandler) and not function.tasks:
+            raise ValueError(f"This object of the queue {self.name} has no tasks. Use the one that decorates them.")
+        handler = function if isinstance(function, TaskHandler) else Handler(function, self._hooks)
+        await Worker(self._transport.settings, self.name, handler, options, stop).run()
+
+
+def _add(task: Task[..., Any, Any], tasks: dict[str, Task[..., Any, Any]]) -> None:
+    def origin(each: Task[..., Any, Any]) -> str:
+        return f"{each.__module__}.{getattr(each, '__qualname__', each.name)}"
+
+    # A module that is reloaded registers its functions again.
+    other = tasks.get(task.name, task)
+    if origin(other) != origin(task):
+        raise ValueError(
+            f"{origin(other)} and {origin(task)} are both the task {task.name!r} of the queue {task._queue.name}. "
+            "Rename one with task(name=...)."
+        )
+    tasks[task.name] = task
+
+
+class TaskHandler(Handler):
+    """Runs the tasks of one queue, for which several modules may each have their own object."""
+
+    def __init__(self, queues: Sequence[TaskQueue[Any]], modules: Sequence[str] = ()) -> None:
+        hooks = list(dict.fromkeys(hook for queue in queues for hook in queue._hooks))
+        super().__init__(self._call_task, [continue_trace, *hooks])
+        self.queue = queues[0]
+        self.tasks: dict[str, Task[..., Any, Any]] = {}
+        for queue in queues:
+            if set(queue._transport.settings.nodes) != set(self.queue._transport.settings.nodes):
+                raise ValueError(f"Two clusters have tasks for a queue {queue.name}. Give each its own module.")
+            for task in queue._tasks.values():
+                _add(task, self.tasks)
+        self._modules = modules or [each.__module__ for each in [*self.tasks.values(), *hooks]]
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _load_in_child, (self._modules, self.queue.name, set(self.tasks), len(self._hooks))
+
+    def timeout(self, job: Job) -> float | None:
+        task = self.tasks.get(task_name(job.content) or "")
+        return task._timeout if task else None
+
+    def _call_task(self, job: Job) -> object:
+        name, args, kwargs = parse_call(job.content)
+        if name not in self.tasks:
+            raise unknown_task(name, self.tasks)
+        return self.tasks[name](*args, **kwargs)
+
+
+def load_handlers(modules: Sequence[str]) -> dict[str, TaskHandler]:
+    """Imports the modules, and returns a handler for each queue that then has tasks."""
+    for module in modules:
+        importlib.import_module(module)
+    queues = list(_registered)
+    names = sorted({queue.name for queue in queues if queue._tasks})
+    return {name: TaskHandler([queue for queue in queues if queue.name == name], modules) for name in names}
+
+
+def _load_in_child(modules: Sequence[str], queue: str, tasks: set[str], hook_count: int) -> TaskHandler:
+    handler = load_handlers(modules).get(queue)
+    if not handler or tasks - handler.tasks.keys() or len(handler._hooks) < hook_count:
+        raise LookupError(
+            f"Importing {', '.join(sorted(set(modules)))} does not register all tasks and hooks of {queue}."
+        )
+    return handler

@@ -1,0 +1,102 @@
+"""Connects blocking code and coroutines."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import contextvars
+import os
+import queue
+import selectors
+import threading
+from collections.abc import Awaitable, Callable, Coroutine
+from typing import Any, TypeVar, cast
+
+T = TypeVar("T")
+
+
+def run_inline(call: Awaitable[T]) -> T:
+    """Runs a coroutine that never suspends, which needs no event loop."""
+    try:
+        next(call.__await__())
+    except StopIteration as end:
+        return cast(T, end.value)
+    raise RuntimeError("A blocking call tried to wait for an event loop.")
+
+
+def notify(loop: asyncio.AbstractEventLoop, callback: Callable[..., object], *arguments: object) -> None:
+    """Schedules a callback from another thread, unless the loop has ended in the meantime."""
+    with contextlib.suppress(RuntimeError):
+        loop.call_soon_threadsafe(callback, *arguments)
+
+
+class DaemonThreads:
+    """Runs functions for one event loop. Unlike in an executor, a stuck one can't keep the process alive."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+        self._calls: queue.SimpleQueue[tuple[Callable[[], Any], asyncio.Future[Any]] | None] = queue.SimpleQueue()
+        self._threads = 0
+        self._running = 0
+
+    def run(self, function: Callable[[], T]) -> asyncio.Future[T]:
+        """Each call starts at once, with no context variable set."""
+        if self._running == self._threads:
+            threading.Thread(target=self._serve, name=self._name, daemon=True).start()
+            self._threads += 1
+        self._running += 1
+        future: asyncio.Future[T] = asyncio.get_running_loop().create_future()
+        self._calls.put((function, future))
+        return future
+
+    def close(self) -> None:
+        for _ in range(self._threads):
+            self._calls.put(None)
+
+    def _serve(self) -> None:
+        while call := self._calls.get():
+            function, future = call
+            try:
+                notify(future.get_loop(), self._finish, future, future.set_result, contextvars.Context().run(function))
+            except Exception as error:
+                notify(future.get_loop(), self._finish, future, future.set_exception, error)
+
+    def _finish(self, future: asyncio.Future[Any], complete: Callable[[Any], None], value: object) -> None:
+        self._running -= 1
+        if not future.done():
+            complete(value)
+
+
+class WorkerLoop:
+    """The event loop of the blocking `work`. A process has one, so that its async handlers can share connections."""
+
+    _of_process: dict[int, WorkerLoop] = {}
+
+    def __init__(self) -> None:
+        # Unlike epoll, poll has no state in the kernel that a forked process would share.
+        self._loop = asyncio.SelectorEventLoop(getattr(selectors, "PollSelector", selectors.SelectSelector)())
+        self._thread = threading.Thread(target=self._serve, name="tandem-worker", daemon=True)
+
+    @classmethod
+    def run(cls, worker: Coroutine[Any, Any, None]) -> None:
+        # A lock could be inherited in its locked state, but setdefault is atomic.
+        new = cls()
+        current = cls._of_process.setdefault(os.getpid(), new)
+        if current is new:
+            new._thread.start()
+        else:
+            new._loop.close()
+        if threading.current_thread() is current._thread:
+            worker.close()
+            raise RuntimeError("A blocking worker can't run in an async handler. Use AsyncTandem there.")
+        future = asyncio.run_coroutine_threadsafe(worker, current._loop)
+        try:
+            future.result()
+        finally:
+            future.cancel()
+
+    def _serve(self) -> None:
+        while True:
+            # If a task that a handler started raises one of these, asyncio stops the loop. The handler gets it too.
+            with contextlib.suppress(SystemExit, KeyboardInterrupt):
+                self._loop.run_forever()
