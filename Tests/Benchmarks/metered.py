@@ -5,14 +5,12 @@ import dataclasses
 import pathlib
 import re
 import time
-import uuid
 from collections.abc import Callable
 from typing import Any
 
 import data
 from servers import Failure, Tandem, is_listening, memory_and_time
 
-BOOT_ID = "/proc/sys/kernel/random/boot_id"
 LONG_SECONDS_MAX = 3600
 
 
@@ -40,14 +38,6 @@ class MeteredNode(Tandem):
         self.port = port
         self.size = size
         self.last_id = 0
-
-    def run(self, name: str, *arguments: object, **options: Any) -> None:
-        """After `reboot`, the process sees another kernel boot ID."""
-        boot_id = self.folder / "boot_id"
-        if boot_id.exists():
-            script = f'mount --bind "$0" {BOOT_ID} && exec "$@"'
-            arguments = ("unshare", "--map-root-user", "--mount", "sh", "-c", script, boot_id, *arguments)
-        super().run(name, *arguments, **options)
 
     def call(self, method: str, path: str, body: object = None) -> Any:
         with data.Client(self.url) as client:
@@ -86,7 +76,6 @@ class MeteredNode(Tandem):
     def reboot(self) -> Cost:
         """Like `restart`, but as after a power cut. The page cache stays warm."""
         self.kill_all()
-        (self.folder / "boot_id").write_text(f"{uuid.uuid4()}\n")
         return self.resume()
 
     def resume(self) -> Cost:

@@ -1,11 +1,7 @@
-import FoundationEssentials
 import Storage
 
 /// The operations that decide what a power failure leaves of the index. Tests replace them to simulate one.
 protocol IndexDisk: Sendable {
-    /// Identifies the current boot of the machine, and so the lifetime of the page cache.
-    func bootID() throws -> Data
-
     /// Makes the contents of a file in the index's directory durable. Throws `IndexLoss` if they may be lost.
     func sync(file name: String) throws
 
@@ -15,9 +11,6 @@ protocol IndexDisk: Sendable {
 
 struct RealIndexDisk: IndexDisk {
     let directory: String
-
-    /// See `boot_id` in random(4).
-    func bootID() throws -> Data { try Data(contentsOf: URL(filePath: "/proc/sys/kernel/random/boot_id")) }
 
     func sync(file name: String) throws {
         let file = try RealDisk(path: directory, isMade: false).open(name, creating: false)

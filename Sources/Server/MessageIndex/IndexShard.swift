@@ -32,13 +32,14 @@ final class IndexShard: Sendable {
         header.withLock { header in header.carried.map { (start.next.rawValue...header.position.index.rawValue, $0) } }
     }
 
-    /// Whether the shard would survive a power failure. Only the writing thread may ask.
+    /// Whether the shard would survive a crash. Only the writing thread may ask.
     var isSynced: Bool { writing.withLock { $0.isSynced && !$0.needsCheckpoint } }
 
-    /// Opens an existing file at its last checkpoint. No file descriptor stays open.
+    /// Opens a synced file. No file descriptor stays open.
     init(opening files: IndexFiles, after start: LogIndex) throws {
         let file = files.file(after: start)
-        writing = Mutex(Writing(isSynced: try file.verify()))
+        try file.verify()
+        writing = Mutex(Writing(isSynced: true))
         if IndexSchema.lacksChecksums(file.path) { throw IndexLoss.expected("the file is from an earlier version") }
         try file.removeJournals()
         header = Mutex(try IndexSchema.header(from: IndexReader(path: file.path, isImmutable: true)))
@@ -88,19 +89,18 @@ final class IndexShard: Sendable {
         return writer
     }
 
-    /// Moves the inserted messages from the WAL into the file, where they survive a restart of the process.
+    /// Moves the inserted messages from the WAL into the file. The file is unusable after a crash until `sync`.
     func checkpoint() throws {
         try writing.withLock { writing in
             guard writing.needsCheckpoint, let writer = writing.writer else { return }
-            if writing.isSynced { try file.markUnsynced() } else { try file.markIncomplete() }
+            if writing.isSynced { try file.markUnsynced() }
             writing.isSynced = false
             try writer.checkpoint()
-            try file.markComplete()
             writing.needsCheckpoint = false
         }
     }
 
-    /// Makes the inserted messages survive a power failure.
+    /// Makes the inserted messages survive a crash or a power failure.
     func sync() throws {
         try checkpoint()
         guard !isSynced else { return }

@@ -10,8 +10,8 @@ import Synchronization
 /// Each of its files (shards) covers a range of the log, so retention frees space by deleting files, which works even
 /// on a full disk. The newest messages are only in memory, and are reindexed after a crash.
 ///
-/// Only the last shard changes, and each shard is synced before the next one is created. So a power failure costs at
-/// most the last shard, and nothing after `sync` or `close`.
+/// Only the last shard changes, and each shard is synced before the next one is created. So a crash costs at most the
+/// last shard, and nothing after `sync` or `close`.
 ///
 /// One thread writes, and any thread may read concurrently.
 package final class MessageIndexStore: Sendable {
@@ -52,8 +52,8 @@ package final class MessageIndexStore: Sendable {
     private let files: IndexFiles
     private let state: Mutex<State>
 
-    /// The maximum number of entries in a shard, used while retention has deleted nothing.
-    private static let entriesMax = 1 << 22
+    /// The maximum number of entries in a shard, which bounds the rebuild after a crash.
+    private static let entriesMax = 1 << 20
     /// With retention: the minimum entries per shard, and how many shards the retained messages should span.
     private static let entriesMin = 1 << 14
     private static let partsKept = 4
@@ -67,7 +67,7 @@ package final class MessageIndexStore: Sendable {
     /// The last entry in the files. Later entries must be reindexed after a crash.
     package var writtenPosition: IndexPosition { state.withLock { $0.parts.last?.position } ?? .start }
 
-    /// The entries of the last shard, if a power failure would lose it. Called by the indexer thread.
+    /// The entries of the last shard, if a crash would lose it. Called by the indexer thread.
     package var unsyncedEntries: ClosedRange<LogIndex>? {
         guard let last = state.withLock({ $0.parts.last }), !last.isSynced else { return nil }
         return last.start < last.position.index ? last.start.next...last.position.index : nil
@@ -182,7 +182,7 @@ package final class MessageIndexStore: Sendable {
         }
     }
 
-    /// Makes the messages that are in the files survive a power failure. Called by the indexer thread.
+    /// Makes the messages that are in the files survive a crash. Called by the indexer thread.
     package func sync() throws(StorageError) {
         guard let last = state.withLock({ $0.parts.last }) else { return }
         try access(last, to: "synced", last.sync)

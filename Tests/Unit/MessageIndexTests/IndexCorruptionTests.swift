@@ -74,7 +74,23 @@ final class IndexCorruptionTests: XCTestCase {
         }
         XCTAssertThrowsError(try shard.checkpoint())
         try shard.close()
-        XCTAssertEqual(open().takeLoss(), .expected("\(path): a write to the file was interrupted"))
+        XCTAssertEqual(open().takeLoss(), .expected("\(path): the file was not synced before the node stopped"))
+    }
+
+    /// A volume that is detached during writeback keeps some old pages, although the machine does not reboot.
+    func testAnUnsyncedFileIsRebuiltWithoutAReboot() throws {
+        let synced = try makeFile(through: 2000)
+        let shard = try IndexShard(opening: IndexFiles(path: path), after: .zero)
+        try shard.insert(recent(2001...4000))
+        try shard.checkpoint()
+        try shard.close()
+        var mixed = try Data(contentsOf: URL(filePath: path))
+        let stalePage = synced.count - Self.pageBytes..<synced.count
+        mixed[stalePage] = synced[stalePage]
+        try mixed.write(to: URL(filePath: path))
+        let index = open()
+        XCTAssertEqual(index.position, .start)
+        XCTAssertEqual(index.takeLoss()?.isCorruption, false)
     }
 
     func testAfterACrashTheIndexResumesAtItsLastCheckpoint() throws {

@@ -27,7 +27,6 @@ final class PowerFailureDisk: IndexDisk {
     }
 
     let directory: String
-    private let boot = Data(UUID().uuidString.utf8)
     private let fault: Fault?
     private let state = Mutex(State())
 
@@ -43,8 +42,6 @@ final class PowerFailureDisk: IndexDisk {
         }
         _ = try takeMoments()
     }
-
-    func bootID() -> Data { boot }
 
     func sync(file name: String) throws {
         try observe { history in

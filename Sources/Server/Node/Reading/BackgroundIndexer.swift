@@ -38,9 +38,9 @@ final class BackgroundIndexer: Sendable {
     private static let batchEntries = 8192
     private static let batchBytes = 16 << 20
     private static let timeout = Duration.milliseconds(250)
-    /// A shard covers at most this much of the log, which bounds the rebuild after a power failure. The index's own
-    /// limit counts entries, and one entry can hold a whole block of messages.
-    private static let shardBytesMax = 512 << 20
+    /// A shard covers at most this much of the log, which bounds the rebuild after a crash. The index's own limit
+    /// counts entries, and one entry can hold a whole block of messages.
+    private static let shardBytesMax = 128 << 20
     /// The initial backoff after a failure. It doubles with each further failure.
     private static let pauseMin = Duration.milliseconds(250)
     private static let pauseMax = Duration.seconds(5)
