@@ -2886,6 +2886,7 @@ paths:
                     lastContactMs: 0
                     clockOffsetMs: 0
                     reachable: true
+                    stalled: false
                 clock: { hlc: 019ab1f3c2580000, synchronized: true, offsetMs: 0.012, maxErrorMs: 3.5 }
                 storage: { bytes: 134217728, freeBytes: 53687091200, liveBytes: 98566144, cleaning: false,
                   oldestIndex: 1, fsyncMsP99: 0.41, scrubs: 3, damagedEntries: 0, repairedEntries: 0 }
@@ -4765,6 +4766,11 @@ components:
             of the last 10 s, and its error is at most half their round-trip time. Backups get their values through the
             primary.
         reachable: { type: [boolean, 'null'] }
+        stalled:
+          type: [boolean, 'null']
+          description: >-
+            Whether the member responds, but has stopped storing entries. A node knows this about itself, and the
+            primary about every reachable member.
     StatusClock:
       type: object
       required: [hlc, synchronized, offsetMs, maxErrorMs]
@@ -4827,12 +4833,15 @@ components:
             - different-members
             - disk-filling
             - disk-full
+            - disk-slow
+            - disk-stalled
             - erasure-overdue
             - forming
             - history-differs
             - indexing
             - joining
             - keep-holds-log
+            - member-stalled
             - member-unreachable
             - mixed-versions
             - no-primary

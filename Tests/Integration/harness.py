@@ -135,11 +135,12 @@ class Sandbox(contextlib.ExitStack):
         path = f"{DEBIAN}/usr/sbin:{DEBIAN}/usr/bin:{os.environ['PATH']}"
         return self.start(*command, env={"PATH": path, "LD_LIBRARY_PATH": ":".join(map(str, libraries))})
 
-    def cluster(self, size, *flags, tuning=RELAXED, program=TANDEM):
+    def cluster(self, size, *flags, tuning=RELAXED, program=TANDEM, node_type=None):
         addresses = {name: f"127.0.0.1:{self.port()}" for name in "abc"[:size]}
         voters = [f"--voter={name}=http://{address}" for name, address in addresses.items()]
         nodes = [
-            Node(self, program, address, "--id", name, *voters, *tuning, *flags) for name, address in addresses.items()
+            (node_type or Node)(self, program, address, "--id", name, *voters, *tuning, *flags)
+            for name, address in addresses.items()
         ]
         for node in nodes:
             wait_for_http(f"{node.url}/readyz")

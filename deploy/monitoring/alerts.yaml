@@ -45,7 +45,7 @@ groups:
         expr: |
           tandem_problem{
             name!~"degraded|disk-full|history-differs|promoted-apart",
-            name!~"cleaning-paused|erasure-overdue|state-filling|unhandled-removed"
+            name!~"cleaning-paused|disk-slow|disk-stalled|erasure-overdue|state-filling|unhandled-removed"
           } == 1
         for: 10m
         labels: { severity: warning }
@@ -81,8 +81,19 @@ groups:
           description: Check the member's disk and network, or remove it if it will not return.
           runbook_url: docs/operate/alerts.md#tandemreplicationlag
 
+      - alert: TandemDiskStalled
+        expr: tandem_problem{name="disk-stalled"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is not responding"
+          description: Check the volume and the kernel log. If the disk is lost, replace the node.
+          runbook_url: docs/operate/alerts.md#tandemdiskstalled
+
       - alert: TandemSlowDisk
-        expr: histogram_quantile(0.99, rate(tandem_sync_duration_seconds_bucket[5m])) > 0.25
+        expr: |
+          histogram_quantile(0.99, rate(tandem_sync_duration_seconds_bucket[5m])) > 0.25
+          or histogram_quantile(0.99, rate(tandem_sync_duration_seconds_bucket[5m]))
+            and ignoring (name) tandem_problem{name="disk-slow"} == 1
         for: 10m
         labels: { severity: warning }
         annotations:

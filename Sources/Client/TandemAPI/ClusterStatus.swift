@@ -102,6 +102,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
         public package(set) var clockOffsetMs: Double?
         /// Whether the member is reachable.
         public package(set) var reachable: Bool?
+        /// Whether the member responds, but has stopped storing entries.
+        public package(set) var stalled: Bool?
 
         package init() {}
     }

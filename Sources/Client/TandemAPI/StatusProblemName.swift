@@ -9,12 +9,15 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
     case differentMembers = "different-members"
     case diskFilling = "disk-filling"
     case diskFull = "disk-full"
+    case diskSlow = "disk-slow"
+    case diskStalled = "disk-stalled"
     case erasureOverdue = "erasure-overdue"
     case forming
     case historyDiffers = "history-differs"
     case indexing
     case joining
     case keepHoldsLog = "keep-holds-log"
+    case memberStalled = "member-stalled"
     case memberUnreachable = "member-unreachable"
     case mixedVersions = "mixed-versions"
     case noPrimary = "no-primary"

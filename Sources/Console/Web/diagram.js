@@ -23,23 +23,23 @@ export function diagram(monitor) {
 }
 
 /** @param {Member} member */
-function link({ reachable, lagEntries }) {
+function link({ reachable, stalled, lagEntries }) {
   const [tone, label] = reachable === false ? ["bad", "no contact"]
     : lagEntries === null ? ["neutral", "lag unknown"]
-    : [lagEntries > 1000 ? "warn" : "good", lagEntries ? `${compact(lagEntries)} behind` : "in sync"]
+    : [stalled || lagEntries > 1000 ? "warn" : "good", lagEntries ? `${compact(lagEntries)} behind` : "in sync"]
   return h("div", `link ${tone}`, h("small", "", label))
 }
 
 /** @param {Member} member @param {Monitor} monitor */
-function node({ id, url, kind, reachable, matchIndex, clockOffsetMs }, monitor) {
+function node({ id, url, kind, reachable, stalled, matchIndex, clockOffsetMs }, monitor) {
   const own = monitor.reports.get(id)?.status
   const leader = monitor.status?.leader
   const [isPrimary, isDown] = [id === leader?.id, reachable === false]
-  const canLead = leader && kind === "voter" && !isPrimary && !isDown && !monitor.isOffline
+  const canLead = leader && kind === "voter" && !isPrimary && !isDown && !stalled && !monitor.isOffline
   const tone = isPrimary ? "accent" : "neutral"
-  return h("article", { class: `node ${isDown ? "bad" : tone}`, "data-key": id, "aria-label": `Node ${id}` },
+  return h("article", { class: `node ${isDown || stalled ? "bad" : tone}`, "data-key": id, "aria-label": `Node ${id}` },
     h("div", "row", h("h3", "clip", id), badge(tone, isPrimary ? "Primary" : ROLES[kind] ?? kind),
-      isDown && badge("bad", "Unreachable"),
+      (isDown || !!stalled) && badge("bad", stalled ? "Stalled" : "Unreachable"),
       canLead && may("admin") && button("Make primary", () => transfer(id), "small end")),
     h("small", { class: "clip", title: url }, url.replace(/^\w+:\/\//, ""), own && ` · v${own.node.version}`),
     h("dl", "",

@@ -12,6 +12,7 @@ import { may } from "./session.js"
  * @property {number | null} lagEntries
  * @property {number | null} clockOffsetMs
  * @property {boolean | null} reachable
+ * @property {boolean | null} [stalled]
  */
 
 /**
@@ -129,7 +130,8 @@ export class Monitor extends EventTarget {
     const members = status.members.map((member) => {
       const responds = isDirect ? this.responds.get(this.urlOf(member)) ?? null : null
       const reachable = status.leader ? member.reachable ?? (responds || null) : responds ?? member.reachable
-      return { ...member, reachable }
+      const own = this.reports.get(member.id)?.status.members.find(({ id }) => id === member.id)
+      return { ...member, reachable, stalled: member.stalled ?? own?.stalled ?? null }
     })
     if (this.status) this.logMemberChanges(members)
     const primary = status.leader?.id
@@ -143,11 +145,13 @@ export class Monitor extends EventTarget {
 
   /** @param {Member[]} members */
   logMemberChanges(members) {
-    for (const { id, kind, reachable } of members) {
+    for (const { id, kind, reachable, stalled } of members) {
       const old = this.members.find((member) => member.id === id)
       if (old?.kind !== kind) this.log("neutral", `Node ${id} ${old ? "became" : "joined as"} a ${kind}`)
       if (reachable === false && old?.reachable !== false) this.log("bad", `Node ${id} is unreachable`)
       if (reachable && old?.reachable === false) this.log("good", `Node ${id} is reachable again`)
+      if (stalled && !old?.stalled) this.log("bad", `Node ${id} has stopped storing entries`)
+      if (stalled === false && old?.stalled) this.log("good", `Node ${id} is storing entries again`)
     }
     for (const { id } of this.members) {
       if (!members.some((member) => member.id === id)) this.log("neutral", `Node ${id} was removed`)

@@ -87,6 +87,13 @@ package final class HTTPServer: Sendable {
         phase.withLock { $0 = .stopped }
     }
 
+    /// Completes the clients' parked requests that are at least this old as if they had timed out.
+    package func expireRequests(olderThan age: Duration) {
+        for loop in loops.withLock({ $0 }) where loop.kind != .peers {
+            loop.inbox.post(.expireRequests(olderThan: age))
+        }
+    }
+
     package var metrics: HTTPServerMetrics {
         HTTPServerMetrics(
             loops: loops.withLock { $0 }.map(\.metrics),

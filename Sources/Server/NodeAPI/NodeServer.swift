@@ -15,6 +15,7 @@ package final class NodeServer: Sendable {
     private let lifecycle = Lifecycle()
     private let router: Router
     private let pusher: Pusher?
+    private let stallWatch: StallWatch
 
     /// - Parameter service: the caller starts it, and stops it after `stop()`.
     package init(
@@ -60,6 +61,7 @@ package final class NodeServer: Sendable {
         var configuration = configuration
         configuration.server.peerPaths = PeerPath.all
         server = HTTPServer(configuration, router: router, logger: logger, connectionClosed: peers.connectionClosed)
+        stallWatch = StallWatch(replica: service, server: server, lifecycle: lifecycle)
         watch.watch(server)
     }
 
@@ -69,6 +71,7 @@ package final class NodeServer: Sendable {
     package func start() throws -> UInt16 {
         let port = try server.start()
         pusher?.start()
+        stallWatch.start()
         return port
     }
 
@@ -89,6 +92,7 @@ package final class NodeServer: Sendable {
     /// Called after `drain`. Requests that are still pending get their timeout response, because their outcome is
     /// unknown.
     package func stop() {
+        lifecycle.stop()
         server.stop()
         pusher?.stop()
         client.close()

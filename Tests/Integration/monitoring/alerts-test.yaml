@@ -94,6 +94,18 @@ tests:
         exp_samples:
           - { labels: '{job="tandem",instance="a",severity="warning"}', value: 1 }
 
+  - name: TandemDiskStalled
+    interval: 1m
+    input_series:
+      - { series: 'tandem_problem{job="tandem",instance="a",name="disk-stalled"}', values: 0 1 }
+      - { series: 'tandem_problem{job="tandem",instance="b",name="disk-slow"}', values: 1 1 }
+    alert_rule_test: [{ alertname: TandemDiskStalled, eval_time: 0m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemDiskStalled",alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - { labels: '{job="tandem",instance="a",name="disk-stalled",severity="critical"}', value: 1 }
+
   - name: TandemReplicationLag
     interval: 1m
     input_series:
@@ -114,12 +126,17 @@ tests:
       - { series: 'tandem_sync_duration_seconds_bucket{job="tandem",instance="a",le="+Inf"}', values: 0+100x20 }
       - { series: 'tandem_sync_duration_seconds_bucket{job="tandem",instance="b",le="0.1"}', values: 0+100x20 }
       - { series: 'tandem_sync_duration_seconds_bucket{job="tandem",instance="b",le="+Inf"}', values: 0+100x20 }
+      - { series: 'tandem_sync_duration_seconds_bucket{job="tandem",instance="c",le="0.25"}', values: 0+100x20 }
+      - { series: 'tandem_sync_duration_seconds_bucket{job="tandem",instance="c",le="+Inf"}', values: 0+100x20 }
+      - { series: 'tandem_problem{job="tandem",instance="b",name="disk-slow"}', values: 0x20 }
+      - { series: 'tandem_problem{job="tandem",instance="c",name="disk-slow"}', values: 1x20 }
     alert_rule_test: [{ alertname: TandemSlowDisk, eval_time: 10m, exp_alerts: [] }]
     promql_expr_test:
       - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemSlowDisk",alertstate="firing"})
         eval_time: 11m
         exp_samples:
           - { labels: '{job="tandem",instance="a",severity="warning"}', value: 1 }
+          - { labels: '{job="tandem",instance="c",severity="warning"}', value: 1 }
 
   - name: TandemDiskWillFill
     interval: 1m

@@ -19,7 +19,7 @@ extension RequestCoordinator {
         guard node.role != .leader else { return false }
         // The leader that returned the index has lost leadership, so missing entries must come from its successor.
         guard peers.otherPrimary != nil else { return isAwaitingCommit(index) }
-        return isFar(from: index) || isLeaving && isAwaitingCommit(index)
+        return isStalled || isFar(from: index) || isLeaving && isAwaitingCommit(index)
     }
 
     /// Whether this node does not know yet that the entry is committed.

@@ -16,6 +16,8 @@ package final class RequestCoordinator: ReplicaComponent {
     private(set) var commitTimes = LatencyHistogram()
     /// Whether peers can no longer reach this node, so that missing entries will not arrive.
     private(set) var isLeaving = false
+    /// Whether the cluster commits entries that this node does not apply. Reads then go to the primary.
+    package var isStalled = false
     /// Results that are reported once their entries are applied.
     private var settling: Deque<RequestResult> = []
     private var lastClaim: Claim?

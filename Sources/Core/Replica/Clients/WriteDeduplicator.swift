@@ -24,7 +24,7 @@ package struct WriteDeduplicator<Waiting> {
     private var inFlight: [IdempotencyKey: [Waiting]] = [:]
     private var leadingSince: LogIndex?
     /// Whether the keys from before this boot have been loaded.
-    private var hasEarlier = false
+    package private(set) var hasEarlier = false
     /// How many keys were applied since this boot.
     package private(set) var appliedCount = 0
 

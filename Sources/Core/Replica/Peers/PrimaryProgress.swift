@@ -6,6 +6,7 @@ package struct PrimaryProgress {
     private var primary: NodeID?
     private var goal: LogIndex = .zero
     private var latest: LogIndex = .zero
+    private var commit: LogIndex = .zero
     private var heardAt: Instant = .zero
     private var nextGoal: Instant = .zero
 
@@ -17,10 +18,14 @@ package struct PrimaryProgress {
     /// The index that a backup of this primary must have applied to count as caught up.
     package func goal(under primary: NodeID) -> LogIndex { primary == self.primary ? goal : .zero }
 
+    /// The commit index that this primary reported last.
+    package func commit(of primary: NodeID) -> LogIndex { primary == self.primary ? commit : .zero }
+
     /// Records the commit index that a primary reported.
     package mutating func observe(_ commit: LogIndex, from primary: NodeID, now: Instant) {
         if primary != self.primary { self = PrimaryProgress() }
         self.primary = primary
+        self.commit = commit
         let isBack = goal == .zero || now.since(heardAt) > Self.lagTolerance
         heardAt = now
         if isBack || now >= nextGoal {

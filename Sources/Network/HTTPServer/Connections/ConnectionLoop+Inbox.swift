@@ -19,6 +19,8 @@ extension ConnectionLoop {
             disconnectStalledClients()
         case .secretChanged:
             tunnels.closeUntrusted()
+        case .expireRequests(let age):
+            expireRequests(olderThan: age)
         case .drain:
             drain(idleTimeout: environment.configuration.drainIdleTimeout)
         case .stop:
@@ -99,16 +101,20 @@ extension ConnectionLoop {
         }
     }
 
+    private func expireRequests(olderThan age: Duration) {
+        let refusal = environment.refusal
+        for connection in slots.all where connection.handledAt + age <= now {
+            guard case .parked = connection.phase, let exchange = connection.exchange else { continue }
+            // If `conclude` returns false, the handler has just responded, and its `answered` message is in the inbox.
+            if exchange.conclude(fallback: { refusal(.answerTimeout, nil) }) { resume(connection) }
+        }
+    }
+
     /// Completes all exchanges, closes all connections and frees the daemon. The library would abort if a connection
     /// were still suspended.
     func finish(_ daemon: MHDDaemon) {
-        let removalNotice = environment.refusal
         drain(idleTimeout: .zero)
-        for connection in slots.all {
-            guard case .parked = connection.phase, let exchange = connection.exchange else { continue }
-            // If `conclude` returns false, the handler has just responded, and its `answered` message is in the inbox.
-            if exchange.conclude(fallback: { removalNotice(.answerTimeout, nil) }) { resume(connection) }
-        }
+        expireRequests(olderThan: .zero)
         let limit = now + .seconds(1)
         while slots.count > 0 || !tunnels.isEmpty, now < limit || suspendedCount > 0 {
             turn(daemon, waitingAtMost: .milliseconds(20))

@@ -15,6 +15,8 @@ enum LoopMessage: Sendable {
     /// Memory is short.
     case memoryPressure
     case secretChanged
+    /// Complete the parked requests that are at least this old as if they had timed out.
+    case expireRequests(olderThan: Duration)
     /// Close idle connections after a grace period for in-flight requests, and the others after their next response.
     case drain
     /// Respond to parked requests, close all connections and exit the thread.

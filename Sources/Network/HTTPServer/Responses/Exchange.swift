@@ -165,8 +165,8 @@ package final class Exchange: Sendable {
         return expiry
     }
 
-    /// Completes the exchange as if it had timed out, because the server is stopping. The handler's work may still take
-    /// effect. Returns true if the connection must be resumed.
+    /// Completes the exchange as if it had timed out. The handler's work may still take effect. Returns true if the
+    /// connection must be resumed.
     func conclude(fallback: @escaping @Sendable () -> Response) -> Bool {
         let (action, unused) = shared.withLock { shared in
             let action = shared.state.answer(.rendered(shared.onDeadline ?? fallback))

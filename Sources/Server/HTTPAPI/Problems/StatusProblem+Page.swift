@@ -26,7 +26,8 @@ extension StatusProblemName {
                 title: "A member is unreachable",
                 meaning: "The primary can't reach a member, so messages have one copy fewer. If the member is the "
                     + "witness, the cluster can't survive another failure.",
-                remedy: "Start the member or fix the network. The member catches up automatically."
+                remedy: "Start the member or fix the network. If it is running, check with `tandem status` whether its "
+                    + "disk hangs. The member catches up automatically."
             )
         case .mixedVersions:
             ProblemPage(
@@ -67,6 +68,31 @@ extension StatusProblemName {
                     + "is full, writes fail with 507.",
                 remedy:
                     "Free disk space, or reduce retention with `tandem retention set`, even on a full disk."
+            )
+        case .diskSlow:
+            ProblemPage(
+                title: "A disk is slow",
+                meaning: "Every recent write to this node's log took more than 100 ms. Each request that needs this "
+                    + "node's copy waits at least that long.",
+                remedy: "Move other workloads off the disk, raise the volume's I/O limits, or use a faster disk. If "
+                    + "the node is the primary, run `tandem transfer`."
+            )
+        case .diskStalled:
+            ProblemPage(
+                title: "A disk is not responding",
+                meaning: "This node has been waiting for its disk for several seconds. If the other members can "
+                    + "commit without it, it fails `/readyz`, ends the requests that wait for it, and forwards new "
+                    + "ones to the primary. Otherwise writes time out.",
+                remedy: "Check the volume and the kernel log (`dmesg`). The node catches up automatically when the "
+                    + "disk responds. If the disk is lost, replace the node."
+            )
+        case .memberStalled:
+            ProblemPage(
+                title: "A member has stopped storing entries",
+                meaning: "The member answers the primary's heartbeats, but has stored no entry for five seconds. New "
+                    + "messages have one copy fewer, and a pair without a witness can't commit them.",
+                remedy: "Run `tandem status` to see whether the member's disk is stalled or full. Otherwise check the "
+                    + "bandwidth of its link. The member catches up automatically."
             )
         case .noReserve:
             ProblemPage(

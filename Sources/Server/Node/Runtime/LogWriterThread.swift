@@ -14,9 +14,9 @@ final class LogWriterThread: ReplicaReporter, Sendable {
 
     init(inbox: Inbox<ThreadInput>, logger: Logger) { (self.inbox, self.logger) = (inbox, logger) }
 
-    func start(in directory: DataDirectory) {
+    func start(in directory: DataDirectory, monitor: DiskMonitor) {
         thread.start { [self] in
-            do { try run(in: directory) } catch { report(.failed("\(error)")) }
+            do { try run(in: directory, monitor: monitor) } catch { report(.failed("\(error)")) }
         }
     }
 
@@ -29,13 +29,20 @@ final class LogWriterThread: ReplicaReporter, Sendable {
         thread.join()
     }
 
-    private func run(in directory: DataDirectory) throws(StorageError) {
+    private func step(_ writer: inout LogWriter, monitor: DiskMonitor) -> Result<Instant?, StorageError> {
+        let bytes = writer.batch.reduce(0) { $1.entries.reduce($0) { $0 + $1.payload.count + Entry.overhead } }
+        monitor.beginWrite(at: now)
+        defer { monitor.endWrite(bytes: bytes, at: now) }
+        return Result { () throws(StorageError) in try writer.step(self) }
+    }
+
+    private func run(in directory: DataDirectory, monitor: DiskMonitor) throws(StorageError) {
         var writer = LogWriter(directory: directory)
         var received: [Persist?] = []
         var isStopping = false
         let wakes = WakeBatch(runsReceivers: true)
         while true {
-            let deadline = try wakes.collect { Result { () throws(StorageError) in try writer.step(self) } }.get()
+            let deadline = try wakes.collect { step(&writer, monitor: monitor) }.get()
             if isStopping { return }
             writes.receive(into: &received, until: deadline)
             for persist in received {

@@ -18,6 +18,7 @@ final class ReplicaLoop {
     private var leaderContact: (turn: Instant, sinceBoot: Instant)?
     private var turns = LatencyHistogram()
     private var monitor: TurnMonitor
+    private var stalls = StallDetector()
     private let wakes = WakeBatch()
     /// When the full status was last published, and its `StatusOutline` at that time.
     private var publication: (at: Instant, outline: StatusOutline)?
@@ -103,6 +104,8 @@ final class ReplicaLoop {
         answers.beginTurn()
         let (now, wall) = Clocks.now()
         monitor.beginTurn(at: now)
+        published.beginTurn(at: now)
+        defer { published.endTurn() }
         core.beginTurn(now: now, wall: wall)
         for input in inputs {
             switch input {
@@ -194,12 +197,20 @@ final class ReplicaLoop {
         return min(deadline, publication.at + timeout)
     }
 
+    private func reportProgress(in status: inout ReplicaStatus) {
+        let now = core.context.now
+        let primaryCommit = status.leader.map { core.receiver.primaryProgress.commit(of: $0.id) } ?? .zero
+        stalls.update(&status, primaryCommit: primaryCommit.rawValue, disk: published.disk, now: now)
+        core.requests.isStalled = status.stall != nil
+    }
+
     private func publish() {
         let contact = leaderContact?.sinceBoot
         var status = core.report(leaderContact: contact)
         status.turns = turns
         status.longestTurn = monitor.longest
         status.slowTurnCount = monitor.slowCount
+        reportProgress(in: &status)
         published.publish(status, leaderContact: contact)
         publication = (core.context.now, core.outline(core.context.node.status))
         if status.epoch != epoch { shell.restartStreams() }

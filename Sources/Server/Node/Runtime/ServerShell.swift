@@ -32,7 +32,7 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
     var logger: Logger { node.logger }
 
     func start() {
-        writer.start(in: node.directory)
+        writer.start(in: node.directory, monitor: node.published.disk)
         for queue in queues { queue.start() }
     }
 

@@ -16,10 +16,16 @@ final class PublishedStatus: Sendable {
     }
 
     let revocations = PublishedRevocations()
+    let disk = DiskMonitor()
+    /// When the running turn of the replica began, in nanoseconds; zero between turns.
+    private let turnStart = Atomic<UInt64>(0)
     private let state: Mutex<State>
     private let view: BackgroundIndexer?
     private let credentials: Credentials
     private let logger: Logger
+
+    /// A turn that takes this long is blocked, usually in a read from the disk.
+    private static let turnMax = Duration.seconds(5)
 
     /// - Parameter view: nil if the node has no message index.
     init(
@@ -43,6 +49,10 @@ final class PublishedStatus: Sendable {
     }
 
     var leader: Primary? { state.withLock { $0.status.leader } }
+
+    func beginTurn(at now: Instant) { turnStart.store(now.nanoseconds, ordering: .relaxed) }
+
+    func endTurn() { turnStart.store(0, ordering: .relaxed) }
 
     func update(_ change: (inout ReplicaStatus) -> Void) {
         alter { change(&$0.status) }
@@ -75,6 +85,7 @@ final class PublishedStatus: Sendable {
             let elapsed = Clocks.sinceBoot().since(leaderContact)
             status.sinceLeaderContactMilliseconds = Int(elapsed.wholeNanoseconds / 1_000_000)
         }
+        addStall(to: &status)
         switch view?.condition {
         case .near, nil: break
         case .building:
@@ -83,6 +94,19 @@ final class PublishedStatus: Sendable {
         case .stuck(let reason): status.problems.append(.notIndexing(reason))
         }
         return status
+    }
+
+    private func addStall(to status: inout ReplicaStatus) {
+        // A blocked replica publishes nothing, so the reader of the status must notice it.
+        let start = Instant(nanoseconds: turnStart.load(ordering: .relaxed))
+        if start != .zero, Clocks.monotonic().since(start) >= Self.turnMax {
+            status.stall = ReplicaStatus.Stall(start: start, isBlocked: true)
+            status.problems.append(.blocked(status.nodeID))
+        }
+        guard let stall = status.stall else { return }
+        status.isReady = false
+        let age = Int(Clocks.monotonic().since(stall.start) / .milliseconds(1))
+        status.sinceLeaderContactMilliseconds = status.sinceLeaderContactMilliseconds.map { max($0, age) }
     }
 
     /// The status plus the values that are slower to collect.
@@ -110,6 +134,10 @@ extension ReplicaStatus.Problem {
             detail: "The message index can't be built, so filtered reads are slow and need more pages. The node keeps "
                 + "retrying. \(reason)"
         )
+    }
+
+    fileprivate static func blocked(_ node: NodeID) -> Self {
+        Self(name: .diskStalled, detail: "Node \(node) is blocked, probably in a read from its disk. Check the volume.")
     }
 
     fileprivate static let noReserve = Self(

@@ -100,6 +100,8 @@ extension ReplicaCore {
     private func isReady(_ status: RaftStatus) -> Bool {
         guard health.isIntact, status.historyDifference == nil, requests.claim == nil else { return false }
         guard applier.broker.awaitedCarry == nil || context.isWitness else { return false }
+        // A backup needs the idempotency keys too, because a rolling restart may make it the primary next.
+        guard keys.writes.hasEarlier else { return false }
         return switch status.role {
         case .leader:
             // Requests wait for the entries of earlier terms, which can take seconds to apply after a crash.

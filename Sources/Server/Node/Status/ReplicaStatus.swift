@@ -27,6 +27,14 @@ package struct ReplicaStatus: Sendable {
         /// How far the member's wall clock is ahead of this node's.
         package var clockOffsetMilliseconds: Double?
         package var reachable: Bool?
+        package var isStalled: Bool?
+    }
+
+    /// A period in which this node applies nothing, so that clients would wait for it in vain.
+    package struct Stall: Hashable, Sendable {
+        package var start: Instant
+        /// Whether a turn of the replica is blocked. The node then can't even forward requests.
+        package var isBlocked = false
     }
 
     /// A condition that needs an operator's attention.
@@ -83,6 +91,7 @@ package struct ReplicaStatus: Sendable {
     /// Whether this node is ready to serve. A primary must have committed an entry in its term. A backup must follow a
     /// primary and have applied the entries that it knows to be committed.
     package var isReady = false
+    package var stall: Stall?
     package var members: [Member] = []
     /// Whether the membership is known to be committed. If not, a change is in progress and may still fail.
     package var areMembersSettled = true
@@ -93,7 +102,7 @@ package struct ReplicaStatus: Sendable {
     package var hlc = HybridTimestamp.zero
     /// Set only by `measuredStatus`.
     package var kernelClock: KernelClock?
-    /// How long ago this node last heard from a primary; zero on the primary itself.
+    /// How long ago this node last heard from a primary, or stalled if that was earlier; zero on the primary itself.
     package var sinceLeaderContactMilliseconds: Int?
     package var storageBytes: UInt64 = 0
     package var freeBytes: UInt64?
@@ -125,6 +134,6 @@ package struct ReplicaStatus: Sendable {
     /// Whether the node has restored its state. False while a log that was corrupt at startup awaits repair.
     package var isRestored: Bool { health.isIntact || appliedIndex > 0 }
 
-    /// Whether this node has been without a primary for so long that the others may have continued without it.
-    package var isCutOff: Bool { role != .leader && (sinceLeaderContactMilliseconds ?? .max) > 3000 }
+    /// Whether this node is stalled, or has had no primary for so long that the others may have continued without it.
+    package var isCutOff: Bool { stall != nil || (role != .leader && (sinceLeaderContactMilliseconds ?? .max) > 3000) }
 }

@@ -6,7 +6,7 @@ import HTTPTypes
 import MessageQueries
 import Replica
 
-/// Streams on a witness, which has no messages: it fetches chunks from the primary in sequence and relays them.
+/// Streams on a witness or a stalled node, which lacks the messages: it relays chunks from the primary in sequence.
 extension ClientHandler {
     /// How long the primary waits for a message before it sends an empty chunk.
     private static let pieceWait = Duration.seconds(3)

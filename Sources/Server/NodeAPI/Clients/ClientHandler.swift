@@ -20,8 +20,11 @@ struct ClientHandler: RouteHandler {
         var read = try messages.parse(call, mayStream: !request.isForwarded || request.header(.acceptsChunks) != nil)
         if let name = try MessageFilter.party("consumer", call.query) { return try receive(read, of: name, for: call) }
         try messages.authorize(&read, of: call)
-        guard let format = read.format, replica.status.kind == .witness else { return serve(read) }
-        guard !replica.status.historyDiffers else { return read.exchange.refuse(.historyDiffers) }
+        guard let format = read.format else { return serve(read) }
+        let status = replica.status
+        let lacksNewMessages = status.kind == .witness || (status.stall?.isBlocked == false && !request.isForwarded)
+        guard lacksNewMessages else { return serve(read) }
+        guard !status.historyDiffers else { return read.exchange.refuse(.historyDiffers) }
         forwardChunks(after: read.resumed, as: format, to: read.exchange)
     }
 

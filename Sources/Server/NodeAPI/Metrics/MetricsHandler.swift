@@ -104,6 +104,7 @@ struct MetricsHandler: RouteHandler {
             for (id, value) in known { metrics.add(name, ["member": id], value) }
         }
         add("member_reachable", "Whether the member is reachable from this node.") { $0.reachable.map { $0 ? 1 : 0 } }
+        add("member_stalled", "Whether the member has stopped storing entries.") { $0.isStalled.map { $0 ? 1 : 0 } }
         add("member_lag_entries", "Replication lag in log entries, measured by the primary.") {
             $0.lagEntries.map { Double($0) }
         }

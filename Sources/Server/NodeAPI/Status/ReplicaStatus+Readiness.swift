@@ -9,9 +9,14 @@ extension ReplicaStatus {
             .init(name: "whole", failure: logFailure),
             .init(name: "indexed", failure: isIndexing ? "the message index is being rebuilt" : nil),
             .init(name: "leader", failure: leader == nil ? "no primary is known" : nil),
-            // This check passes without a primary, because the node then can't tell whether it lags.
-            .init(name: "caught-up", failure: isReady || leader == nil ? nil : "the node is lagging or newly elected"),
+            .init(name: "caught-up", failure: lagFailure),
         ]
+    }
+
+    private var lagFailure: String? {
+        guard stall == nil else { return "the node has stopped applying entries" }
+        // This check passes without a primary, because the node then can't tell whether it lags.
+        return isReady || leader == nil ? nil : "the node is lagging or newly elected"
     }
 
     private var logFailure: String? {

@@ -118,5 +118,6 @@ extension ClusterStatus.Member {
         lastContactMs = member.lastContactMilliseconds.map { Int64($0) }
         clockOffsetMs = member.clockOffsetMilliseconds
         reachable = member.reachable
+        stalled = member.isStalled
     }
 }

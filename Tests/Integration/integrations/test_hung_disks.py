@@ -1,0 +1,116 @@
+"""Senders, workers, subscribers and the console behind the documented proxies, while each node's disk hangs in turn."""
+
+import asyncio
+import contextlib
+import itertools
+import os
+import time
+
+import pytest
+from harness import TIMEOUT, launch_chromium, wait_until
+from playwright.sync_api import expect, sync_playwright
+from slow_disks import HANG, SlowDiskNode
+from tandem_client import AsyncTandem
+from test_proxies import HOST, start_proxy
+
+HANG_SECONDS = 60 if os.environ.get("TANDEM_LONG_TESTS") == "1" else 20
+PAUSE_SECONDS_MAX = 15
+# A proxy takes the nodes in turn, so each kind of client is likely to meet the hung one.
+CLIENTS_OF_EACH_KIND = 3
+
+
+class Clients:
+    def __init__(self, tandem):
+        self.tandem = tandem
+        self.queue = tandem.queue("jobs")
+        self.is_sending = True
+        self.sent = []
+        self.handled = set()
+        self.streams: list[list[int]] = [[] for _ in range(CLIENTS_OF_EACH_KIND)]
+        self.last_progress = {}
+        self.longest_pause = {}
+
+    def record_progress(self, kind, number):
+        now = time.monotonic()
+        pause = now - self.last_progress.get((kind, number), now)
+        self.last_progress[kind, number] = now
+        self.longest_pause[kind] = max(self.longest_pause.get(kind, 0), round(pause, 1))
+
+    async def send(self, number):
+        while self.is_sending:
+            self.sent.append((await self.queue.enqueue("job")).id)
+            self.record_progress("sender", number)
+            await asyncio.sleep(0.2)
+
+    async def work(self, number):
+        async def handle(job):
+            self.handled.add(job.id)
+            self.record_progress("worker", number)
+
+        await self.queue.work(handle)
+
+    async def subscribe(self, number):
+        async for message in self.tandem.subscribe(recipient="jobs", after=0):
+            self.streams[number].append(message["id"])
+            self.record_progress("subscriber", number)
+
+    def have_every_job(self):
+        return all(len(ids) >= len(self.sent) for ids in [self.handled, *self.streams])
+
+    async def run_during(self, faults):
+        await self.queue.create(attempts=1, lease="10s")
+        numbers = range(CLIENTS_OF_EACH_KIND)
+        async with asyncio.TaskGroup() as group:
+            roles = itertools.product([self.subscribe, self.work], numbers)
+            receivers = [group.create_task(role(number)) for role, number in roles]
+            senders = [group.create_task(self.send(number)) for number in numbers]
+            await asyncio.to_thread(faults)
+            # A client that never resumed has paused until now.
+            for kind, number in self.last_progress:
+                self.record_progress(kind, number)
+            self.is_sending = False
+            await asyncio.gather(*senders)
+            await asyncio.to_thread(wait_until, "every job", self.have_every_job)
+            for receiver in receivers:
+                receiver.cancel()
+
+
+@contextlib.contextmanager
+def open_console(url):
+    with sync_playwright() as playwright, launch_chromium(playwright) as browser:
+        page = browser.new_page(reduced_motion="reduce")
+        page.goto(f"{url}/#cluster")
+        yield page
+
+
+def hang_each_disk(nodes, url, screenshots):
+    with open_console(url) as page:
+        for node in nodes:
+            wait_until("a healthy cluster", lambda: all(each.is_ready() and not each.problems() for each in nodes))
+            end = time.monotonic() + HANG_SECONDS
+            node.delay(HANG)
+            wait_until("the node's report", lambda node=node: "disk-stalled" in node.problems(), timeout=10)
+            expect(page.locator(f'.node.bad[data-key="{node.name}"]')).to_be_visible(timeout=TIMEOUT * 1000)
+            time.sleep(max(0, end - time.monotonic()))
+            page.screenshot(path=screenshots / f"{node.name}.png", full_page=True)
+            node.delay(0)
+
+
+@pytest.mark.parametrize("name", ["nginx", "HAProxy"])
+def test_clients_continue_while_each_disk_hangs(sandbox, report, name):
+    nodes = sandbox.cluster(3, "--host", HOST, node_type=SlowDiskNode)
+    url = str(start_proxy(name, sandbox, nodes).base_url)
+
+    async def run():
+        async with AsyncTandem(url) as tandem:
+            clients = Clients(tandem)
+            # The first node is the primary. Its turn comes last, so that the other two hang as backups.
+            await clients.run_during(lambda: hang_each_disk(nodes[::-1], url, sandbox.directory))
+            return clients, (await clients.queue.status())["dead"]
+
+    clients, dead = asyncio.run(run())
+    report(f"{name}: {len(clients.sent)} jobs; the longest pauses in seconds: {clients.longest_pause}")
+    assert dead == 0
+    assert clients.handled == set(clients.sent)
+    assert clients.streams == [sorted(clients.sent)] * CLIENTS_OF_EACH_KIND
+    assert max(clients.longest_pause.values()) < PAUSE_SECONDS_MAX

@@ -1,0 +1,80 @@
+import Raft
+import Replica
+import TandemAPI
+import XCTest
+
+@testable import Node
+
+final class StallTests: XCTestCase {
+    private var detector = StallDetector()
+    private let disk = DiskMonitor()
+    private var now = Instant(nanoseconds: 1)
+    private var status = ReplicaStatus(nodeID: "a", url: "http://a", kind: .voter, role: .follower)
+
+    func testABackupIsStalledUntilItAppliesAnEntry() {
+        XCTAssertNil(report(after: 60_000, primaryCommit: 9).stall, "idle time does not count")
+        XCTAssertNil(report(after: 1500, primaryCommit: 9).stall)
+        XCTAssertNotNil(report(after: 500, primaryCommit: 9).stall)
+        status.appliedIndex = 1
+        XCTAssertNil(report(after: 1, primaryCommit: 9).stall)
+    }
+
+    func testAHungDiskIsReportedButKeepsItsClientsWhileNoOtherNodeCommits() {
+        disk.beginWrite(at: now)
+        XCTAssertEqual(report(after: 1000).problems, [])
+        let later = report(after: 9000)
+        XCTAssertEqual(later.problems.map(\.name), [.diskStalled])
+        XCTAssertNil(later.stall)
+    }
+
+    func testAPrimaryIsStalledAsSoonAsItIsReplacedDuringAWrite() {
+        status.role = .leader
+        disk.beginWrite(at: now)
+        XCTAssertNil(report(after: 1000).stall)
+        status.role = .follower
+        XCTAssertNotNil(report(after: 200, primaryCommit: 9).stall)
+    }
+
+    func testThePrimaryNamesOnlyMembersThatOweItEntries() {
+        status.role = .leader
+        status.lastIndex = 9
+        status.commitIndex = 5
+        status.members = [
+            .init(id: "stalled", url: "", kind: .voter, matchIndex: 5, reachable: true),
+            .init(id: "moving", url: "", kind: .voter, matchIndex: 1, reachable: true),
+            .init(id: "down", url: "", kind: .voter, matchIndex: 5, reachable: false),
+            .init(id: "witness", url: "", kind: .witness, matchIndex: 5, reachable: true),
+            .init(id: "joining", url: "", kind: .learner, matchIndex: 0, reachable: true),
+        ]
+        XCTAssertEqual(report(after: 0).problems, [])
+        status.members[1].matchIndex = 2
+        let later = report(after: 5000)
+        XCTAssertEqual(later.problems.compactMap(\.member), ["stalled"])
+        XCTAssertEqual(later.members.map(\.isStalled), [true, false, nil, false, false])
+    }
+
+    func testADiskIsSlowOnlyWhileAllOfItsWritesAre() {
+        XCTAssertNil(write(times: 20, milliseconds: 250, bytes: 16 << 20))
+        XCTAssertNil(write(times: 9, milliseconds: 250))
+        XCTAssertEqual(write(times: 1, milliseconds: 250), .diskSlow)
+        XCTAssertEqual(write(times: 1, milliseconds: 0, bytes: 0), .diskSlow)
+        XCTAssertNil(disk.problem(of: "a", at: now + .seconds(60)))
+        XCTAssertNil(write(times: 1, milliseconds: 20))
+    }
+
+    private func report(after milliseconds: Int, primaryCommit: UInt64 = 0) -> ReplicaStatus {
+        now = now + .milliseconds(milliseconds)
+        var report = status
+        detector.update(&report, primaryCommit: primaryCommit, disk: disk, now: now)
+        return report
+    }
+
+    private func write(times: Int, milliseconds: Int, bytes: Int = 100) -> StatusProblemName? {
+        for _ in 0..<times {
+            disk.beginWrite(at: now)
+            now = now + .milliseconds(milliseconds)
+            disk.endWrite(bytes: bytes, at: now)
+        }
+        return disk.problem(of: "a", at: now)?.name
+    }
+}
