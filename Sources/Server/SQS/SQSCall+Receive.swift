@@ -37,7 +37,8 @@ extension SQSCall {
                 return .sqs { $0.add("Messages", objects: deliveries) { selection.write($1, from: queue, to: &$0) } }
             }
             let lease: @Sendable () -> Void = {
-                call.lease(from: name, max: count, for: visibility, wait: wait) { deliveries in
+                call.lease(from: name, max: count, for: visibility, wait: wait, mayDeliverAgain: attempt != nil) {
+                    deliveries in
                     if let attempt, !deliveries.isEmpty { attempts.remember(deliveries, as: attempt) }
                     return render(deliveries)
                 }

@@ -47,6 +47,22 @@ class ResponseTests: XCTestCase {
         XCTAssertEqual(failures.all, ["second response", "cut off"])
     }
 
+    func testHalfClosedClientGetsNoResponseWhoseReceiptFails() throws {
+        let failures = Log<String>()
+        let parked = Parked()
+        let server = try ServerUnderTest(self) { parked.append($0) }
+        let client = try server.connect()
+        try client.send(get)
+        parked.wait(for: 1)
+        client.shutdownSending()
+        var response = Response.text("job")
+        response.receipt = DeliveryReceipt { failures.append("half-closed") }
+        parked.all[0].respond(response)
+        response.receipt = nil
+        failures.wait(for: 1)
+        XCTAssertThrowsError(try client.reply())
+    }
+
     func testOnlyTheFirstOfSeveralResponsesIsSent() throws {
         let parked = Parked()
         let server = try ServerUnderTest(self) { exchange in

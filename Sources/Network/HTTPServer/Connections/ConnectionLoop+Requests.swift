@@ -241,8 +241,11 @@ extension ConnectionLoop {
         connection.endExchange(status: response.status.code)
         connection.phase = .replying
         connection.endsAfterReply = closes
-        // Check now whether the client has closed the connection, because the first write would succeed anyway.
-        if let receipt = response.receipt, !connection.socket.hasEnded { connection.receipt = receipt }
+        if let receipt = response.receipt {
+            // Check now whether the client has closed the connection, because the first write would succeed anyway.
+            // If so, the write must fail: after a half-close, the client could read what the handler takes back.
+            if connection.socket.hasEnded { connection.socket.shutdown() } else { connection.receipt = receipt }
+        }
         environment.counters.bodyBytesOut.add(length)
         setDeadline(connection, now + replyTimeout(length))
         if omitsLength { return connection.library.queueHead(response, serverName: serverName) }

@@ -13,12 +13,16 @@ import Threads
 extension ConsumerAttempt {
     /// Leases messages and responds with them. If the response does not reach the client, the leases are released.
     ///
-    /// - Parameter wait: counts from the arrival of the request.
+    /// - Parameters:
+    ///   - wait: counts from the arrival of the request.
+    ///   - mayDeliverAgain: whether a retry can get the same leases once `render` has run. They are then not released,
+    ///     because the client may have them although this response was lost.
     package func lease(
         from name: ExactText,
         max count: Int,
         for duration: Duration?,
         wait: Duration,
+        mayDeliverAgain: Bool = false,
         render: @escaping @Sendable ([LeasedMessage]) -> Response
     ) {
         let hangUp = CancellationToken()
@@ -32,6 +36,10 @@ extension ConsumerAttempt {
             deliver(deliveries) { deliveries in
                 var response = render(deliveries).stored(copies: copies)
                 attachLeases(&response)
+                if mayDeliverAgain {
+                    response.receipt.take()?.confirm()
+                    response.headers[.leases] = nil
+                }
                 return response
             }
         } submitted: { id in
