@@ -70,6 +70,7 @@ extension FakeReplica {
         copies: Int,
         hold: Duration,
         next: NextLease?,
+        forwarder: String?,
         completion: @escaping @Sendable (ConsumerOutcome) -> Void
     ) -> UInt64 {
         var outcome: ConsumerOutcome?

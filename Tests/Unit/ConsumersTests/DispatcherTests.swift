@@ -151,6 +151,31 @@ final class DispatcherTests: XCTestCase {
         XCTAssertEqual(snapshot.open("worked", state: .leased, limit: 9).map(\.attempt), [1])
     }
 
+    func testTimeoutIsNoAttemptIfTheLatestForwarderOfTheLeaseWasSilentSince() throws {
+        let (steady, flaky) = (ForwardingMember(), ForwardingMember())
+        // The members through which a lease and its extension go. Nil stands for a direct request.
+        let cases: [(route: [ForwardingMember?], attempts: Int)] = [
+            ([flaky], 0), ([steady], 1), ([nil], 1), ([nil, flaky], 0), ([flaky, nil], 1), ([flaky, steady], 1),
+        ]
+        steady.record(isSilent: true)
+        create("q")
+        for (number, (route, attempts)) in cases.enumerated() {
+            let dispatcher = dispatcher()
+            var operation = ConsumerOperation.lease(max: 1, duration: .seconds(1))
+            for member in route {
+                let result = try run(.consumer("q", operation), on: dispatcher).get()
+                if let member { dispatcher.record(result, of: .consumer("q", operation), through: member) }
+                if case .leased(let leased) = result { operation = .extend(leased.map(\.lease), duration: .seconds(1)) }
+            }
+            flaky.record(isSilent: true)
+            for member in [steady, flaky] { member.record(isSilent: false) }
+            dispatcher.begin(at: Self.start.adding(.seconds(1)))
+            dispatcher.advance()
+            let waiting = ConsumerSnapshot(dispatcher.state).open("q", state: .waiting, limit: 9)
+            XCTAssertEqual(waiting.map(\.attempt), [attempts], "case \(number)")
+        }
+    }
+
     func testSchedulesOfBothFormatsAreListedAndCountedByRecipient() throws {
         var records: [UInt64: [UInt8]] = [:]
         func add(_ number: UInt64, to recipient: String) {

@@ -20,7 +20,9 @@ final class Attempts: DispatcherPart {
     private static func isReserved(_ reason: String?) -> Bool { reason == timeoutReason || reason == interruptedReason }
 
     /// The message's state after its lease times out; nil if the message itself has expired.
-    func timedOut(_ message: OpenMessage, of consumer: Consumer) -> OpenMessage? {
+    ///
+    /// - Parameter wasCutOff: whether the member between the worker and this primary had an outage of its own.
+    func timedOut(_ message: OpenMessage, of consumer: Consumer, wasCutOff: Bool) -> OpenMessage? {
         let timeLost = outages.timeLost(since: message.since)
         if let timeLost, let end = outages.end, message.until.adding(timeLost) > now {
             // Extend the lease by the time lost. Restart it at the outage's end, so that the time is added only once.
@@ -28,7 +30,9 @@ final class Attempts: DispatcherPart {
         }
         guard !context.hasExpired(message.expires) else { return nil }
         // Don't count the attempt: the lease's response may have been lost in the outage, so that no handler ran.
-        guard timeLost == nil else { return uncounted(message, reason: Self.interruptedReason, delay: .zero) }
+        guard timeLost == nil, !wasCutOff else {
+            return uncounted(message, reason: Self.interruptedReason, delay: .zero)
+        }
         timeouts.add(message, of: consumer.name)
         return failed(message, of: consumer, reason: Self.timeoutReason)
     }

@@ -48,7 +48,7 @@ final class OpenTimers: DispatcherPart {
                 tracker.addToIndex([message], of: name)
                 continue
             }
-            let next = attempts.timedOut(message, of: consumer)
+            let next = attempts.timedOut(message, of: consumer, wasCutOff: tracker.forwarded.wasCutOff(message))
             if let next { tracker.update([next], of: name) } else { tracker.expire([message.id], of: name) }
         }
     }

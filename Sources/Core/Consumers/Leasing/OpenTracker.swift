@@ -9,6 +9,7 @@ final class OpenTracker: DispatcherPart {
     private static let packedID: UInt64 = 0
 
     var index = OpenIndex()
+    private(set) var forwarded = ForwardedLeases()
     /// The consumers that may have dead letters to pack.
     private var packable = SortedMap<ExactText, Void>()
 
@@ -62,10 +63,17 @@ final class OpenTracker: DispatcherPart {
         let open = context.state.open[name]?.detailed
         let messages = ids.compactMap { open?[$0] }
         index.remove(messages, of: name)
+        forwarded.remove(messages)
         if context.erasure.isRunning { context.erasure.recordChanges(of: messages) }
         for message in messages { queue?.lanes.unblock(message.lane.group) }
         for id in ids { queue?.unload(id) }
         queues.wake(queue)
+    }
+
+    func recordForwarded(_ leases: [Lease], of name: ExactText, through member: ForwardingMember) {
+        let open = context.state.open[name]?.detailed
+        // Skip a lease that a later request has ended, because nothing would remove it again.
+        for lease in leases where open?[lease.id]?.stamp == lease.stamp { forwarded.insert(lease, through: member) }
     }
 
     // MARK: Dead letters

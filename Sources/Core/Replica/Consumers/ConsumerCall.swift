@@ -34,6 +34,8 @@ package struct ConsumerCall: Sendable {
     /// Set only if the request stores messages.
     let key: IdempotencyKey?
     let copies: Int
+    /// The node that has forwarded the request, if any.
+    let forwarder: NodeID?
     /// When to refuse the request if no primary is known by then.
     package private(set) var holdUntil: Instant
     private(set) var hasAwaitedUsage = false
@@ -54,6 +56,7 @@ package struct ConsumerCall: Sendable {
         now: Instant,
         hold: Duration,
         next: NextLease? = nil,
+        forwarder: NodeID? = nil,
         completion: @escaping @Sendable (ConsumerOutcome) -> Void
     ) {
         let sizes = request.messageSizes
@@ -64,6 +67,7 @@ package struct ConsumerCall: Sendable {
         self.copies = copies
         self.hold = hold
         self.next = next
+        self.forwarder = forwarder
         handler = completion
         holdUntil = now + hold
         messageCount = sizes.count
@@ -107,6 +111,7 @@ package struct ConsumerCall: Sendable {
             copies: copies,
             now: now,
             hold: hold,
+            forwarder: forwarder,
             completion: next.completion
         )
     }

@@ -27,6 +27,7 @@ final class ConsumerSession: ReplicaComponent {
     private let requests: RequestCoordinator
     private let dispatcher: ConsumerDispatcher
     private var replies: ConsumerReplies
+    private let forwarders: ForwarderWatch
     /// The requests that the dispatcher has not replied to. Between turns, these are lease requests and redrives.
     private var calls: [UInt64: ConsumerCall] = [:]
     private var waits = Heap<WaitDeadline>()
@@ -62,6 +63,7 @@ final class ConsumerSession: ReplicaComponent {
         lastProposed = applier.broker.appliedIndex
         observed = applier.broker.appliedIndex
         replies = ConsumerReplies(requests)
+        forwarders = ForwarderWatch(requests)
         let now = requests.context.now
         let time = applier.clock.time.millisecondsSinceEpoch
         let seen = lastAvailable.map { time - min(time, now.since($0).wholeNanoseconds / 1_000_000) } ?? 0
@@ -136,6 +138,7 @@ final class ConsumerSession: ReplicaComponent {
         let count = arrived.count
         if !arrived.isEmpty, !node.isTransferring { arrived = arrived.compactMap(take) }
         let hasDecided = arrived.count != count
+        for peer in forwarders.update() { returnLeaseRequests(to: peer) }
         endWaits()
         if !wasRejected, dispatcher.idleTime == .zero {
             let mayWork = obstacleToWork == nil
@@ -204,6 +207,7 @@ final class ConsumerSession: ReplicaComponent {
             return false
         }
         calls[call.id] = call
+        if let peer = call.forwarder { forwarders.watch(peer) }
         if let lease = call.lease { waits.insert(WaitDeadline(at: max(lease.until, now), call: call.id)) }
         let isAccepted = dispatcher.decide(call.request, key: call.key, for: call.id)
         if !isAccepted { releaseKey(of: call) }
@@ -254,6 +258,10 @@ final class ConsumerSession: ReplicaComponent {
         guard node.lastIndex > previous else { return abandon(decided) }
         lastProposed = node.lastIndex.rawValue
         proposed.append((lastProposed, callCount))
+        for case (let call, .success(let result)) in decided {
+            guard let peer = call.forwarder, let member = forwarders[peer] else { continue }
+            dispatcher.record(result, of: call.request, through: member)
+        }
         requests.retention.recordProposed(batch.payloads, changesProtection: batch.changesProtection, applier)
     }
 
@@ -287,6 +295,13 @@ final class ConsumerSession: ReplicaComponent {
         }
         // A node that is shutting down must not keep its clients waiting.
         if requests.isLeaving { for id in calls.keys.sorted() { cancelLease(id) } }
+    }
+
+    /// Ends the lease requests of a silent member, whose jobs would be stuck until their leases end. If the member is
+    /// still running, this outcome makes it forward the requests again.
+    private func returnLeaseRequests(to peer: NodeID) {
+        let ids = calls.values.filter { $0.forwarder == peer }.map(\.id)
+        for id in ids.sorted() { withdraw(id)?.completion(.notAccepted(.noPrimary)) }
     }
 
     private func outcome(ofLateLeaseFrom name: ExactText) -> ConsumerOutcome {

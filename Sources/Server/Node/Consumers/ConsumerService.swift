@@ -11,6 +11,7 @@ package protocol ConsumerService: Sendable {
     ///   - key: applies to a schedule, or to an ack with messages, whose first payload must have the same key.
     ///   - hold: how long to wait for a primary if none is known.
     ///   - next: a lease request to decide together with this request.
+    ///   - forwarder: the name of the node that has forwarded the request.
     ///   - completion: not called if the outcome is unknown, so the caller needs a deadline.
     /// - Returns: an identifier for `cancelLease`, which refers to `next` if there is one.
     @discardableResult
@@ -20,6 +21,7 @@ package protocol ConsumerService: Sendable {
         copies: Int,
         hold: Duration,
         next: NextLease?,
+        forwarder: String?,
         completion: @escaping @Sendable (ConsumerOutcome) -> Void
     ) -> UInt64
 
@@ -43,6 +45,19 @@ package protocol ConsumerService: Sendable {
 }
 
 extension ConsumerService {
+    /// Performs a request of this node itself.
+    @discardableResult
+    package func perform(
+        _ request: ConsumerRequest,
+        key: IdempotencyKey?,
+        copies: Int,
+        hold: Duration,
+        next: NextLease?,
+        completion: @escaping @Sendable (ConsumerOutcome) -> Void
+    ) -> UInt64 {
+        perform(request, key: key, copies: copies, hold: hold, next: next, forwarder: nil, completion: completion)
+    }
+
     /// Reads schedules from the log, even if they were delivered or cancelled. Other entries are skipped.
     package func schedules(
         _ numbers: ClosedRange<UInt64>,

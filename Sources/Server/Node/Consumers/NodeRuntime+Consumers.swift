@@ -13,6 +13,7 @@ extension NodeRuntime: ConsumerService {
         copies: Int,
         hold: Duration,
         next: NextLease?,
+        forwarder: String?,
         completion: @escaping @Sendable (ConsumerOutcome) -> Void
     ) -> UInt64 {
         // Every call takes two ids. The second is for `next`.
@@ -26,6 +27,7 @@ extension NodeRuntime: ConsumerService {
             now: now,
             hold: hold,
             next: next.map { NextLease($0.operation, completion: deferring($0.completion)) },
+            forwarder: forwarder.map { NodeID($0) },
             completion: deferring(completion)
         )
         do {

@@ -1,6 +1,7 @@
 package import Consumers
 package import HTTPAPI
 package import HTTPServer
+import HTTPTypes
 import MessageQueries
 package import Messaging
 import Node
@@ -130,8 +131,14 @@ package struct ConsumerAttempt: Sendable {
         authorize(change.untyped, alsoLeases: lease != nil) { permitted, mayLease in
             if !mayLease { lease?.completion(.success(.leased([]), copies: 0)) }
             let allowed = mayLease ? lease : nil
-            let id = replica.perform(permitted, key: key, copies: copies, hold: pending.hold, next: allowed) {
-                outcome in
+            let id = replica.perform(
+                permitted,
+                key: key,
+                copies: copies,
+                hold: pending.hold,
+                next: allowed,
+                forwarder: request.header(.forwardedBy)
+            ) { outcome in
                 admission?.correct(to: 0)
                 node.activity.record(change.untyped, outcome, holder: caller.token?.claims.slotHolder, at: now)
                 switch outcome {
