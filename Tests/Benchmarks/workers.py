@@ -1,4 +1,4 @@
-"""Empty jobs per second for one Python worker process: Tandem's package on one node, and RQ and Celery on Redis.
+"""Empty jobs per second for one Python worker: Tandem's package on one node, and RQ and Celery on Redis.
 
 The workers import this file for their handlers. Libraries are imported late, because other benchmarks lack them.
 """
@@ -35,10 +35,10 @@ def celery_app():
     return app
 
 
-def work_tandem(url, concurrency, handler):
+def work_tandem(url, handler, slots):
     import tandem_client
 
-    tandem_client.Tandem(url).queue("jobs").work(handler, concurrency=concurrency)
+    tandem_client.Tandem(url).queue("jobs").work(handler, **slots)
 
 
 def work_rq(forks):
@@ -77,7 +77,7 @@ def rate(servers: Servers, call: str, backlog: Callable[[], int], seconds: int) 
             os.killpg(servers.processes["worker"].pid, signal.SIGKILL)
 
 
-def tandem(concurrency: int, handler: str, seconds: int) -> float:
+def tandem(handler: str, seconds: int, **slots: int) -> float:
     import tandem_client
 
     with Tandem(voters=1) as node:
@@ -85,7 +85,7 @@ def tandem(concurrency: int, handler: str, seconds: int) -> float:
         queue.create(remove_handled=None)
         for _ in range(30):
             queue.enqueue_many([{}] * 1000)
-        call = f"work_tandem({node.url!r}, {concurrency}, {handler})"
+        call = f"work_tandem({node.url!r}, {handler}, {slots})"
         return rate(node, call, lambda: queue.status()["unread"], seconds)
 
 
@@ -110,13 +110,16 @@ def celery(options: list[str], seconds: int) -> float:
 
 
 ROWS: dict[str, Callable[[int], float]] = {
-    "Tandem, 1 thread": lambda seconds: tandem(1, "nothing", seconds),
-    "Tandem, 8 threads": lambda seconds: tandem(8, "nothing", seconds),
-    "Tandem, 32 threads": lambda seconds: tandem(32, "nothing", seconds),
-    "Tandem, 32 asyncio tasks": lambda seconds: tandem(32, "nothing_async", seconds),
+    "Tandem, 1 thread": lambda seconds: tandem("nothing", seconds, concurrency=1),
+    "Tandem, 8 threads": lambda seconds: tandem("nothing", seconds, concurrency=8),
+    "Tandem, 32 threads": lambda seconds: tandem("nothing", seconds, concurrency=32),
+    "Tandem, 32 asyncio tasks": lambda seconds: tandem("nothing_async", seconds, concurrency=32),
+    "Tandem, 2 processes": lambda seconds: tandem("nothing", seconds, processes=2),
+    "Tandem, 8 processes": lambda seconds: tandem("nothing", seconds, processes=8),
     "RQ, a fork for each job": lambda seconds: rq(True, seconds),
     "RQ, `SimpleWorker`": lambda seconds: rq(False, seconds),
     "Celery, `solo`": lambda seconds: celery(["--pool=solo"], seconds),
+    "Celery, 2 processes": lambda seconds: celery(["--concurrency=2"], seconds),
     "Celery, 8 processes": lambda seconds: celery(["--concurrency=8"], seconds),
 }
 

@@ -6,8 +6,8 @@ import time
 import pytest
 from harness import TIMEOUT, find_primary, kill, wait_until
 from secured import Secret
-from tandem_client import JobHandle, Tandem
-from workers import start_worker
+from tandem_client import JobFailed, JobHandle, Tandem
+from workers import processes_in, start_worker
 
 JOBS = 20_000
 GROUPS = 100
@@ -85,3 +85,52 @@ def test_a_job_of_a_minute_leaves_the_other_slots_working(sandbox, node, report)
     assert [job.result() for job in slow.values()] == ["done"] * len(slow)
     assert (sandbox.directory / "output").read_text().count("start slow") == len(slow)
     report(f"Jobs finished beside the slow one: {dict(counts)}")
+
+
+@pytest.mark.timeout(1200)
+def test_only_bad_jobs_die_in_processes_through_deploys_and_failovers(sandbox, report):
+    nodes = sandbox.cluster(3)
+    urls = ",".join(node.url for node in nodes)
+    client = Tandem(urls, timeout=TIMEOUT)
+    queue = client.queue("jobs")
+    queue.create(lease=2, attempts=2, backoff=[])
+    unusual = {100: "crash", 300: "hang", 500: "exit", 700: "freeze"}
+    reasons = {"crash": "killed by SIGSEGV", "hang": "timed out after 5 s", "exit": "SystemExit: 3"}
+    actions = [unusual.get(number % 1000, "return") for number in range(JOBS)]
+    contents = [{"name": number, "do": [do], "value": number, "seconds": 3} for number, do in enumerate(actions)]
+    jobs = [job for at in range(0, JOBS, 1000) for job in queue.enqueue_many(contents[at : at + 1000], result=True)]
+
+    def start():
+        return start_worker(sandbox, "processes", {"TANDEM_URL": urls}, "jobs", 4, grace=1, timeout=5)
+
+    output = sandbox.directory / "output"
+    began = time.monotonic()
+    worker = start()
+    for fault in range(1, 14):
+        wait_until("progress", lambda goal=fault * JOBS // 15: output.read_bytes().count(b"\n") >= goal, 2 * TIMEOUT)
+        assert queue.status()["unread"] > 0, "the jobs ended before the faults"
+        if fault % 4:
+            worker.terminate()
+            assert worker.wait(TIMEOUT) == 0
+            worker = start()
+        else:
+            find_primary(nodes).restart()
+    wait_until("an empty queue", lambda: not any(map(queue.status().get, ["unread", "leased", "waiting"])), 3 * TIMEOUT)
+    elapsed = time.monotonic() - began
+
+    results = client.messages(recipient_prefix="jobs.results.", limit=1000)
+    stored = sorted((result["content"]["value"], result["recipient"]) for result in results)
+    assert stored == [(n, f"jobs.results.{jobs[n].id}") for n in range(JOBS) if actions[n] not in reasons]
+    assert queue.status()["dead"] == 60
+    for job, action in zip(jobs, actions, strict=True):
+        if action in reasons:
+            with pytest.raises(JobFailed, match=reasons[action]):
+                job.result()
+    runs = collections.Counter(actions[int(line.split()[1])] for line in output.read_text().splitlines())
+
+    queue.enqueue_many([{"name": "last", "do": [action]} for action in ("freeze", "hang")])
+    wait_until("the last jobs", lambda: output.read_text().count("start last") >= 2)
+    assert len(processes_in(sandbox.directory)) > 4
+    worker.kill()
+    wait_until("the end of all children", lambda: not processes_in(sandbox.directory))
+    report(f"{len(stored)} results and 60 dead in {elapsed:.0f} s, 10 deploys and 3 failovers. Runs: {dict(runs)}")
