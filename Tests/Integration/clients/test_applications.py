@@ -5,6 +5,7 @@ import concurrent.futures
 import contextvars
 import decimal
 import logging
+import pickle
 import subprocess
 import sys
 import threading
@@ -35,6 +36,11 @@ assert threading.active_count() == 1
 assert not any(isinstance(each, asyncio.AbstractEventLoop) for each in gc.get_objects())
 """
     assert run_program(sandbox, plain, program) == (0, "")
+
+
+def test_a_client_with_open_connections_can_be_pickled(queue):
+    pickle.loads(pickle.dumps(queue)).enqueue(1)
+    assert queue.status()["unread"] == 1
 
 
 def test_event_loops_in_many_threads_share_a_client_and_leak_nothing(sandbox, plain, queue):

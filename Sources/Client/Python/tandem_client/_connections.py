@@ -29,6 +29,10 @@ class Connections:
     def __init__(self) -> None:
         self._idle: dict[tuple[int, str, ssl.SSLContext | None], _Pool] = {}
 
+    def __reduce__(self) -> str:
+        """A client that is sent to another process uses the connections of that process."""
+        return "shared_connections"
+
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)
 

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from typing_extensions import Unpack
 
 _RESULT_WAIT = 10.0
+_BLIND_SEARCH_SECONDS = 1.0
 
 
 class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
@@ -126,7 +127,7 @@ class AsyncJobHandle:
         self._has_result = has_result
         # A delayed job becomes a message with another ID. Only for a cluster of 0.4.0 does the client search for that.
         self._message_id = id
-        start: JSON = {"since": due} if due else {"after": id}
+        start: JSON = {"since": due} if due else {"after": id, "skip_gaps": "true"}
         self._search = target("/messages", {"recipient": queue.name, **start, "preview": 1, "limit": 1000})
         self._is_searching = False
 
@@ -188,7 +189,7 @@ class AsyncJobHandle:
             if error.type != "no-such-message" or not may_have_other_id:
                 raise
             self._is_searching = bool(self.due) or "is a scheduled message" in str(error)
-            if not self._is_searching and not await self._find_message(deadline, waits=False):
+            if not self._is_searching and not await self._was_delayed():
                 raise
         else:
             # After compaction, version 0.4.0 reports any ID as done.
@@ -197,6 +198,16 @@ class AsyncJobHandle:
                 return state
             self._is_searching = True
         return await self._read_state(deadline, waits)
+
+    async def _was_delayed(self) -> bool:
+        """The ID may just be wrong, so this search is brief."""
+        try:
+            return await self._find_message(time.monotonic() + _BLIND_SEARCH_SECONDS, waits=False)
+        except TandemError as error:
+            is_beyond_the_log = error.status == 410
+            if is_beyond_the_log:
+                return False
+            raise
 
     async def _find_message(self, deadline: float, waits: bool) -> bool:
         while True:

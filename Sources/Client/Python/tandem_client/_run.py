@@ -33,7 +33,11 @@ class Run:
         self._timers: list[asyncio.TimerHandle] = []
 
     async def execute(self, runner: Runner, timeout: float | None) -> Outcome:
-        execution = runner.run(self.job, lambda: self._start_timer(timeout))
+        try:
+            execution = runner.run(self.job, lambda: self._start_timer(timeout))
+        except RuntimeError as error:
+            # The process has reached its limit of threads.
+            return failure(f"the worker can't start the handler: {error}")
         execution.add_done_callback(lambda _: self.has_ended.set())
         try:
             await self.has_ended.wait()

@@ -21,6 +21,10 @@ class Sessions:
     def __init__(self) -> None:
         self._pools: dict[asyncio.AbstractEventLoop, tuple[_Pool, AsyncGenerator[None, None]]] = {}
 
+    def __reduce__(self) -> tuple[type[Sessions], tuple[()]]:
+        """A client that is sent to another process makes new connections."""
+        return Sessions, ()
+
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 

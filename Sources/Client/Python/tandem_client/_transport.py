@@ -202,7 +202,8 @@ class Transport:
         return value
 
     def _identity(self) -> dict[str, str]:
-        return self.settings.authorization()
+        # Some firewalls refuse a request without a User-Agent.
+        return {"User-Agent": "tandem-client-python", **self.settings.authorization()}
 
     def _refusal(self, call: _Call, node: str, response: Response) -> _Failure:
         body = _json(response)
