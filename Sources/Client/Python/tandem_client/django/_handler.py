@@ -1,0 +1,80 @@
+"""Runs a job as a Django task."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+import django
+from django.db import close_old_connections, reset_queries
+from django.tasks import TaskContext, TaskResultStatus, task_backends
+from django.tasks.signals import task_finished, task_started
+from django.utils import timezone
+from django.utils.json import normalize_json
+
+from .._calls import continue_trace
+from .._errors import Fail
+from .._handlers import Handler, Job, error_text, json_result, traceback_text
+from .._leases import worker_name
+from .._values import JSON, encode
+from ._results import message_record, task_result
+
+# A result repeats the call, because retention can remove the job first. A large call would crowd out the value.
+_REPEATED_CALL_BYTES_MAX = 16384
+
+
+class DjangoHandler(Handler):
+    def __init__(self, alias: str, queue_name: str) -> None:
+        super().__init__(self._call_task, [continue_trace, _fresh_connections])
+        self._backend = task_backends[alias]
+        self._queue_name = queue_name
+        self._backend.import_tasks()
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _load_in_child, (self._backend.alias, self._queue_name)
+
+    def reason(self, error: BaseException) -> str:
+        """A `TaskError` needs the full name of the class."""
+        return f"{type(error).__module__}.{type(error).__qualname__}: {error_text(error)}"
+
+    def _call_task(self, job: Job) -> JSON:
+        task = self._backend.find_task(job.content, self._queue_name)
+        sender = type(self._backend)
+        record = message_record(job.message)
+        record.update(attempt=job.attempt, worker=worker_name(), started=timezone.now().isoformat())
+
+        def finish(status: TaskResultStatus) -> None:
+            # An error in a receiver must not repeat a task that has succeeded. Django logs it.
+            task_finished.send_robust(sender, task_result=task_result(task, job.id, status, record))
+
+        running = task_result(task, job.id, TaskResultStatus.RUNNING, record)
+        context = [TaskContext(task_result=running)] if task.takes_context else []
+        try:
+            task_started.send(sender, task_result=running)
+            record["value"] = json_result(task.call(*context, *running.args, **running.kwargs), normalize_json)
+        except BaseException as error:
+            record.update(reason=self.reason(error), detail=traceback_text(error))
+            is_final = not job.cancelled.is_set() and (job._is_last_attempt or isinstance(error, Fail))
+            record["finished"] = timezone.now().isoformat() if is_final else None
+            finish(TaskResultStatus.FAILED if is_final else TaskResultStatus.READY)
+            raise
+        record["finished"] = timezone.now().isoformat()
+        finish(TaskResultStatus.READY if job.cancelled.is_set() else TaskResultStatus.SUCCESSFUL)
+        if len(encode(record["call"])) > _REPEATED_CALL_BYTES_MAX:
+            del record["call"]
+        return record
+
+
+def _fresh_connections(_: Job) -> Iterator[None]:
+    """Django does this around each request. Without it, every job would fail after a restart of the database."""
+    reset_queries()
+    close_old_connections()
+    try:
+        yield
+    finally:
+        close_old_connections()
+
+
+def _load_in_child(alias: str, queue_name: str) -> DjangoHandler:
+    django.setup()
+    return DjangoHandler(alias, queue_name)

@@ -1,0 +1,39 @@
+"""The command `manage.py tandem_worker`."""
+
+from __future__ import annotations
+
+import argparse
+from typing import Any
+
+from django.core.management.base import BaseCommand, CommandError
+from django.tasks import DEFAULT_TASK_BACKEND_ALIAS, task_backends
+
+from ...._command import add_arguments, select_queues, serve
+from ...._errors import TandemError
+from ..._backend import TandemBackend
+from ..._handler import DjangoHandler
+
+
+class Command(BaseCommand):  # type: ignore[misc, unused-ignore]
+    help = "Runs the tasks of a Tandem backend until SIGTERM. Missing queues are created."
+
+    def add_arguments(self, parser: argparse.ArgumentParser) -> None:
+        parser.add_argument("--backend", default=DEFAULT_TASK_BACKEND_ALIAS, help="the backend's name in TASKS")
+        add_arguments(parser)
+
+    def handle(self, *_: object, **arguments: Any) -> None:
+        alias = arguments["backend"]
+        backend = task_backends[alias] if alias in task_backends else None
+        if not isinstance(backend, TandemBackend):
+            raise CommandError(f'TASKS["{alias}"] must have the BACKEND "tandem_client.django.TandemBackend".')
+        if not (known := backend.queues or arguments["queue"]):
+            raise CommandError("QUEUES is empty, so name the queues with --queue.")
+        backend.import_tasks()
+        try:
+            names = select_queues(known, arguments)
+            if arguments["verbosity"]:
+                self.stdout.write(f"Running the tasks of: {', '.join(names)}")
+            queues = [(backend.queue(name), DjangoHandler(alias, name)) for name in names]
+            serve(queues, arguments, backend.options["QUEUE_SETTINGS"])
+        except (TandemError, RuntimeError, ValueError) as error:
+            raise CommandError(str(error)) from error

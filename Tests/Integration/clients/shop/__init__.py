@@ -1,0 +1,1 @@
+"""The app that with_django.py copies into a new Django project."""

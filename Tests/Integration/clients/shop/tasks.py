@@ -1,0 +1,52 @@
+import os
+import signal
+
+from django.contrib.auth.models import Group
+from django.dispatch import receiver
+from django.tasks import task
+from django.tasks.signals import task_enqueued, task_finished, task_started
+
+SIGNALS = {task_enqueued: "enqueued", task_started: "started", task_finished: "finished"}
+
+
+class OutOfStock(Exception):
+    pass
+
+
+@task
+def create_group(name):
+    return Group.objects.get_or_create(name=name)[0].name
+
+
+@task
+async def has_group(name):
+    return await Group.objects.filter(name=name).aexists()
+
+
+@task(takes_context=True, priority=2, queue_name="emails")
+def succeed_on_attempt(context, attempt):
+    if context.attempt < attempt:
+        raise OutOfStock("no chairs")
+    return context.task_result.id
+
+
+@task(takes_context=True)
+def own_status(context):
+    context.task_result.refresh()
+    return context.task_result.status
+
+
+@task
+def crash():
+    os.kill(os.getpid(), signal.SIGKILL)
+
+
+@task
+def return_a_model():
+    return Group()
+
+
+@receiver(list(SIGNALS))
+def record(signal, task_result, **_):
+    with open("signals", "a") as file:
+        file.write(f"{task_result.id} {SIGNALS[signal]} {task_result.status}\n")

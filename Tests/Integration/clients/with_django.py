@@ -1,0 +1,205 @@
+"""The wheel in a new Django project with PostgreSQL. `Tests/Tools/phases/clients PATH --django` runs these tests."""
+
+import concurrent.futures
+import itertools
+import os
+import shutil
+import signal
+import subprocess
+import threading
+import time
+
+import pytest
+import requests
+import yaml
+from harness import ROOT, TANDEM, TIMEOUT, find_primary, kill, recipe, wait_for_http, wait_until
+from tandem_client import Tandem
+from workers import HERE, PYTHON
+
+TASKS = 5000
+GUNICORN = "gunicorn mysite.wsgi --bind=127.0.0.1:{port} --workers=2"
+SERVERS = {
+    "gunicorn": f"{GUNICORN} --preload",
+    "gunicorn-threads": f"{GUNICORN} --threads=4",
+    "gunicorn-gevent": f"{GUNICORN} --worker-class=gevent",
+    "uvicorn": "uvicorn mysite.asgi:application --port={port} --no-access-log",
+}
+
+
+class Postgres:
+    # PostgreSQL refuses to run as root. In a user namespace, it has another ID but can still read root's files.
+    PREFIX = ["unshare", "--map-user=1000"] if os.getuid() == 0 else []
+
+    def __init__(self, sandbox):
+        self.sandbox = sandbox
+        self.port = str(sandbox.port())
+        sandbox.run(*self.PREFIX, "initdb", "--no-sync", "--auth=trust", "--username=postgres", "database")
+        self.start()
+
+    def start(self):
+        address = ["-h", "127.0.0.1", "-p", self.port]
+        self.process = self.sandbox.start(*self.PREFIX, "postgres", "-D", "database", "-F", "-k", "", *address)
+        self.sandbox.callback(self.stop)
+        wait_until("PostgreSQL", lambda: subprocess.call(["pg_isready", "--quiet", *address]) == 0)
+
+    def stop(self):
+        self.process.send_signal(signal.SIGINT)
+        self.process.wait(TIMEOUT)
+
+
+class Traefik:
+    """After a start, it responds with 404 until it has found its routes."""
+
+    def __init__(self, sandbox, nodes):
+        self.sandbox = sandbox
+        self.address = f"127.0.0.1:{sandbox.port()}"
+        self.url = f"http://{self.address}"
+        self.routes = {
+            "routers": {"tandem": {"rule": "PathPrefix(`/`)", "service": "tandem"}},
+            "services": {"tandem": {"loadBalancer": {"servers": [{"url": node.url} for node in nodes]}}},
+        }
+        (sandbox.directory / "routes").mkdir()
+
+    def start(self):
+        self.sandbox.write("routes/tandem.yaml", "")
+        offline = ["--global.checkNewVersion=false", "--global.sendAnonymousUsage=false"]
+        routing = [f"--entryPoints.web.address={self.address}", "--providers.file.directory=routes"]
+        checks = ["--ping.entryPoint=web", "--accessLog.filePath=not-found", "--accessLog.filters.statusCodes=404"]
+        self.process = self.sandbox.start("traefik", *offline, *routing, *checks)
+        wait_for_http(f"{self.url}/ping")
+
+    def add_routes(self):
+        self.sandbox.write("routes/tandem.yaml", yaml.safe_dump({"http": self.routes}))
+        wait_for_http(f"{self.url}/readyz")
+
+
+class Project:
+    def __init__(self, sandbox, package):
+        self.sandbox = sandbox
+        self.nodes = sandbox.cluster(3)
+        self.database = Postgres(sandbox)
+        urls = ",".join(node.url for node in self.nodes)
+        self.client = Tandem(urls, timeout=TIMEOUT)
+        self.environment = {"PYTHONPATH": str(package), "TANDEM_URL": urls, "TANDEM_BINARY": TANDEM}
+        self.run("-m", "django", "startproject", "mysite", ".")
+        shutil.copytree(HERE / "shop", sandbox.directory / "shop")
+        database = {"ENGINE": "django.db.backends.postgresql", "HOST": "127.0.0.1", "PORT": self.database.port}
+        self.configure(f"DATABASES['default'] = {database | {'NAME': 'postgres', 'USER': 'postgres'}}")
+        self.configure(recipe("Set up", {}, index=1, name="django") + "INSTALLED_APPS += ['shop']")
+        self.run("manage.py", "migrate", "auth")
+
+    def configure(self, code):
+        with open(self.sandbox.directory / "mysite/settings.py", "a") as settings:
+            print(code, file=settings)
+
+    def start(self, *arguments):
+        return self.sandbox.start(PYTHON, *arguments, env=self.environment)
+
+    def run(self, *arguments):
+        assert self.start(*arguments).wait(4 * TIMEOUT) == 0
+
+    def shell(self, code):
+        self.run("manage.py", "shell", "--command", code)
+
+
+@pytest.fixture(scope="session")
+def package(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("package")
+    subprocess.check_call([ROOT / "deploy/package", "--only", "clients", "--output", directory])
+    [wheel] = directory.glob("*.whl")
+    subprocess.check_call([PYTHON, "-m", "pip", "install", "--no-deps", "--no-index", "--target", directory, wheel])
+    return directory
+
+
+@pytest.fixture
+def project(sandbox, package):
+    return Project(sandbox, package)
+
+
+def test_the_features_of_djangos_guide(project):
+    project.configure("TASKS['default']['OPTIONS'] = {'QUEUE_SETTINGS': {'attempts': 2, 'backoff': []}}")
+    project.shell("import shop.guide")
+
+
+def test_the_documented_test_leaves_the_real_cluster_alone(project):
+    project.configure(f"TASKS['default']['OPTIONS'] = {{'URL': [{project.nodes[0].url!r}]}}")
+    project.sandbox.write("test_shop.py", recipe("Test", {}, index=1, name="django"))
+    project.run("-m", "pytest", "--ds=mysite.settings", "test_shop.py", "-W", "error::pytest.PytestWarning")
+    assert not list(project.client.messages())
+
+
+@pytest.mark.timeout(900)
+def test_tasks_finish_through_a_database_restart_a_deploy_and_a_failover(project, report):
+    # Persistent connections are the ones that go stale.
+    project.configure("DATABASES['default']['CONN_MAX_AGE'] = None")
+    project.shell(f"from shop.tasks import *\nfor number in range({TASKS}): create_group.enqueue(str(number))")
+    queue = project.client.queue("default")
+    signals = project.sandbox.directory / "signals"
+    command = ["manage.py", "tandem_worker", "--queue=default", "--processes=4"]
+
+    def progress(share):
+        wait_until("progress", lambda: signals.read_text().count("SUCCESSFUL") >= share * TASKS, 3 * TIMEOUT)
+
+    began = time.monotonic()
+    worker = project.start(*command)
+    progress(0.1)
+    project.database.stop()
+    wait_until("a failure", lambda: "finished READY" in signals.read_text())
+    project.database.start()
+    progress(0.3)
+    worker.terminate()
+    assert worker.wait(TIMEOUT) == 0
+    project.start(*command)
+    progress(0.5)
+    assert queue.status()["backlog"] > 0, "the tasks ended before the faults"
+    find_primary(project.nodes).restart()
+    progress(1)
+    wait_until("an empty queue", lambda: not any(map(queue.status().get, ["unread", "leased", "waiting", "dead"])))
+    elapsed = time.monotonic() - began
+    results = project.client.messages(recipient_prefix="default.results.", limit=1000)
+    assert sorted(int(result["content"]["value"]["value"]) for result in results) == list(range(TASKS))
+    project.shell(f"assert Group.objects.count() == {TASKS}")
+    report(f"{TASKS} tasks in {elapsed:.0f} s, {signals.read_text().count('finished READY')} retries, none dead")
+
+
+@pytest.mark.parametrize("server", SERVERS)
+def test_views_enqueue_through_a_proxy_restart_and_a_failover(sandbox, project, server, report):
+    proxy = Traefik(sandbox, project.nodes)
+    proxy.start()
+    proxy.add_routes()
+    project.environment["TANDEM_URL"] = proxy.url
+    project.configure("ROOT_URLCONF = 'shop.urls'")
+    port = sandbox.port()
+    project.start("-m", *SERVERS[server].format(port=port).split())
+    wait_for_http(f"http://127.0.0.1:{port}/ready")
+    # Django itself can't run async views under gevent.
+    views = ["blocking", "blocking" if "gevent" in server else "awaiting"] * 3
+    names, stop = map(str, itertools.count()), threading.Event()
+    statuses: dict[str, int] = {}
+
+    def browse(view):
+        while not stop.is_set():
+            name = next(names)
+            statuses[name] = requests.get(f"http://127.0.0.1:{port}/{view}/{name}", timeout=TIMEOUT).status_code
+
+    def progress():
+        goal = len(statuses) + 50
+        wait_until("more requests", lambda: len(statuses) >= goal)
+
+    with concurrent.futures.ThreadPoolExecutor(len(views)) as pool:
+        browsers = pool.map(browse, views)
+        try:
+            progress()
+            kill(proxy.process)
+            proxy.start()
+            wait_until("a 404 for a view", lambda: "POST /messages" in (sandbox.directory / "not-found").read_text())
+            proxy.add_routes()
+            progress()
+            find_primary(project.nodes).restart()
+            progress()
+        finally:
+            stop.set()
+        list(browsers)
+    assert set(statuses.values()) == {200}
+    assert sorted(job["content"]["args"][0] for job in project.client.messages(recipient="default")) == sorted(statuses)
+    report(f"{server}: {len(statuses)} requests, each with status 200 and one job")
