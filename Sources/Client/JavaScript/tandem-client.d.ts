@@ -1,8 +1,8 @@
 /** A number of seconds, or a text such as `"10m"`. */
 export type Duration = number | string;
 
-/** A text or any other JSON value except `null`. */
-export type Content = string | number | boolean | object;
+/** A text or any other JSON value except `null`. An integer that a number would round is a `bigint`. */
+export type Content = string | number | bigint | boolean | object;
 
 export interface TandemOptions {
   /** The nodes, as a list or separated by commas. Default: `TANDEM_URL`, or ports 12345 and 12346 of 127.0.0.1. */
@@ -13,6 +13,8 @@ export interface TandemOptions {
   ca?: string;
   /** How long a call may take, including all retries. Default: 15 seconds. */
   timeout?: Duration;
+  /** Sends the requests, for example through a proxy. By default, Node.js connects directly. */
+  fetch?: (url: string, init: RequestInit) => Promise<Response>;
 }
 
 export interface CallOptions {
@@ -116,6 +118,15 @@ export class Tandem {
 
 /** The settings of `PUT /consumers/NAME`. `null` omits a setting that `create` would add. */
 export interface QueueSettings {
+  /** Default: the queue's name, unless `recipients` or `recipientPrefix` is set. */
+  recipient?: string | null;
+  recipients?: readonly string[] | null;
+  recipientPrefix?: string | null;
+  sender?: string | null;
+  /** Conditions on a job's attributes. */
+  match?: object | null;
+  /** The initial position: an ID, or `"latest"`. */
+  after?: number | string | null;
   ordered?: boolean;
   attempts?: number;
   backoff?: Duration[];
@@ -127,7 +138,19 @@ export interface QueueSettings {
   ratePerGroup?: string;
   /** Default: `"1d"`. */
   removeHandled?: Duration | null;
-  [setting: string]: unknown;
+  /** The cluster fails an attempt that runs for longer. */
+  timeout?: Duration | null;
+  delay?: Duration | null;
+  maxLeased?: number | null;
+  maxLeasedPerGroup?: number | null;
+  maxBatchPerGroup?: number | null;
+  keep?: boolean | null;
+  paused?: boolean | null;
+  /** The recipient of dead letters. */
+  deadTo?: string | null;
+  labels?: Record<string, string> | null;
+  /** The webhook that receives the jobs. */
+  push?: object | null;
 }
 
 /** The response of `GET /consumers/NAME`. */
@@ -146,11 +169,15 @@ export interface EnqueueOptions extends MessageOptions, WriteOptions {
   result?: boolean | Duration;
 }
 
-export interface WorkOptions {
+export interface WorkOptions<C = any> {
   /** The maximum number of handlers that run at the same time. Default: 1. */
   concurrency?: number;
   /** How long handlers may continue after the stop, before their jobs are released. Default: 20 seconds. */
   grace?: Duration;
+  /** After this time, the attempt fails, `job.signal` is aborted, and the slot is free. Default: no limit. */
+  timeout?: Duration;
+  /** Wraps each job, and must call `run`. The job fails if the handler or this function throws. */
+  around?: (job: Job<C>, run: () => Promise<unknown>) => unknown;
   /** Stops once the queue has no unread, leased or waiting job. */
   untilEmpty?: boolean;
   /** Stops the worker. Without it, SIGTERM and SIGINT do. */
@@ -166,7 +193,7 @@ export interface Queue<C = any, R = any> {
   enqueue(content: C, options?: EnqueueOptions): Promise<JobHandle<R>>;
   /** Stores all jobs or none. */
   enqueueMany(contents: C[], options?: EnqueueOptions): Promise<JobHandle<R>[]>;
-  /** The handle of a job that was enqueued elsewhere. A delayed job also needs its `due`. */
+  /** The handle of a job that was enqueued elsewhere. Clusters up to 0.4.0 also need the `due` of a delayed job. */
   job(id: number, due?: string | null): JobHandle<R>;
   status(options?: CallOptions): Promise<QueueStatus>;
   /**
@@ -174,7 +201,7 @@ export interface Queue<C = any, R = any> {
    * retried if it throws. It can run more than once. Don't block the event loop, or its lease runs out.
    * @throws {Rejected} If leasing fails permanently, for example because the queue or the token is gone.
    */
-  work(handler: (job: Job<C>) => R | Promise<R>, options?: WorkOptions): Promise<void>;
+  work(handler: (job: Job<C>) => R | Promise<R>, options?: WorkOptions<C>): Promise<void>;
 }
 
 export interface JobHandle<R = any> {
@@ -198,7 +225,10 @@ export interface Job<C = any> {
   readonly group: string | undefined;
   readonly attributes: Record<string, string>;
   readonly message: Message<C>;
-  /** Aborted when the lease is lost or the grace period ends. Another worker may then get the job. */
+  /**
+   * Aborted when the job times out or is cancelled, its lease is lost, or the grace period ends. The job is then not
+   * acknowledged, even if the handler returns.
+   */
   readonly signal: AbortSignal;
 }
 

@@ -1,4 +1,5 @@
 import { Cluster } from "./cluster.js";
+import { decode } from "./json.js";
 import { list, messageOptions, store, subscribe } from "./messages.js";
 import { Queue } from "./queue.js";
 import { check, checkOptions } from "./values.js";
@@ -16,7 +17,7 @@ import { check, checkOptions } from "./values.js";
  */
 export function clientOptions(options) {
   if (typeof options === "string" || Array.isArray(options)) return { url: options };
-  checkOptions(options, ["url", "token", "ca", "timeout"]);
+  checkOptions(options, ["url", "token", "ca", "timeout", "fetch"]);
   return options;
 }
 
@@ -29,7 +30,9 @@ export class Tandem {
   constructor(options = {}, platform = {}) {
     const settings = clientOptions(options);
     check(!settings.ca || Boolean(platform.fetch), "ca works only in Node.js; add the CA to the browser's trust store");
-    this.cluster = new Cluster(settings, platform);
+    const { fetch = platform.fetch } = settings;
+    check(fetch === undefined || typeof fetch === "function", "fetch must be a function, like the built-in fetch");
+    this.cluster = new Cluster(settings, { ...platform, fetch });
   }
 
   /**
@@ -55,7 +58,7 @@ export class Tandem {
     checkOptions(options, ["key", "signal"]);
     const messages = await store(this.cluster, drafts, options);
     // The response has JSON content as text.
-    return messages.map((sent) => (sent.contentType ? { ...sent, content: JSON.parse(sent.content) } : sent));
+    return messages.map((sent) => (sent.contentType ? { ...sent, content: decode(sent.content) } : sent));
   }
 
   /** @param {import("../tandem-client").Filter} filter */

@@ -1,7 +1,9 @@
 import { origins, Token } from "./credentials.js";
 import { OutcomeUnknown, Rejected, Unavailable } from "./errors.js";
+import { isOutage } from "./failures.js";
+import { decode, encode } from "./json.js";
 import { after, now, onAbort, sleep } from "./timers.js";
-import { check, duration, encode, seconds } from "./values.js";
+import { check, duration, seconds } from "./values.js";
 
 /**
  * @typedef {import("./errors.js").TandemError} TandemError
@@ -9,6 +11,10 @@ import { check, duration, encode, seconds } from "./values.js";
  * @typedef {object} Platform What Node.js replaces.
  * @property {(url: string, init: RequestInit) => Promise<Response>} [fetch]
  * @property {Crypto} [crypto]
+ * @property {() => string} [workerName]
+ * @property {() => Isolate} [captureContext]
+ *
+ * @typedef {(action: () => unknown) => unknown} Isolate Runs an action in a copy of the captured asynchronous context.
  *
  * @typedef {object} Call
  * @property {string} method
@@ -24,7 +30,7 @@ import { check, duration, encode, seconds } from "./values.js";
  *
  * @typedef {object} Failure
  * @property {TandemError} error
- * @property {"final" | "token" | "certificate" | "connection" | "response"} kind
+ * @property {"final" | "token" | "certificate" | "connection" | "response" | "foreign"} kind
  * @property {string} [primary] The origin to which the node redirects.
  * @property {number} [retryAfter]
  */
@@ -104,7 +110,8 @@ export class Cluster {
           round.unshift(node);
           continue;
         }
-        if (["final", "token"].includes(result.kind) || (isUnknown && !isRepeatable)) throw final(result.error);
+        const mayRepeat = isRepeatable || call.isHarmless || !(isUnknown || result.kind === "foreign");
+        if (["final", "token"].includes(result.kind) || !mayRepeat) throw final(result.error);
         // Follow one redirect a round, because the nodes may disagree about the primary.
         if (result.primary && !isRedirected) {
           isRedirected = true;
@@ -119,7 +126,9 @@ export class Cluster {
       const delay = Math.max(pause, ...failures.map(({ retryAfter }) => retryAfter ?? 0));
       if (now() + delay >= deadline) {
         const causes = failures.map(({ error }) => error.message).join("; ");
-        throw final(new Unavailable(causes, (response ?? failures[0]).error));
+        // A proxy that rejects every attempt is more likely misconfigured than restarting.
+        const Type = failures.every(({ kind }) => kind === "foreign") ? Rejected : Unavailable;
+        throw final(new Type(causes, (response ?? failures[0]).error));
       }
       await sleep(delay, call.signal);
     }
@@ -193,9 +202,10 @@ async function read(response, call, label, isWrite) {
   if (ok && call.isStream && type.startsWith("text/event-stream")) return { value: response.body?.getReader() };
   const text = await response.text();
   if (status === 204) return { value: undefined };
-  if (ok && !call.isStream && type.startsWith("application/json")) return { value: JSON.parse(text) };
+  if (ok && !call.isStream && type.startsWith("application/json")) return { value: decode(text) };
 
-  const problem = type.startsWith("application/problem+json") ? JSON.parse(text) : undefined;
+  const document = type.startsWith("application/problem+json") ? JSON.parse(text) : undefined;
+  const problem = /^\/problems\//.test(document?.type) ? document : undefined;
   const isRedirect = [307, 308].includes(status) || response.type === "opaqueredirect";
   const isTemporary = isRedirect || [408, 429].includes(status) || problem?.type.endsWith("/not-primary");
   const isRejected = status < 500 && !isTemporary;
@@ -205,12 +215,12 @@ async function read(response, call, label, isWrite) {
   // Trust only the cluster's own outcome: a proxy's 503 says nothing about what was stored.
   const isUnknown = isWrite && status >= 500 && problem?.outcome !== "not-accepted";
   const Type = isRejected ? Rejected : isUnknown ? OutcomeUnknown : Unavailable;
-  return {
-    error: new Type(`${label}: ${cause}`, { problem }),
-    // Every node would report the same full disk or recipient.
-    kind: isRejected || status === 507 ? "final" : "response",
-    retryAfter: Number(response.headers.get("Retry-After")) || 0,
-  };
+  const details = { problem, status: status === 413 ? status : undefined };
+  const error = new Type(`${label}: ${cause}`, details);
+  // Every node would report the same full disk or recipient.
+  if (status === 507 || (isRejected && !isOutage(error))) return { error, kind: "final" };
+  const retryAfter = Number(response.headers.get("Retry-After")) || 0;
+  return { error, kind: isRejected ? "foreign" : "response", retryAfter };
 }
 
 /**

@@ -1,28 +1,43 @@
 import { duration } from "./values.js";
 
-// The names are literals, because minifiers rename classes.
+/**
+ * Names a class, and lets `instanceof` accept the errors of another copy of this module. Older versions of Node.js load
+ * one copy for `import` and one for `require`.
+ * @param {Function} type
+ * @param {string} name A literal, because minifiers rename classes.
+ */
+function register(type, name) {
+  const brand = Symbol.for(`tandem-client.${name}`);
+  Object.assign(type.prototype, { name, [brand]: true });
+  Object.defineProperty(type, Symbol.hasInstance, {
+    value(/** @type {unknown} */ error) {
+      // An application's subclass inherits this method.
+      return this === type ? brand in Object(error) : Function.prototype[Symbol.hasInstance].call(this, error);
+    },
+  });
+}
 
 export class TandemError extends Error {
   /**
    * @param {string} message
-   * @param {{problem?: import("../tandem-client").Problem, cause?: unknown}} details
+   * @param {{problem?: import("../tandem-client").Problem, cause?: unknown, status?: number}} details
    */
-  constructor(message, { problem, cause } = {}) {
+  constructor(message, { problem, cause, status } = {}) {
     super(message, cause === undefined ? {} : { cause });
     this.problem = problem;
     this.type = problem?.type.split("/").pop();
-    this.status = problem?.status;
+    this.status = problem?.status ?? status;
     /** @type {"not-accepted" | "unknown"} */
     this.outcome = this instanceof OutcomeUnknown ? "unknown" : "not-accepted";
   }
 }
-TandemError.prototype.name = "TandemError";
+register(TandemError, "TandemError");
 
 export class Rejected extends TandemError {}
-Rejected.prototype.name = "Rejected";
+register(Rejected, "Rejected");
 
 export class Unavailable extends TandemError {}
-Unavailable.prototype.name = "Unavailable";
+register(Unavailable, "Unavailable");
 
 export class OutcomeUnknown extends TandemError {
   /**
@@ -34,10 +49,10 @@ export class OutcomeUnknown extends TandemError {
     this.key = details.key;
   }
 }
-OutcomeUnknown.prototype.name = "OutcomeUnknown";
+register(OutcomeUnknown, "OutcomeUnknown");
 
 export class ResultTimeout extends TandemError {}
-ResultTimeout.prototype.name = "ResultTimeout";
+register(ResultTimeout, "ResultTimeout");
 
 export class JobFailed extends TandemError {
   /**
@@ -51,10 +66,10 @@ export class JobFailed extends TandemError {
     this.attempt = attempt;
   }
 }
-JobFailed.prototype.name = "JobFailed";
+register(JobFailed, "JobFailed");
 
 export class Fail extends Error {}
-Fail.prototype.name = "Fail";
+register(Fail, "Fail");
 
 export class Retry extends Error {
   /**
@@ -66,4 +81,4 @@ export class Retry extends Error {
     this.after = after === undefined ? undefined : duration("after", after);
   }
 }
-Retry.prototype.name = "Retry";
+register(Retry, "Retry");

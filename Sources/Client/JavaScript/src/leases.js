@@ -1,4 +1,5 @@
-import { Rejected, TandemError, Unavailable } from "./errors.js";
+import { Rejected, Unavailable } from "./errors.js";
+import { isFull, isRefusal } from "./failures.js";
 import { store } from "./messages.js";
 import { now } from "./timers.js";
 import { duration, seconds } from "./values.js";
@@ -8,7 +9,7 @@ import { duration, seconds } from "./values.js";
  * @typedef {{lease: string, result?: import("../tandem-client").Draft}} Ack
  */
 
-const leasesMax = 1000;
+export const leasesMax = 1000;
 /** A shorter lease could not be extended in time. */
 const secondsMin = 1;
 /** How often to check whether an old cluster has been upgraded. */
@@ -25,6 +26,9 @@ export class Leases {
     this.queue = queue;
     this.accept = accept;
     this.stop = stop;
+    const name = queue.cluster.platform.workerName?.();
+    /** @type {Record<string, string>} */
+    this.headers = name ? { "Tandem-Worker": name } : {};
     /** An explicit duration for all leases, so that extensions do not depend on the local clock. */
     this.seconds = secondsMin;
     this.perRequest = leasesMax;
@@ -49,6 +53,7 @@ export class Leases {
 
   /** @param {import("../tandem-client").QueueStatus} settings */
   configure({ lease, maxBatchPerGroup }) {
+    if (lease === undefined) throw new Unavailable("the response is not a queue; check that the URL points to Tandem");
     this.seconds = Math.max(seconds("lease", lease), secondsMin);
     // One request could lease several jobs of a group. The group is locked while any of them is leased, so requests
     // for one job each keep its order.
@@ -64,9 +69,9 @@ export class Leases {
     return this.deliver(this.post("lease", this.request(max), { wait, signal }));
   }
 
-  /** @param {string} lease */
-  extend(lease) {
-    return this.post("extend", { leases: [lease], for: duration("lease", this.seconds) });
+  /** @param {string[]} leases */
+  extend(leases) {
+    return this.post("extend", { leases, for: duration("lease", this.seconds) });
   }
 
   /**
@@ -91,7 +96,7 @@ export class Leases {
       await sent;
     } catch (error) {
       // An ack is atomic, so another job's lost lease or refused result makes it fail too.
-      const isRefused = error instanceof Rejected || (error instanceof TandemError && error.status === 507);
+      const isRefused = isRefusal(error) || isFull(error);
       if (acks.length === 1 || !isRefused) throw error;
       await this.ackAlone(ack);
     }
@@ -147,7 +152,7 @@ export class Leases {
     this.requests.add(request);
     const call = { method: "POST", path: `${this.queue.path}/${action}`, body, isHarmless: true };
     return this.queue.cluster
-      .call({ ...call, signal: request.signal, ...options })
+      .call({ ...call, signal: request.signal, ...options, headers: { ...this.headers, ...options.headers } })
       .finally(() => this.requests.delete(request));
   }
 

@@ -1,5 +1,6 @@
 import { firstPause, lastPause } from "./cluster.js";
-import { Unavailable } from "./errors.js";
+import { isOutage } from "./failures.js";
+import { decode } from "./json.js";
 import { after, onAbort, sleep } from "./timers.js";
 import { check, target, time } from "./values.js";
 
@@ -71,14 +72,14 @@ export async function* subscribe(cluster, options) {
         if (event === "gap") onGap(JSON.parse(data).through);
         if (event !== "message") continue;
         pause = firstPause;
-        yield JSON.parse(data);
+        yield decode(data);
       }
       cluster.rotate();
     } catch (error) {
       if (signal?.aborted) return;
       // A cluster that never responded is more likely a wrong URL than an outage.
-      if (!hasConnected || !(error instanceof Unavailable)) throw error;
-      onError(error);
+      if (!hasConnected || !isOutage(error)) throw error;
+      onError(/** @type {import("./errors.js").TandemError} */ (error));
     }
     await sleep(pause, signal);
     pause = Math.min(2 * pause, lastPause);

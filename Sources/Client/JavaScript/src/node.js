@@ -1,10 +1,12 @@
 // The entry point for Node.js. It adds the environment variables and the CA file.
+import { AsyncResource } from "node:async_hooks";
 import { webcrypto } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { Agent, request } from "node:https";
-import { env } from "node:process";
+import { hostname } from "node:os";
+import { env, pid, versions } from "node:process";
 import { clientOptions, Tandem as Client } from "./client.js";
 import { checkToken } from "./credentials.js";
+import { directFetch } from "./node-fetch.js";
 import { check } from "./values.js";
 
 export * from "./errors.js";
@@ -14,8 +16,25 @@ export class Tandem extends Client {
   constructor(options = {}) {
     const given = clientOptions(options);
     const { url = env.TANDEM_URL || undefined, token = environmentToken(), ca = env.TANDEM_CA || undefined } = given;
-    super({ ...given, url, token, ca }, { crypto: webcrypto, fetch: ca === undefined ? undefined : fetchTrusting(ca) });
+    check(!given.fetch || ca === undefined, "fetch can't be combined with ca or TANDEM_CA; give the CA to your fetch");
+    // These runtimes only emulate the HTTP modules of Node.js.
+    const prefersBuiltIn = Boolean(versions.bun ?? versions.deno) && ca === undefined;
+    const fetch = prefersBuiltIn ? undefined : directFetch(ca === undefined ? undefined : readCA(ca));
+    super({ ...given, url, token, ca }, { crypto: webcrypto, fetch, workerName, captureContext });
   }
+}
+
+/** `HOST:PID`, in at most 64 printable ASCII characters. */
+function workerName() {
+  // Deno would ask for a permission that a worker does not otherwise need.
+  const host = versions.deno ? "deno" : hostname();
+  return `${host.replace(/[^!-~]/g, "?").slice(0, 53)}:${pid}`;
+}
+
+/** @returns {import("./cluster.js").Isolate} */
+function captureContext() {
+  const worker = new AsyncResource("TandemWorker");
+  return (action) => worker.runInAsyncScope(() => new AsyncResource("TandemJob").runInAsyncScope(action));
 }
 
 /** @returns {import("../tandem-client").TandemOptions["token"]} */
@@ -42,40 +61,9 @@ function readFile(description, path) {
   }
 }
 
-/**
- * The part of `fetch` that the client uses, because the built-in one has no option for a CA.
- * @param {string} path
- * @returns {import("./cluster.js").Platform["fetch"]}
- */
-function fetchTrusting(path) {
+/** @param {string} path */
+function readCA(path) {
   const ca = readFile("the CA file", path);
   check(ca.includes("-----BEGIN CERTIFICATE-----"), `${path} has no PEM certificate; use tandem.secret.ca.pem`);
-  // Idle connections are closed before a node closes them.
-  const agent = new Agent({ ca, keepAlive: true, timeout: 30_000 });
-  return (url, { method, headers, body, signal }) =>
-    new Promise((resolve, reject) => {
-      const respond = (/** @type {any} */ incoming) => Promise.resolve(incoming).then(toResponse).then(resolve, reject);
-      const length = body === undefined ? {} : { "Content-Length": new TextEncoder().encode(`${body}`).length };
-      const options = { method, headers: { ...headers, ...length }, signal, agent };
-      request(url, options, respond).on("error", reject).end(body);
-    });
-}
-
-/** @param {any} incoming An `http.IncomingMessage`. */
-function toResponse(incoming) {
-  const init = { status: incoming.statusCode, headers: incoming.headers };
-  if (init.status === 204) {
-    incoming.resume();
-    return new Response(null, init);
-  }
-  const chunks = incoming[Symbol.asyncIterator]();
-  const body = new ReadableStream({
-    async pull(controller) {
-      const { done, value } = await chunks.next();
-      if (done) controller.close();
-      else controller.enqueue(value);
-    },
-    cancel: () => void incoming.destroy(),
-  });
-  return new Response(body, init);
+  return ca;
 }

@@ -108,5 +108,5 @@ export class Queue {
  */
 function setting(name, value) {
   if (name === "backoff" && Array.isArray(value)) return value.map((delay) => duration(name, delay));
-  return ["lease", "delay", "removeHandled"].includes(name) ? duration(name, value) : value;
+  return ["lease", "delay", "removeHandled", "timeout"].includes(name) ? duration(name, value) : value;
 }

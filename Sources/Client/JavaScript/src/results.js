@@ -1,17 +1,19 @@
 // A result is a message that the ack stores for a recipient of its own. Only a job with the attribute gets one.
 import { Fail, JobFailed, Rejected, ResultTimeout } from "./errors.js";
+import { decode, encode } from "./json.js";
 import { now } from "./timers.js";
-import { check, checkOptions, encode, seconds, target } from "./values.js";
+import { check, checkOptions, seconds, target } from "./values.js";
 
 /**
  * @typedef {import("../tandem-client").JobHandle} Interface
  * @typedef {import("../tandem-client").Message} Message
- * @typedef {{state: string, reason?: string, attempt?: number}} JobState
+ * @typedef {{state: string, outcome?: string, reason?: string, attempt?: number}} JobState
  */
 
 /** Its value is the result's time to live. */
 export const resultAttribute = "tandem-result";
 
+const otherCauses = "expired, or the job was discarded or collapsed";
 const waitMax = 10;
 /** The time for a request that starts just before the deadline. */
 const lastRequestTimeout = 2;
@@ -33,7 +35,7 @@ export function resultMessage(queue, job, value) {
   const expires = job.attributes[resultAttribute];
   if (expires === undefined) return undefined;
   try {
-    const content = JSON.parse(encode({ value: value ?? null }));
+    const content = decode(encode({ value: value ?? null }));
     return { sender: queue, recipient: resultRecipient(queue, job.id), content, expires };
   } catch (error) {
     // A retry would repeat the handler's effects, and fail again.
@@ -70,7 +72,7 @@ export class JobHandle {
       const result = await watch.result();
       if (result) return result.content.value;
       if (job?.state === "done") {
-        const causes = "not asked for, expired, or the job was discarded or collapsed";
+        const causes = `not asked for, ${job.outcome === "acked" ? "or expired" : otherCauses}`;
         throw new JobFailed(this.id, job.reason ?? `no result: ${causes}`);
       }
       if (isLastRound) {
@@ -96,8 +98,10 @@ class Watch {
     this.id = id;
     this.deadline = deadline;
     this.signal = signal;
-    /** A delayed job gets its message ID when it is due. */
-    this.messageId = due ? undefined : id;
+    /** @type {number | undefined} Undefined during the search for a delayed job's message. */
+    this.messageId = id;
+    /** Up to version 0.4.0, a cluster knows a delayed job only by the ID that it gets when it is due. */
+    this.mayNeedSearch = Boolean(due);
     this.duePage = target("/messages", { recipient: queue.name, since: due, preview: 1, limit: 1000 });
     /** Gateways and old clusters don't report the state of a job. */
     this.hasStates = true;
@@ -123,13 +127,24 @@ class Watch {
       if (this.messageId === undefined) return undefined;
     }
     try {
-      return await this.get(`${this.queue.path}/messages/${this.messageId}?preview=1`, true);
+      const job = await this.get(`${this.queue.path}/messages/${this.messageId}?preview=1`, true);
+      // Such a cluster reports every ID before its first message as done.
+      const isUnreliable = this.mayNeedSearch && job.state === "done" && job.outcome === undefined;
+      if (!isUnreliable) return job;
+      this.startSearch();
     } catch (error) {
-      const isUnsupported = error instanceof Rejected && /^(no-such-path|not-on-this-engine)$/.test(error.type ?? "");
-      if (!isUnsupported) throw error;
-      this.hasStates = false;
-      return undefined;
+      if (!(error instanceof Rejected)) throw error;
+      const isUnsupported = /^(no-such-path|not-on-this-engine)$/.test(error.type ?? "");
+      if (error.type === "no-such-message" && this.mayNeedSearch) this.startSearch();
+      else if (isUnsupported || error.message.includes("is a scheduled message")) this.hasStates = false;
+      else throw error;
     }
+    return undefined;
+  }
+
+  startSearch() {
+    this.mayNeedSearch = false;
+    this.messageId = undefined;
   }
 
   /**

@@ -1,18 +1,17 @@
 import { lastPause } from "./cluster.js";
-import { Fail, Rejected, Retry, TandemError } from "./errors.js";
+import { Rejected, TandemError } from "./errors.js";
+import { describe, explain, isFull, isLeaseLost, isRefusal } from "./failures.js";
 import { resultMessage } from "./results.js";
-import { after, sleep } from "./timers.js";
+import { after, now, sleep } from "./timers.js";
 
 /**
  * @typedef {import("./leases.js").Delivery} Delivery
  * @typedef {{action: "ack", result?: import("../tandem-client").Draft}
- *   | {action: "nack" | "release", reason?: string, delay?: string, dead?: boolean}} Outcome
+ *   | {action: "nack" | "release", reason?: string, detail?: string, delay?: string, dead?: boolean}} Outcome
  */
 
 /** A promise can't be cancelled, so a stopping worker abandons a handler that ignores its signal for this long. */
 const abandonAfter = 1;
-/** The cluster stores only the beginning and the end of a long reason. */
-const reasonPartMax = 500;
 
 /**
  * One run of the handler, from the lease until its outcome is reported. An attempt counts only if the handler failed,
@@ -35,9 +34,11 @@ export class Run {
     const { signal } = this.cancellation;
     /** @type {import("../tandem-client").Job} */
     this.job = { id: scheduled ?? id, content, attempt, group, attributes, message, signal };
+    this.startedAt = now();
+    /** @type {(outcome: Outcome | undefined) => void} Stops waiting for the handler. */
     this.abandon = () => {};
-    this.cancelExtension = () => {};
-    this.cancelAbandonment = () => {};
+    /** @type {(() => void)[]} */
+    this.timerCancellations = [];
     /** @type {Promise<void>} */
     this.done = this.supervise(previous);
   }
@@ -47,15 +48,28 @@ export class Run {
     return this.state === "running" || this.state === "succeeded";
   }
 
+  get holdsLease() {
+    return this.needsLease || this.state === "interrupted";
+  }
+
   /** Ends the grace period. */
   interrupt() {
     const reason = new TandemError("the grace period ended; releasing the job");
     if (this.state === "running") this.cancel("interrupted", reason);
-    this.cancelAbandonment = after(abandonAfter, () => this.abandon());
+    this.timerCancellations.push(after(abandonAfter, () => this.abandon(this.endCancelled())));
+  }
+
+  /** @param {number} limit */
+  timeOut(limit) {
+    this.worker.noteAbandoned(this);
+    if (this.state !== "running") return this.abandon(this.endCancelled());
+    const reason = `timed out after ${limit}s`;
+    this.abandon({ action: "nack", reason });
+    this.cancel("ended", new TandemError(reason));
   }
 
   /**
-   * @param {"interrupted" | "lost"} state
+   * @param {"interrupted" | "lost" | "ended"} state
    * @param {Error} reason
    */
   cancel(state, reason) {
@@ -66,15 +80,11 @@ export class Run {
 
   /** @param {Run} [previous] */
   async supervise(previous) {
-    this.extendAfter(this.worker.leases.seconds / 3);
     /** @type {Promise<Outcome | undefined>} */
-    const abandoned = new Promise((resolve) => {
-      this.abandon = () => resolve(this.state === "lost" ? undefined : { action: "release" });
-    });
-    await this.report(await Promise.race([this.handle(previous), abandoned]));
+    const abandoned = new Promise((resolve) => (this.abandon = resolve));
+    await this.report(await Promise.race([abandoned, this.handle(previous)]));
     this.state = "ended";
-    this.cancelExtension();
-    this.cancelAbandonment();
+    for (const cancel of this.timerCancellations) cancel();
   }
 
   /**
@@ -83,20 +93,32 @@ export class Run {
    */
   async handle(previous) {
     await previous?.done;
+    const { worker, job } = this;
+    if (this.cancellation.signal.aborted || worker.stop.signal.aborted) return this.endCancelled();
+    const { timeout } = worker.options;
+    const cancelTimeout = timeout === undefined ? () => {} : after(timeout, () => this.timeOut(timeout));
+    this.timerCancellations.push(cancelTimeout);
     try {
-      if (this.state === "lost") return undefined;
-      if (this.worker.stop.signal.aborted) return this.end({ action: "release" });
-      const { handler, queue } = this.worker;
-      const result = resultMessage(queue.name, this.job, await handler(this.job));
-      if (this.state !== "ended") this.state = "succeeded";
+      const value = await worker.call(job);
+      // A handler that returns after a cancellation may have stopped early.
+      if (this.state !== "running") return this.endCancelled();
+      const result = resultMessage(worker.queue.name, job, value);
+      this.state = "succeeded";
       return { action: "ack", result };
     } catch (error) {
-      if (this.state === "lost") return undefined;
-      if (this.state !== "running") return this.end({ action: "release" });
-      this.worker.log(error, this.job);
-      const delay = error instanceof Retry ? error.after : undefined;
-      return this.end({ action: "nack", reason: describe(error), delay, dead: error instanceof Fail || undefined });
+      if (this.state !== "running") return this.endCancelled();
+      worker.log(error, job);
+      return this.end({ action: "nack", ...describe(error) });
+    } finally {
+      cancelTimeout();
+      worker.abandoned.delete(this);
     }
+  }
+
+  /** @returns {Outcome | undefined} a release, unless the lease is lost or the run already has an outcome */
+  endCancelled() {
+    const isUndecided = this.state === "running" || this.state === "interrupted";
+    return isUndecided ? this.end({ action: "release" }) : undefined;
   }
 
   /** @param {Outcome} outcome */
@@ -105,28 +127,20 @@ export class Run {
     return outcome;
   }
 
-  /** @param {number} seconds */
-  extendAfter(seconds) {
-    const isHeld = this.needsLease || this.state === "interrupted";
-    if (isHeld) this.cancelExtension = after(seconds, () => this.extend());
+  /** @param {unknown} error */
+  extensionDelayed(error) {
+    if (this.state !== "running") return;
+    this.worker.log(explain("can't extend the lease yet; the job continues", error), this.job);
   }
 
-  /** Extends the lease, through outages, for as long as the job needs it. */
-  async extend() {
-    const { lease } = this;
-    const { leases } = this.worker;
-    try {
-      await leases.extend(lease);
-      this.extendAfter(leases.seconds / 3);
-    } catch (error) {
-      const isReplaced = await this.isReplaced(lease, error);
-      // Once the handler has ended, `report` handles errors instead.
-      if (this.state === "running" && !isReplaced) {
-        if (error instanceof Rejected) this.cancel("lost", explain("stopping the job", error));
-        else this.worker.log(explain("can't extend the lease yet; the job continues", error), this.job);
-      }
-      this.extendAfter(Math.min(leases.seconds / 3, lastPause));
-    }
+  /**
+   * @param {string} lease
+   * @param {unknown} error
+   */
+  async extensionRefused(lease, error) {
+    const isReplaced = await this.isReplaced(lease, error);
+    // Once the handler has ended, `report` handles errors instead.
+    if (this.state === "running" && !isReplaced) this.cancel("lost", explain("stopping the job", error));
   }
 
   /**
@@ -146,6 +160,7 @@ export class Run {
    */
   async report(outcome) {
     const { leases } = this.worker;
+    const leaseEnd = now() + leases.seconds;
     while (outcome) {
       const { lease } = this;
       const { action, ...fields } = outcome;
@@ -156,14 +171,20 @@ export class Run {
         outcome = this.lease === lease ? undefined : this.end({ action: "release" });
       } catch (error) {
         if (await this.isReplaced(lease, error)) continue;
-        const isRejected = error instanceof Rejected;
-        if (!isRejected && !this.worker.isGraceOver) {
+        // Versions up to 0.4.0 reject the field, and a proxy may reject the size or the text.
+        if (outcome?.action === "nack" && outcome.detail && error instanceof Rejected && !isLeaseLost(error)) {
+          outcome = { ...outcome, detail: undefined };
+          continue;
+        }
+        // A full gateway has space only for a queue's oldest job, which may be waiting for this slot.
+        const blocksSlot = action === "nack" && isFull(error) && now() > leaseEnd;
+        if (!isRefusal(error) && !blocksSlot && !this.worker.isGraceOver) {
           this.worker.log(explain(`can't ${action} the job yet; retrying`, error), this.job);
           await sleep(lastPause);
           continue;
         }
         this.worker.log(explain(`can't ${action} the job, so it may run again`, error), this.job);
-        outcome = isRejected && !isLeaseLost(error) ? fallback(outcome, error) : undefined;
+        outcome = isRefusal(error) && !isLeaseLost(error) ? fallback(outcome, error) : undefined;
         this.state = "ended";
       }
     }
@@ -173,7 +194,7 @@ export class Run {
 /**
  * The nack that replaces an outcome that the cluster rejected.
  * @param {Outcome | undefined} outcome
- * @param {Rejected} error
+ * @param {TandemError} error
  * @returns {Outcome | undefined}
  */
 function fallback(outcome, error) {
@@ -186,37 +207,4 @@ function fallback(outcome, error) {
   const reason = `the cluster rejected the result: ${error.problem?.detail ?? error.message}`;
   // Unlike a missing scope, an invalid result would be rejected again.
   return { action: "nack", reason, dead: error.status === 413 || error.status === 422 || undefined };
-}
-
-/** @param {unknown} error */
-const isLeaseLost = (error) => error instanceof TandemError && error.type === "lease-lost";
-
-/**
- * Prefixes an error with what it means for the job.
- * @param {string} consequence
- * @param {unknown} error
- */
-function explain(consequence, error) {
-  if (!(error instanceof TandemError)) return new Error(`${consequence}: ${error}`, { cause: error });
-  const lostLease = "its lease is lost (it ran out, the job was deleted or expired, or the consumer was moved)";
-  const cause = isLeaseLost(error) ? lostLease : error.message;
-  return new /** @type {typeof TandemError} */ (error.constructor)(`${consequence}: ${cause}`, error);
-}
-
-/**
- * The reason for a nack. A handler can throw any value.
- * @param {unknown} error
- */
-function describe(error) {
-  let text;
-  try {
-    const isPlainObject = error?.constructor === Object;
-    text = error instanceof Fail || error instanceof Retry ? error.message : String(error);
-    if (isPlainObject) text = JSON.stringify(error);
-  } catch {
-    text = "the handler threw a value that has no text";
-  }
-  if (text.length > 2 * reasonPartMax) text = text.slice(0, reasonPartMax) + text.slice(-reasonPartMax);
-  // The cluster rejects half of a surrogate pair.
-  return text.replace(/\p{Surrogate}/gu, "\uFFFD");
 }

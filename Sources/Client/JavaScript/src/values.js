@@ -64,20 +64,6 @@ export function time(name, value) {
 }
 
 /**
- * Like `JSON.stringify`, but rejects the values that it would silently turn into `null`, `{}` or nothing.
- * @param {unknown} body
- * @returns {string}
- */
-export function encode(body) {
-  return JSON.stringify(body, (name, value) => {
-    if (typeof value === "number" && !Number.isFinite(value)) throw new TypeError(`${name} is ${value}, not JSON`);
-    const isOpaque = ["function", "symbol"].includes(typeof value) || value?.[Symbol.toStringTag] !== undefined;
-    if (isOpaque) throw new TypeError(`${name} is a ${value[Symbol.toStringTag] ?? typeof value}, not JSON`);
-    return value;
-  });
-}
-
-/**
  * @param {string} path
  * @param {Record<string, unknown>} parameters
  * @returns {string}

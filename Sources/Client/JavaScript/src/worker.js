@@ -1,5 +1,7 @@
 import { lastPause } from "./cluster.js";
-import { Fail, Retry, TandemError, Unavailable } from "./errors.js";
+import { Retry, TandemError } from "./errors.js";
+import { extendLeases } from "./extender.js";
+import { isOutage } from "./failures.js";
 import { Leases } from "./leases.js";
 import { Run } from "./run.js";
 import { after, onAbort, sleep } from "./timers.js";
@@ -12,6 +14,8 @@ const leaseWait = 1;
 const lastResponseTimeout = 3;
 /** How long after the grace period a worker still tries to report its jobs. */
 const lastReportTimeout = 6;
+/** How many handlers, beyond `concurrency`, may still run after their timeout. */
+const abandonedMax = 100;
 
 /** Leases as many jobs as it has free slots, and runs the handler for each. */
 export class Worker {
@@ -22,21 +26,31 @@ export class Worker {
    */
   constructor(queue, handler, options) {
     check(typeof handler === "function", "work needs a function that handles a job");
-    checkOptions(options, ["concurrency", "grace", "untilEmpty", "signal", "onError"]);
+    checkOptions(options, ["concurrency", "grace", "untilEmpty", "signal", "onError", "timeout", "around"]);
     const isGenerator = /Generator/.test(Reflect.get(handler, Symbol.toStringTag) ?? "");
     check(!isGenerator, "the handler is a generator, so calling it would not run the job; use an async function");
-    const { concurrency = 1, grace = 20, signal } = options;
+    const { concurrency = 1, grace = 20, signal, around } = options;
+    const timeout = options.timeout === undefined ? undefined : seconds("timeout", options.timeout);
+    check(timeout !== 0, "timeout must be more than 0 seconds; omit it for no limit");
+    check(around === undefined || typeof around === "function", "around must be a function: (job, run) => run()");
     check(!signal || "aborted" in Object(signal), "signal must be an AbortSignal, such as controller.signal");
     check(Number.isInteger(concurrency) && concurrency > 0, "concurrency must be a whole number, 1 or more");
     this.queue = queue;
-    this.handler = handler;
-    this.options = { ...options, concurrency, grace: seconds("grace", grace) };
+    const isolate = queue.cluster.platform.captureContext?.() ?? ((action) => action());
+    /** Calls the application's code, so that no job sees what another has put into an `AsyncLocalStorage`. */
+    this.call = (/** @type {Job} */ job) => isolate(() => (around ? callWithin(around, handler, job) : handler(job)));
+    this.options = { ...options, concurrency, timeout, grace: seconds("grace", grace) };
     this.stop = new AbortController();
     this.leases = new Leases(queue, (delivery) => this.accept(delivery), this.stop.signal);
     /** @type {Map<number, Run>} The latest run of each message. */
     this.latest = new Map();
     /** @type {Set<Run>} */
     this.runs = new Set();
+    /** @type {Set<Run>} The runs whose handlers have not returned since their timeout. */
+    this.abandoned = new Set();
+    /** @type {Error | undefined} Why the worker has stopped itself. */
+    this.failure = undefined;
+    this.extension = new AbortController();
     this.isGraceOver = false;
     /** Wakes the loop that waits for a free slot. */
     this.wake = () => {};
@@ -59,8 +73,22 @@ export class Worker {
       // An ack in flight may still add runs, which release their jobs.
       for (const run of this.runs) await run.done;
       this.leases.close();
+      this.extension.abort();
       for (const cleanup of cleanups) cleanup();
     }
+    if (this.failure) throw this.failure;
+  }
+
+  /**
+   * Only the end of the process frees what hung handlers hold, so too many of them stop the worker.
+   * @param {Run} run
+   */
+  noteAbandoned(run) {
+    const { size } = this.abandoned.add(run);
+    if (size <= this.options.concurrency + abandonedMax) return;
+    const remedy = "restart the process, and make the handler stop when job.signal is aborted";
+    this.failure = new TandemError(`${size} handlers are still running after their timeout; ${remedy}`);
+    this.stop.abort();
   }
 
   endGrace() {
@@ -76,7 +104,7 @@ export class Worker {
         return await this.leaseUntilDone(lastRequest);
       } catch (error) {
         if (signal.aborted && !(error instanceof TandemError)) return;
-        if (!(error instanceof Unavailable)) throw error;
+        if (!isOutage(error)) throw error;
         this.log(error);
         await sleep(lastPause, signal);
       }
@@ -87,7 +115,14 @@ export class Worker {
   async leaseUntilDone(lastRequest) {
     const { signal } = this.stop;
     const { concurrency, untilEmpty } = this.options;
-    this.leases.configure(await this.queue.status({ signal }));
+    const settings = await this.queue.status({ signal });
+    // Running jobs depend on the pace of their extensions, so the lease duration stays while there are any.
+    if (this.runs.size === 0) {
+      this.leases.configure(settings);
+      this.extension.abort();
+      this.extension = new AbortController();
+      extendLeases(this, this.extension.signal);
+    }
     let wait = 0;
     while (!signal.aborted) {
       const free = concurrency - this.latest.size;
@@ -127,17 +162,41 @@ export class Worker {
    * @param {unknown} error
    * @param {Job} [job]
    */
-  log(error, job) {
+  async log(error, job) {
     const subject = job ? `${this.queue.name}, job ${job.id}, attempt ${job.attempt}` : this.queue.name;
-    // Only a handler's unexpected error needs its stack.
-    const isExpected = [TandemError, Fail, Retry].some((type) => error instanceof type);
+    // Only a handler's failure needs its stack.
+    const isExpected = [TandemError, Retry].some((type) => error instanceof type);
     if (!this.options.onError) return console.error("Tandem queue %s:", subject, isExpected ? `${error}` : error);
     try {
-      this.options.onError(error, job);
+      await this.options.onError(error, job);
     } catch (failure) {
       console.error("Tandem queue %s: onError failed:", subject, failure);
     }
   }
+}
+
+/**
+ * A hook can fail a job, but can't make it succeed: only the end of the handler does that.
+ * @param {NonNullable<import("../tandem-client").WorkOptions["around"]>} around
+ * @param {(job: Job) => unknown} handler
+ * @param {Job} job
+ */
+async function callWithin(around, handler, job) {
+  /** @type {Promise<unknown> | undefined} */
+  let handled;
+  /** @type {Promise<unknown> | undefined} */
+  let settled;
+  try {
+    await around(job, () => {
+      handled = new Promise((resolve) => resolve(handler(job)));
+      settled = Promise.allSettled([handled]);
+      return handled;
+    });
+  } finally {
+    await settled;
+  }
+  check(handled !== undefined, "around returned without running the job; await its second argument, run()");
+  return handled;
 }
 
 /** @type {Set<() => void>} All workers share their listeners, because Node.js warns of more than ten. */

@@ -23,6 +23,52 @@ test("texts stay texts, and JSON values stay values, across pages", bounded, asy
   assert.deepEqual(await collect(tandem.messages({ recipient, after: sent[5].id })), contents.slice(6));
 });
 
+test("no integer is rounded, and one that a number can hold stays a number", bounded, async () => {
+  const recipient = uniqueName();
+  const id = 3889108265204450030n;
+  const numbers = [2 ** 53, 3889108265204450000, 0.12345678901234568, 1e300];
+  const contents = [id, { id: -id, numbers, texts: ["\\", `": ${id}`], [` ${id}`]: [2n ** 53n + 1n, 10n ** 4400n] }];
+  const sent = await tandem.sendBatch(contents.map((content) => ({ sender: "alice", recipient, content })));
+  assert.deepEqual(sent.map(({ content }) => content), contents);
+  assert.deepEqual(await collect(tandem.messages({ recipient })), contents);
+  assert.deepEqual(await collect(tandem.subscribe({ recipient }), 2), contents);
+  assert.deepEqual(await collect(tandem.messages({ recipient, content: undefined }), 1), [`${id}`]);
+});
+
+test("after one forgotten connection, a retry uses none of the other idle ones", bounded, async (t) => {
+  const connections = new Set();
+  let isForgotten = false;
+  let failures = 0;
+  const url = await serve(t, ({ socket }, response) => {
+    if (!isForgotten) connections.add(socket);
+    if (isForgotten && connections.has(socket)) return ++failures && socket.destroy();
+    response.writeHead(204).end();
+  });
+  const client = new Tandem(url);
+  await Promise.all(Array.from({ length: 8 }, () => client.request("GET", "/")));
+  isForgotten = true;
+  await client.request("GET", "/");
+  assert.ok(connections.size > 1);
+  assert.equal(failures, 1);
+});
+
+test("a send outlasts the responses of a restarting proxy", bounded, async (t) => {
+  const recipient = uniqueName();
+  const responses = [[404, "text/html"], [200, "text/html"], [403, "application/problem+json"]];
+  const url = await proxy(t, (_, response) => {
+    const [status, type] = responses.shift() ?? [];
+    return status && response.writeHead(status, { "Content-Type": type }).end('{"type":"about:blank"}');
+  });
+  await new Tandem(url).send("alice", recipient, "once");
+  assert.deepEqual(await collect(tandem.messages({ recipient })), ["once"]);
+});
+
+test("the option fetch sends the requests", bounded, async () => {
+  const url = `http://${await closedAddress()}`;
+  const client = new Tandem({ url, fetch: (target, init) => fetch(target.replace(url, env.TANDEM_URL), init) });
+  assert.equal((await client.send("alice", uniqueName(), "rerouted")).content, "rerouted");
+});
+
 test("send passes on its options", bounded, async () => {
   const attributes = { a: uniqueName() };
   const options = { group: "g", priority: 7, attributes, expires: 90.5, key: uniqueName() };
@@ -114,7 +160,7 @@ test("errors name their cause", bounded, async (t) => {
   const stop = new AbortController();
   const abandoned = new Tandem(await serve(t, () => stop.abort()));
   await assert.rejects(abandoned.send("a", "b", "c", { signal: stop.signal }), { name: "AbortError" });
-  const foreign = new Tandem(await serve(t, (_, response) => response.end("<html>")));
+  const foreign = new Tandem({ url: await serve(t, (_, response) => response.end("<html>")), timeout: 0.05 });
   await assert.rejects(foreign.send("a", "b", "c"), { name: "Rejected", message: /points to Tandem/ });
   const invalid = { name: "Rejected", type: "invalid-field", status: 422, message: /priority/ };
   await assert.rejects(tandem.send("a", "b", "c", { priority: 10 }), invalid);
@@ -135,7 +181,7 @@ test("invalid arguments are rejected before any request", bounded, async () => {
   for (const [given, message] of options) {
     assert.throws(() => new Tandem(Object(given)), { name: "TypeError", message });
   }
-  const contents = [[null, /not null/], [{ a: NaN }, /a is NaN/], [new Map(), /Map, not JSON/], [1n, /BigInt/]];
+  const contents = [[null, /not null/], [{ a: NaN }, /a is NaN/], [new Map(), /Map, not JSON/]];
   for (const [content, message] of contents) {
     await assert.rejects(tandem.send("a", "b", /** @type {any} */ (content)), { message });
   }

@@ -1,5 +1,6 @@
 // scenarios.yaml covers the rules that all workers share.
 import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
 import { env } from "node:process";
 import { test } from "node:test";
 import { inspect } from "node:util";
@@ -147,6 +148,62 @@ test("queues", { ...bounded, concurrency: true }, async (suite) => {
     const job = await queue.enqueue(1, { result: true });
     assert.equal(await job.result(), 2);
     assert.ok(!inspect([client, queue, job], { depth: null }).includes(env.SECURE_TOKEN));
+  });
+
+  it("a delayed job is found by its ID alone, and returns a large integer", async (t) => {
+    const queue = await createQueue();
+    work(t, queue, ({ content }) => content + 1n);
+    const { id } = await queue.enqueue(3889108265204450030n, { result: true, delay: 1 });
+    assert.equal(await queue.job(id).result(), 3889108265204450031n);
+  });
+
+  it("each job starts in the context of the worker", async () => {
+    const queue = await createQueue();
+    await queue.enqueueMany(["a", "b", "c"]);
+    const tenant = new AsyncLocalStorage();
+    const seen = [];
+    const handler = ({ content }) => {
+      seen.push(tenant.getStore());
+      tenant.enterWith(content);
+    };
+    await tenant.run("worker", () => queue.work(handler, { untilEmpty: true }));
+    assert.deepEqual(seen, ["worker", "worker", "worker"]);
+  });
+
+  it("around wraps each job, and can fail it but not make it succeed", async (t) => {
+    const queue = await createQueue({ attempts: 1 });
+    const session = new AsyncLocalStorage();
+    const hooks = {
+      wraps: async (run) => void (await session.run("open", run)),
+      swallows: (run) => run().catch(String),
+      forgets: (run) => void run(),
+      skips: () => {},
+      throws: (run) => run().finally(() => Promise.reject(new Error("no commit"))),
+    };
+    const handler = async () => session.getStore() ?? Promise.reject(new Error("no session"));
+    work(t, queue, handler, { around: (job, run) => hooks[job.content](run) });
+    const [wraps, ...others] = await queue.enqueueMany(Object.keys(hooks), { result: true });
+    assert.equal(await wraps.result(), "open");
+    for (const [index, reason] of [/no session/, /no session/, /without running/, /no commit/].entries()) {
+      await assert.rejects(others[index].result(), { reason });
+    }
+  });
+
+  it("a timeout fails a job whose handler then returns, and an onError that rejects is harmless", async (t) => {
+    const queue = await createQueue({ attempts: 1 });
+    const handler = ({ signal }) => new Promise((resolve) => signal.addEventListener("abort", () => resolve("half")));
+    work(t, queue, handler, { timeout: "50ms", onError: () => Promise.reject("expected by the test") });
+    const job = await queue.enqueue("slow", { result: true });
+    await assert.rejects(job.result(), { reason: "timed out after 0.05s" });
+  });
+
+  it("too many hung handlers stop the worker", async () => {
+    const queue = await createQueue({ attempts: 1 });
+    await queue.enqueueMany(Array(200).fill("hangs"));
+    const options = { concurrency: 20, timeout: 0.01, onError: () => {} };
+    await assert.rejects(queue.work(() => new Promise(() => {}), options), /still running after their timeout/);
+    const { dead, leased } = await queue.status();
+    assert.ok(dead > 120 && dead <= 140 && leased === 0, `${dead} dead, ${leased} leased`);
   });
 
   it("a Python worker returns a result", async () => {

@@ -1,0 +1,53 @@
+import { lastPause } from "./cluster.js";
+import { isLeaseLost, isRefusal } from "./failures.js";
+import { leasesMax } from "./leases.js";
+import { now, sleep } from "./timers.js";
+
+/** @typedef {import("./run.js").Run} Run */
+
+/**
+ * Extends the leases of all running jobs together, through outages, until the signal is aborted.
+ * @param {import("./worker.js").Worker} worker
+ * @param {AbortSignal} signal
+ */
+export async function extendLeases(worker, signal) {
+  let hasFailed = false;
+  while (!signal.aborted) {
+    const interval = worker.leases.seconds / 3;
+    await sleep(hasFailed ? Math.min(interval, lastPause) : interval, signal);
+    // A job that has just started can wait for the next round, and its ack would make this request fail.
+    const startedBy = now() - interval / 4;
+    const runs = [...worker.runs].filter((run) => run.startedAt <= startedBy);
+    const requests = [];
+    while (runs.length > 0) requests.push(extend(worker, runs.splice(0, leasesMax)));
+    hasFailed = (await Promise.all(requests)).includes(false);
+  }
+}
+
+/**
+ * @param {import("./worker.js").Worker} worker
+ * @param {Run[]} runs
+ * @returns {Promise<boolean>} false after an outage
+ */
+async function extend(worker, runs) {
+  const byLease = new Map(runs.filter((run) => run.holdsLease).map((run) => [run.lease, run]));
+  if (byLease.size === 0) return true;
+  try {
+    await worker.leases.extend([...byLease.keys()]);
+    return true;
+  } catch (error) {
+    if (!isRefusal(error)) {
+      for (const run of byLease.values()) run.extensionDelayed(error);
+      return false;
+    }
+    /** @type {string[]} */
+    const named = isLeaseLost(error) ? error.problem?.leases ?? [] : [];
+    const lost = named.some((lease) => byLease.has(lease)) ? named : [...byLease.keys()];
+    for (const lease of lost) {
+      byLease.get(lease)?.extensionRefused(lease, error);
+      byLease.delete(lease);
+    }
+    // The request is atomic, so it has extended none of the others.
+    return extend(worker, [...byLease.values()]);
+  }
+}

@@ -1,0 +1,60 @@
+import { Buffer } from "node:buffer";
+import http from "node:http";
+import https from "node:https";
+
+/** Clients share their connections, because some applications create a client for each request. */
+const byCA = new Map();
+
+/**
+ * The part of `fetch` that the client uses, on connections of its own. The built-in one has no option for a CA, and
+ * shares its proxy settings and connection limits with the application.
+ * @param {string} [ca] The only trusted certificates, as PEM.
+ * @returns {import("./cluster.js").Platform["fetch"]}
+ */
+export function directFetch(ca) {
+  if (!byCA.has(ca)) byCA.set(ca, pooledFetch(ca));
+  return byCA.get(ca);
+}
+
+/**
+ * @param {string} [ca]
+ * @returns {import("./cluster.js").Platform["fetch"]}
+ */
+function pooledFetch(ca) {
+  // Idle connections are closed before a node closes them.
+  const settings = { keepAlive: true, timeout: 30_000 };
+  const plain = { protocol: http, agent: new http.Agent(settings) };
+  const secure = { protocol: https, agent: new https.Agent({ ...settings, ca }) };
+  return (url, { method, headers, body, signal }) =>
+    new Promise((resolve, reject) => {
+      const { protocol, agent } = url.startsWith("https:") ? secure : plain;
+      const length = body === undefined ? {} : { "Content-Length": Buffer.byteLength(body) };
+      const request = protocol.request(url, { method, headers: { ...headers, ...length }, signal, agent });
+      request.on("response", resolve);
+      request.on("error", (/** @type {Error} */ error) => {
+        // If a NAT has forgotten one idle connection, each retry would otherwise wait on another dead one.
+        if (request.reusedSocket) for (const idle of Object.values(agent.freeSockets).flat()) idle.destroy();
+        reject(error);
+      });
+      request.end(body);
+    }).then(toResponse);
+}
+
+/** @param {any} incoming An `http.IncomingMessage`. */
+function toResponse(incoming) {
+  const init = { status: incoming.statusCode, headers: incoming.headers };
+  if (init.status === 204) {
+    incoming.resume();
+    return new Response(null, init);
+  }
+  const chunks = incoming[Symbol.asyncIterator]();
+  const body = new ReadableStream({
+    async pull(controller) {
+      const { done, value } = await chunks.next();
+      if (done) controller.close();
+      else controller.enqueue(value);
+    },
+    cancel: () => void incoming.destroy(),
+  });
+  return new Response(body, init);
+}

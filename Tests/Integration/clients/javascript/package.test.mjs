@@ -1,0 +1,34 @@
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { env, execPath } from "node:process";
+import { test } from "node:test";
+import { promisify } from "node:util";
+import { bounded, closedAddress, temporaryDirectory, uniqueName } from "./support.mjs";
+
+const run = promisify(execFile);
+
+const application = `
+  const { Tandem, JobFailed } = require("tandem-client");
+  import("tandem-client").then(async ({ Fail }) => {
+    const queue = new Tandem().queue(process.argv[2]);
+    await queue.create();
+    const job = await queue.enqueue("job", { result: true });
+    await queue.work(() => Promise.reject(new Fail("hopeless")), { untilEmpty: true });
+    const error = await job.result().catch(Object);
+    class Own extends JobFailed {}
+    console.log(error.reason, error.attempt, error instanceof JobFailed, error instanceof Own);
+  });
+`;
+
+test("require and import work together, and proxy variables are ignored", bounded, async (t) => {
+  const directory = temporaryDirectory(t);
+  const installed = `${directory}/node_modules/tandem-client`;
+  cpSync(new URL("../../../../Sources/Client/JavaScript", import.meta.url), installed, { recursive: true });
+  await run("sh", ["-c", JSON.parse(readFileSync(`${installed}/package.json`)).scripts.prepack], { cwd: installed });
+  writeFileSync(`${directory}/app.cjs`, application);
+  const proxy = `http://${await closedAddress()}`;
+  const proxied = { TANDEM_URL: env.TANDEM_URL, NODE_USE_ENV_PROXY: "1", HTTP_PROXY: proxy };
+  const { stdout } = await run(execPath, ["app.cjs", uniqueName()], { cwd: directory, env: proxied, ...bounded });
+  assert.equal(stdout, "hopeless 1 true false\n");
+});
