@@ -42,12 +42,14 @@ info:
     - all other operations, `copies`, `consumer`, `min_id`, `order=desc` and `consistency=linearizable`;
     - `group` and `priority`, and a batch whose recipients are in different partitions;
     - batches and `deliver` before NATS 2.12, and `removeHandled` before NATS 2.10;
+    - `deliver` together with the attribute `tandem-result`;
     - `send` and `through` in an ack, and `attempts` or a nack with `dead` unless the consumer has `deadTo`;
     - settings other than `recipient`, `lease`, `attempts`, `backoff`, `maxLeased`, `paused`, `deadTo`, `labels`,
       `keep` and `removeHandled`.
 
     On a gateway, the IDs of a batch are 256 apart, a failure of NATS or a gateway can cost an attempt, an expired lease
-    is not rejected, and `leased` and `maxLeased` include the messages that wait for a retry.
+    is not rejected, and `leased` and `maxLeased` include the messages that wait for a retry. A `PUT` with
+    `If-None-Match: *` sets `deadTo` to `NAME.dead` by default, unless `attempts` is 0 or the token may not set it.
 
     **Authentication.** A node with `--secret` requires TLS and a token: a JWT in `Authorization: Bearer`, as the
     password of `Basic`, or in the `access_token` parameter of `/messages`. Each operation names its scope; `admin`

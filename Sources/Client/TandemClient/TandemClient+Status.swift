@@ -3,6 +3,9 @@ import HTTPTypes
 public import TandemAPI
 
 extension TandemClient {
+    /// "?" until a node has responded.
+    package var clusterID: String { nodes.cluster }
+
     /// Returns the cluster status, as reported by the first node that responds.
     ///
     /// ```swift

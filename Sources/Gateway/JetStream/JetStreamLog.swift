@@ -14,6 +14,9 @@ package final class JetStreamLog: ExternalEngine {
     let streams: [StreamReader]
     let scanner: MailboxScanner
     let feeds: MailboxFeeds
+    let space: AccountSpace
+    /// The start of each stream when its removal mark was last seen. A purge of the stream changes it.
+    let markedStarts = Mutex([Partition: UInt64]())
     private let versions: ServerVersions
     let hold: Duration
     let requestTimeout: Duration
@@ -37,6 +40,7 @@ package final class JetStreamLog: ExternalEngine {
         streams = (0..<partitions).map {
             StreamReader(Partition(number: $0), of: partitions, client: client, largeReplies: largeReplies, hold: hold)
         }
+        space = AccountSpace(client: client)
         versions = ServerVersions(client: client)
         scanner = MailboxScanner(logger: logger)
         feeds = MailboxFeeds(client: client, streams: streams, scanner: scanner)
@@ -80,18 +84,21 @@ package final class JetStreamLog: ExternalEngine {
     /// - Parameter logged: the risks of the previous round, which are not logged again.
     private func refreshStatus(round: Int = 0, logged: [String] = [], then done: @escaping @Sendable () -> Void = {}) {
         let requests = DispatchGroup()
+        requests.enter()
+        let admitted = space.beginMeasurement { requests.leave() }
         for stream in streams {
             requests.enter()
             stream.info { _ in requests.leave() }
         }
         requests.notify(queue: .global()) { [self] in
+            space.endMeasurement(including: admitted, streams: streams.compactMap(\.knownInfo))
             done()
             versions.refresh(streams.compactMap(\.knownInfo))
             // The streams take turns, because a comparison transfers two messages of any size.
             for stream in streams where stream.partition.number == round % streams.count || stream.divergence != nil {
                 stream.compareReplicas()
             }
-            let risks = streams.compactMap { $0.fault ?? $0.divergence } + warnings
+            let risks = streams.compactMap { $0.fault ?? $0.divergence } + shortages + warnings
             for risk in risks where !logged.contains(risk) { logger.warning("\(risk)") }
             DispatchQueue.global().asyncAfter(deadline: .now() + Self.statusInterval) { [self] in
                 refreshStatus(round: round + 1, logged: risks)
@@ -101,10 +108,18 @@ package final class JetStreamLog: ExternalEngine {
 
     var hasAttemptStream: Bool { !isAttemptStreamMissing.load(ordering: .acquiring) }
 
+    private var shortages: [String] { space.problem.map { [$0] } ?? [] }
+
     private var warnings: [String] {
         let infos = streams.compactMap(\.knownInfo)
-        let missing = hasAttemptStream ? [] : [AttemptLog.missingStreamWarning]
-        return versions.warnings(infos) + missing
+        let keepsResults = infos.contains { $0.config.isUpgradable && $0.config.allowMsgTtl != true }
+        let setup: [String?] = [
+            hasAttemptStream ? nil : AttemptLog.missingStreamWarning,
+            unusability == nil ? space.warning : nil,
+            keepsResults ? "Expired results keep their space. Start one gateway with --upgrade-streams." : nil,
+        ]
+        let general: [String] = versions.warnings(infos) + setup.compactMap { $0 }
+        return general
             + infos.filter { ($0.state.numDeleted ?? 0) > 0 && !$0.hasRemovalMark }.map {
                 "Messages were deleted from the middle of \($0.config.name). Readers skip them without a gap report."
             }
@@ -133,14 +148,15 @@ package final class JetStreamLog: ExternalEngine {
         // `/readyz` needs no token, so these texts contain no addresses.
         let unreachable = "NATS is unreachable. Check the servers and --nats."
         let unusable =
-            streams.lazy.compactMap(\.fault).first ?? "No stream has a leader. Check the NATS servers."
+            streams.lazy.compactMap(\.fault).first
+            ?? "No stream has a leader. Check the NATS servers and their storage."
         let isServing = partitions.contains(where: \.available)
         let unreadiness = isConnected ? unusability ?? (isServing ? nil : unusable) : unreachable
         return EngineStatus(
             isConnected: isConnected,
             unreadiness: unreadiness,
             partitions: partitions,
-            problems: unreadiness.map { [$0] } ?? zip(streams, partitions).compactMap(Self.problem),
+            problems: unreadiness.map { [$0] } ?? shortages + zip(streams, partitions).compactMap(Self.problem),
             warnings: warnings
         )
     }
@@ -148,7 +164,7 @@ package final class JetStreamLog: ExternalEngine {
     private static func problem(of stream: StreamReader, _ partition: GatewayStatus.Partition) -> String? {
         if let risk = stream.fault ?? stream.divergence { return risk }
         guard partition.available else {
-            return "The stream \(partition.stream) has no leader, or was deleted. Check its NATS servers."
+            return "The stream \(partition.stream) has no leader, or was deleted. Check its servers and their storage."
         }
         guard let lagging = partition.lagging, !lagging.isEmpty else { return nil }
         return "Replicas of \(partition.stream) are offline or behind. Check \(lagging.joined(separator: ", "))."

@@ -26,8 +26,8 @@ struct NATSOptions: ParsableArguments {
 
     @Flag(
         help: """
-            Enable batches and deliver in streams that were created before NATS 2.12. It can't be undone, so first \
-            upgrade every NATS server and every gateway.
+            Enable batches, deliver and the removal of expired results in existing streams. It can't be undone, so \
+            first upgrade every NATS server and every gateway.
             """
     )
     var upgradeStreams = false

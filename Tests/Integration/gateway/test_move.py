@@ -3,9 +3,11 @@
 import json
 import subprocess
 import time
+from functools import partial
 
-from harness import TANDEM, TIMEOUT, recipe, wait_until
+from harness import TANDEM, TIMEOUT, kill, recipe, wait_until
 from jetstream import Nats, Queue
+from tandem_client import Tandem
 
 BACKLOG = 5000
 
@@ -91,7 +93,7 @@ def test_the_documented_move_takes_every_job(sandbox, report):
     subjects = servers.request(f"$JS.API.STREAM.INFO.{stream}", {"subjects_filter": ">"})["state"]["subjects"]
     assert len([name for name in subjects if "@" in name and not name.endswith("@removals")]) == 1
     output, status = migrate(sandbox, node, gateway)
-    assert status == 1 and "already has the queue" in output
+    assert status == 1 and "already began" in output
 
 
 def test_what_cannot_move_is_named_before_anything_is_copied(sandbox):
@@ -118,3 +120,54 @@ def test_what_cannot_move_is_named_before_anything_is_copied(sandbox):
     assert gateway.contents("orders") == ["order"]
     assert drain(Queue([gateway], "shared"), 2) == ["first", "second"]
     assert drain(Queue([gateway], "ahead"), 1) == ["second"]
+
+
+def test_handled_jobs_of_groups_and_their_results_stay_behind(sandbox):
+    [node], gateway = sandbox.cluster(1), Nats(sandbox).ready_gateway()
+    jobs = Queue([node], "jobs")
+    jobs.create()
+    unhandled = [f"low {number}" for number in range(40)]
+    send(node, "jobs", unhandled, group="slow", priority=0)
+    for group in "ab":
+        send(node, "jobs", ["handled"] * 100, group=group, priority=9)
+    jobs.post("ack", leases=leases(jobs.lease(max=200)))
+    send(node, "jobs", ["last"], group="a", priority=9)
+    emails = Tandem(node.url).queue("emails")
+    emails.create()
+    old = emails.enqueue("old", result=True)
+    emails.work(lambda job: job.content, until_empty=True)
+    emails.enqueue("later", result=True, delay="1h")
+    output, status = migrate(sandbox, node, gateway, "--force")
+    assert status == 0 and "(read them from the cluster): 1" in output, output
+    assert ("request for a result: 1" in output) == gateway.status()["partitions"][0]["schedules"]
+    assert gateway.contents(f"emails.results.{old.id}") == []
+    assert drain(Queue([gateway], "jobs"), 41) == [*unhandled, "last"]
+
+
+def test_a_killed_migration_can_be_repeated_without_a_second_copy(sandbox, report):
+    servers = Nats(sandbox)
+    [node], gateway = sandbox.cluster(1), servers.ready_gateway(*servers.flags(partitions=1), "--hold=20s")
+    # Without batches, the copying is slow enough to interrupt.
+    servers.configure(**({"allow_atomic": False} if servers.version >= (2, 12) else {}))
+    wait_until("single messages", lambda: not gateway.status()["partitions"][0]["batches"])
+    contents = [str(number) for number in range(400)]
+    Queue([node], "jobs").create()
+    for recipient in ("history", "jobs"):
+        send(node, recipient, contents)
+
+    def has_stored(count):
+        return servers.request("$JS.API.STREAM.INFO.TANDEM_0", None)["state"]["messages"] >= count
+
+    for point in (0, 1, 200, 500, 801):
+        process = sandbox.start(TANDEM, "migrate", "--url", node.address, "--gateway", gateway.address)
+        wait_until(f"{point} copies", partial(has_stored, point))
+        kill(process)
+        output, status = migrate(sandbox, node, gateway, "--force")
+        copies = [gateway.contents(recipient) for recipient in ("history", "jobs")]
+        report(f"killed at {point}: the repetition exits with {status}, leaving {[len(each) for each in copies]}")
+        assert all(each == contents[: len(each)] for each in copies)
+        assert copies == [contents, contents] if status == 0 else "already" in output, output
+        servers.request("$JS.API.STREAM.PURGE.TANDEM_0", None)
+        gateway.request("DELETE", "/consumers/jobs")
+    output, status = migrate(sandbox, node, gateway)
+    assert status == 0 and drain(Queue([gateway], "jobs"), len(contents)) == contents, output

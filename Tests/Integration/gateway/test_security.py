@@ -7,7 +7,7 @@ import os
 import time
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from harness import recipe
+from harness import recipe, wait_until
 from jetstream import Nats, Queue
 from secured import Secret
 
@@ -111,7 +111,8 @@ class NKey:
 def test_gateway_works_with_the_documented_nats_permissions(sandbox):
     operator, system, account, user = map(NKey, "OAAU")
     unlimited = dict.fromkeys(["subs", "data", "payload"], -1)
-    limits = unlimited | dict.fromkeys(["conn", "disk_storage", "streams", "consumer"], -1)
+    tier = {"disk_storage": 1_000_000, "streams": -1, "consumer": -1}
+    limits = unlimited | {"conn": -1, "tiered_limits": {"R3": tier}}
     accounts = {
         system.public: operator.issue(system, type="account"),
         account.public: operator.issue(account, type="account", limits=limits),
@@ -130,6 +131,10 @@ def test_gateway_works_with_the_documented_nats_permissions(sandbox):
     with gateway.request("GET", "/messages?recipient=bob&follow=true", stream=True) as stream:
         assert_works(gateway)
         assert b"hello" in next(filter(None, stream.iter_lines(1)))
+    wait_until("the account's report", lambda: "storage" not in str(gateway.status()["warnings"]))
+    for size, status in [(800_000, 201), (150_000, 507)]:
+        message = {"sender": "a", "recipient": "large", "content": "x" * size}
+        assert gateway.request("POST", "/messages", json=message).status_code == status
     queue = Queue([gateway], "bob")
     queue.create()
     for action in ("release", "ack"):

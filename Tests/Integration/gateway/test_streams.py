@@ -123,7 +123,11 @@ def test_status_warns_about_a_version_that_the_page_does_not_name(sandbox):
     page = (ROOT / "docs/operate/gateway.md").read_text()
     [tested] = re.findall(r"tested with \*\*NATS (.*?)\*\*", page)
     is_tested = ".".join(map(str, servers.version)) in tested.split(" and ")
+
+    def warnings():
+        return [each for each in gateway.status()["warnings"] if "tested with" in each]
+
     if not is_tested:
-        [warning] = wait_until("the warning", lambda: gateway.status()["warnings"])
+        [warning] = wait_until("the warning", warnings)
         assert f"tested with {tested}" in warning
-    assert is_tested != bool(gateway.status()["warnings"])
+    assert is_tested != bool(warnings())

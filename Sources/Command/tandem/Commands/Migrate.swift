@@ -40,23 +40,27 @@ struct Migrate: AsyncParsableCommand {
                 guard status.partitions.allSatisfy(\.available) else {
                     throw CommandFailure(status: .tryAgain, message: "the gateway is not ready; check tandem status")
                 }
-                try await move(MigrationPlan(from: source, to: target, status), from: source, to: target)
+                try await move(status, from: source, to: target)
             }
         }
     }
 
-    private func move(_ plan: MigrationPlan, from source: TandemClient, to target: TandemClient) async throws {
+    private func move(_ status: GatewayStatus, from source: TandemClient, to target: TandemClient) async throws {
+        let record = try await MigrationRecord(of: source, in: target)
+        try await record.requireAbsent()
+        let plan = try await MigrationPlan(from: source, to: target, status)
         try Self.print(plan.queues.map(\.summary) + plan.obstacles.map { "Can't move: \($0)" })
         guard plan.obstacles.isEmpty || force else {
             let message = "nothing was copied. Remove or change what can't move, or leave it behind with --force."
             throw CommandFailure(status: .refused, message: message)
         }
         guard !dryRun else { return }
+        try await record.store()
         var migration = Migration(plan: plan, source: source, target: target)
         do {
             try await migration.run()
         } catch let error as TandemError {
-            let advice = "Only a part was copied. Before you run this again, purge the gateway's streams and queues."
+            let advice = "Only a part was copied. \(MigrationRecord.remedy)"
             throw CommandFailure(status: .uncertain, message: "\(error.message)\n\(advice)")
         }
         try Self.print(migration.report)

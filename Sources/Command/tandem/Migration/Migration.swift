@@ -1,3 +1,4 @@
+import HTTPAPI
 import Messaging
 import TandemClient
 
@@ -22,6 +23,8 @@ struct Migration {
         case late = "Messages copied that arrived during the move (check that the senders have stopped)"
         case handled = "Not copied, because a queue with removeHandled does not need them"
         case expired = "Not copied, because they expired during the move"
+        case results = "Results not copied, because jobs get new IDs (read them from the cluster)"
+        case resultless = "Scheduled jobs copied without their request for a result"
         case lanes = "Copied without their group or priority"
         case origins = "Dead letters copied without their origin, because they have too many attributes"
         case repeats = "Handled jobs that will run again, because another queue of their recipient needs them"
@@ -30,7 +33,7 @@ struct Migration {
     private static let bufferMax: Int = 20_000
     private static let bufferBytesMax: Int = 16 << 20
 
-    private let plan: MigrationPlan
+    private var plan: MigrationPlan
     private let source: TandemClient
     private let copier: MessageCopier
     private var buffer: [Copy] = []
@@ -60,7 +63,7 @@ struct Migration {
 
     mutating func run() async throws {
         let end = try await source.latestID()
-        try await scan(after: 0, through: end) { $0.addHistory($1) }
+        try await scan(after: 0, through: end) { try await $0.addHistory($1) }
         try await scan(after: 0, through: end) { $0.addUnhandled($1) }
         let scheduled = plan.movesSchedules ? try await copySchedules() : []
         // A schedule that came due since `end` is now a message, unless it was listed before that.
@@ -73,6 +76,9 @@ struct Migration {
             if let loss = try await queue.create(in: copier.target, after: start.after).loss {
                 notes.append("The queue \(queue.name) has neither keep nor removeHandled: \(loss)")
             }
+            if queue.mayRepeatJobs {
+                notes.append("The queue \(queue.name) may run handled jobs again: the cluster is too old to name them")
+            }
             created += 1
         }
         notes.append("Queues created: \(created)")
@@ -82,7 +88,8 @@ struct Migration {
         (byRecipient[ExactText(recipient)] ?? []) + others.filter { plan.queues[$0].receives(from: recipient) }
     }
 
-    private mutating func addHistory(_ message: Message) {
+    private mutating func addHistory(_ message: Message) async throws {
+        for index in self.queues(of: message.recipient) { try await plan.queues[index].classify(message, in: source) }
         let queues = queues(of: message.recipient).map { plan.queues[$0] }
         guard !queues.contains(where: { $0.needs(message.id) }) else { return }
         if !queues.contains(where: { $0.settings.removeHandled != nil }) {
@@ -110,6 +117,11 @@ struct Migration {
     ) {
         var draft = Draft(copying: message)
         draft.recipient = recipient ?? draft.recipient
+        // On the gateway, the ID in a result's recipient would belong to another job.
+        guard JobResult(draft) == nil else {
+            counts[.results, default: 0] += 1
+            return
+        }
         // Only a server can set the field `dead`.
         let origin = origin ?? message.dead
         if let origin {
@@ -137,6 +149,9 @@ struct Migration {
                 throw TandemError(.invalidResponse, "the cluster listed schedule \(schedule.id) without its message")
             }
             message.deliver = .at(schedule.due)
+            if message.attributes?.removeValue(forKey: JobResult.requestAttribute) != nil {
+                counts[.resultless, default: 0] += 1
+            }
             ids.insert(schedule.id)
             add(Copy(message: message, kind: .schedules))
             if isBufferFull { try await flush() }
@@ -145,13 +160,15 @@ struct Migration {
         return ids
     }
 
-    private mutating func scan(after start: UInt64, through end: UInt64, _ visit: (inout Self, Message) -> Void)
-        async throws
-    {
+    private mutating func scan(
+        after start: UInt64,
+        through end: UInt64,
+        _ visit: (inout Self, Message) async throws -> Void
+    ) async throws {
         var position = start
         while position < end {
             let page = try await source.messages(after: position, limit: 1000, before: end + 1)
-            for message in page.messages { visit(&self, message) }
+            for message in page.messages { try await visit(&self, message) }
             if isBufferFull { try await flush() }
             position = page.hasMore ? page.next : end
         }

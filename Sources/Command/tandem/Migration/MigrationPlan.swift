@@ -5,7 +5,7 @@ import TandemClient
 
 /// What a cluster has, and which of it a gateway can't take over.
 struct MigrationPlan {
-    private(set) var queues: [MigratingQueue] = []
+    var queues: [MigratingQueue] = []
     private(set) var obstacles: [String] = []
     let usesBatches: Bool
     let movesSchedules: Bool

@@ -1,6 +1,7 @@
 import Coding
 import Consumers
 import HTTPAPI
+import Messaging
 
 extension ConsumerSettings {
     private static let supported: Set<String> = [
@@ -11,12 +12,15 @@ extension ConsumerSettings {
 
     /// Applies the body of a `PUT` or a `PATCH`, and rejects what NATS can't guarantee.
     ///
-    /// - Parameter base: the settings that a `PATCH` changes; nil for a `PUT`.
-    init(_ body: JSONFields, changing base: ConsumerSettings?) throws(Problem) {
+    /// - Parameters:
+    ///   - base: the settings that a `PATCH` changes; nil for a `PUT`.
+    ///   - defaultDeadTo: applies unless the body names a recipient, or asks for unlimited attempts.
+    init(_ body: JSONFields, changing base: ConsumerSettings?, defaultDeadTo: ExactText?) throws(Problem) {
         self = try SettingsPatch(body).applied(to: base ?? ConsumerSettings())
         let given = body.omittingNulls
         // NATS counts messages that wait for a retry as leased, so a low default would let failing jobs stop a queue.
         if given["maxLeased"] == nil, base == nil || body["maxLeased"] != nil { maxLeased = ConsumerLimits.openMax }
+        if deadTo == nil, attempts > 0, defaultDeadTo != recipient { deadTo = defaultDeadTo }
         if deadTo == nil, given["attempts"] == nil { attempts = 0 }
         // A flag may be false, because the response to a `GET` has them all.
         for field in Self.table.map(\.name) where !Self.supported.contains(field) {

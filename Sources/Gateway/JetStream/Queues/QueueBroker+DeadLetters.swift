@@ -65,6 +65,7 @@ extension QueueBroker {
         for limit in [64, nil] where copy.largestBytes > log.bytesMax(in: copy.partition) {
             copy = publication(reason: limit.flatMap { cause.reason?.truncatedInTheMiddle(toBytes: $0) })
         }
+        try await log.requireSpace(for: copy, ofJob: message.id, in: queue.name)
         let result = await withCheckedContinuation { continuation in
             log.publish(copy) { continuation.resume(returning: $0) }
         }

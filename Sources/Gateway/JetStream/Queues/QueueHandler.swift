@@ -21,6 +21,17 @@ extension JetStreamLog {
             Route(.post, path + "/extend", needs: .receive, query: copies, handler.changeLeases(.extend)),
         ]
     }
+
+    package func backlogs() async -> [(consumer: String, messages: UInt64)] {
+        let directory = QueueDirectory(log: self)
+        let used = streams.filter { ($0.knownInfo?.state.consumerCount ?? 0) > 0 }
+        // A partition that does not respond has no series, and must not hide those of the others.
+        let lists = try? await used.concurrentMap { stream async throws(Problem) -> [ConsumerInfo] in
+            (try? await directory.consumers(in: stream.partition)) ?? []
+        }
+        let queues: [Queue] = (lists ?? []).joined().compactMap { Queue($0, partitions: streams.count) }
+        return queues.sorted { $0.name < $1.name }.map { ($0.name.text, $0.info.numPending) }
+    }
 }
 
 /// Creates, inspects and removes consumers.
@@ -74,7 +85,9 @@ final class QueueHandler: Sendable {
         try serve(call) { [self] () throws(Problem) in
             let current = try await directory.current(name)
             let base = isPatch ? try visible(current, to: call.caller).settings : nil
-            let settings = try ConsumerSettings(messages.settingsFields(of: call), changing: base)
+            let deadTo = isPatch ? nil : Self.defaultDeadTo(of: name, for: call)
+            let fields = try messages.settingsFields(of: call)
+            let settings = try ConsumerSettings(fields, changing: base, defaultDeadTo: deadTo)
             if !isPatch { try call.checkPreconditions(of: name, from: current?.settings, to: settings) }
             try call.caller.requireChange(of: name, from: current?.settings, to: settings)
             do throws(ConsumerError) { try settings.validate() } catch { throw Problem(error) }
@@ -93,6 +106,19 @@ final class QueueHandler: Sendable {
             let queue = try await directory.store(config, as: name, in: mailbox.partition, isNew: current == nil)
             return .json(text: .object { add(queue, to: &$0) }, status: current == nil ? .created : .ok)
         }
+    }
+
+    /// The `create` of every client sends `If-None-Match`, which also rules out a change to an existing queue. The
+    /// default never makes creating or removing a queue need a scope that the caller lacks.
+    private static func defaultDeadTo(of name: ExactText, for call: RoutedRequest) -> ExactText? {
+        let recipient = ExactText("\(name.text).dead")
+        let onlyCreates = call.exchange.request.header(.ifNoneMatch) == "*"
+        guard onlyCreates, Draft.partyViolation(recipient.text) == nil else { return nil }
+        var settings = ConsumerSettings()
+        settings.deadTo = recipient
+        let mayRedirect = (try? call.caller.requireRedirect(to: recipient)) != nil
+        let mayRemove = (try? call.caller.require(.remove, on: settings)) != nil
+        return mayRedirect && mayRemove ? recipient : nil
     }
 
     private func sequence(after start: ConsumerOperation.Position, in partition: Partition) async throws(Problem)

@@ -26,6 +26,7 @@ struct StreamConfiguration: Codable, Sendable {
     var maxMsgSize: Int?
     var allowAtomic: Bool?
     var allowMsgSchedules: Bool?
+    var allowMsgTtl: Bool?
     /// Since 2.11, NATS adds its version to replies.
     var metadata: [String: String]?
 
@@ -45,6 +46,7 @@ struct StreamConfiguration: Codable, Sendable {
     var hasLimits: Bool { [maxAge, maxBytes, maxMsgs].contains { $0 ?? 0 > 0 } }
     var keyWindow: Duration { duplicateWindow.map(Duration.nanoseconds) ?? .seconds(120) }
     var hasBatchesAndSchedules: Bool { allowAtomic == true && allowMsgSchedules == true }
+    var isUpgraded: Bool { hasBatchesAndSchedules && allowMsgTtl == true }
     /// Whether the server that sent these settings runs NATS 2.12 or newer.
     var isUpgradable: Bool { metadata?["_nats.level"].flatMap { Int($0) } ?? 0 >= 2 }
 

@@ -13,7 +13,7 @@ struct StreamSetup: Sendable {
 
     let client: NATSClient
     let partitions: Int
-    /// Whether to enable batches and schedules in existing streams.
+    /// Whether to enable batches, schedules and TTLs in existing streams.
     let upgrades: Bool
     let logger: Logger
     let report: @Sendable (Progress) -> Void
@@ -37,17 +37,17 @@ struct StreamSetup: Sendable {
     func run() {
         Task {
             do throws(SetupError) {
-                // Its reply also tells whether NATS can enable batches and schedules in new partitions.
+                // Its reply also tells whether NATS can enable batches, schedules and TTLs in new partitions.
                 let attempts = try await provideAttemptStream()
                 let isNewServer = attempts?.config.isUpgradable == true
                 for number in 0..<partitions {
                     let wanted = StreamConfiguration(Partition(number: number), of: partitions)
                     var new = wanted
-                    if isNewServer { (new.allowAtomic, new.allowMsgSchedules) = (true, true) }
+                    if isNewServer { (new.allowAtomic, new.allowMsgSchedules, new.allowMsgTtl) = (true, true, true) }
                     // New streams are checked too, because NATS ignores settings that it does not know.
                     let stream = try await provide(new)
                     try stream.config.check(against: wanted)
-                    if upgrades, !stream.config.hasBatchesAndSchedules { try await upgrade(stream) }
+                    if upgrades, !stream.config.isUpgraded { try await upgrade(stream) }
                 }
                 report(.done(hasAttemptStream: attempts != nil))
             } catch {
@@ -100,15 +100,16 @@ struct StreamSetup: Sendable {
             case .object(let config)? = members.first(where: { $0.name == "config" })?.value
         else { throw SetupError("can't upgrade the stream \(name): run NATS 2.12 or newer, or omit --upgrade-streams") }
         // Extend the text, so that the operator's settings stay. Of two members with one name, NATS uses the last.
-        let body: [UInt8] = config.dropLast() + #","allow_atomic":true,"allow_msg_schedules":true}"#.utf8
+        let features = #","allow_atomic":true,"allow_msg_schedules":true,"allow_msg_ttl":true}"#
+        let body: [UInt8] = config.dropLast() + features.utf8
         let reply = await call("UPDATE.\(name)", body)?.reply
-        guard reply?.config?.hasBatchesAndSchedules == true else {
+        guard reply?.config?.isUpgraded == true else {
             let reason = reply?.error?.description ?? "no reply"
             throw SetupError(
                 "can't upgrade the stream \(name) (\(reason)): check that the NATS user may update streams"
             )
         }
-        logger.notice("enabled batches and schedules", metadata: ["stream": "\(name)"])
+        logger.notice("enabled batches, schedules and TTLs", metadata: ["stream": "\(name)"])
     }
 
     private func call(_ operation: String, _ body: [UInt8] = []) async -> (reply: APIReply, data: [UInt8])? {

@@ -1,3 +1,4 @@
+import Consumers
 package import HTTPAPI
 import HTTPServer
 import HTTPTypes
@@ -17,24 +18,54 @@ extension JetStreamLog {
             let field = draft.group == nil ? "priority" : "group"
             throw .notOnThisEngine("The field \(field)", .init(field: field))
         }
+        if drafts.contains(where: { $0.deliver != nil && $0.attributes[JobResult.requestAttribute] != nil }) {
+            let advice = "The job gets a new ID when it is due, so you could not find its result. Omit one of the two."
+            throw .notOnThisEngine("A delay together with a result", .init(field: "deliver"), advice: advice)
+        }
         // Reject an expired write even if it may be a retry, because NATS 2.10 can't look up a key without storing the
         // message.
         guard !write.isExpired else { throw write.expiryProblem(at: time) }
         if let reason = unusability { throw Problem(.engineUnavailable, reason) }
         // Encode the key, because NATS would trim the spaces around it.
         let key = write.key.map { "\($0.scope).\(JWT.base64URL(Array($0.text.utf8)))" }
-        let publication = Publication(drafts, key: key, partitions: streams.count, begun: write.begun)
+        let result = drafts.count == 1 ? JobResult(drafts[0]) : nil
+        let kept = result == nil ? nil : lifetime(ofResult: drafts[0])
+        let publication = Publication(drafts, key: key, partitions: streams.count, begun: write.begun, lifetime: kept)
         let limit = client.payloadBytesMax - Publication.reservedBytes
         guard publication.messages.allSatisfy({ $0.data.count <= limit }) else { throw .tooLargeForNATS(limit: limit) }
-        guard publication.isBatch || publication.isScheduled else { return publish(publication, for: write) }
         // The problem has no position, because `tandem send` would then repeat a whole batch for each short run.
         if let other = publication.mailboxes.firstIndex(where: { $0.partition != publication.partition }) {
             let advice = "Messages 1 and \(other + 1) are in different ones. Send one batch for each recipient."
             throw .notOnThisEngine("A batch that spans partitions", advice: advice)
         }
+        if let result {
+            return publish(publication, for: write) { [self] () async throws(Problem) in
+                try await requireSpace(for: publication, ofJob: result.job, in: result.queue)
+                if kept != nil { try await markRemovals(in: streams[publication.partition.number]) }
+            }
+        }
+        guard space.admit(publication, as: .newMessage) else { throw AccountSpace.shortage }
+        guard publication.isBatch || publication.isScheduled else { return publish(publication, for: write) }
+        publish(publication, for: write) { [self] () async throws(Problem) in try await prepare(publication) }
+    }
+
+    /// When NATS may delete a result; nil if it can't, or if the stream's limits do that.
+    private func lifetime(ofResult draft: Draft) -> Duration? {
+        let stream = streams[Mailbox(of: draft.recipient, partitions: streams.count).partition.number]
+        guard let config = stream.latestConfig, config.allowMsgTtl == true, !config.hasLimits else { return nil }
+        let now = time
+        // The response to a retry needs the original, so it stays for as long as its key.
+        return draft.expires.map { max($0.moment(since: now).duration(since: now), config.keyWindow) }
+    }
+
+    private func publish(
+        _ publication: Publication,
+        for write: MessageWrite,
+        after preparation: @escaping @Sendable () async throws(Problem) -> Void
+    ) {
         Task {
             do throws(Problem) {
-                try await prepare(publication)
+                try await preparation()
                 publish(publication, for: write)
             } catch {
                 write.refuse(error)

@@ -1,6 +1,7 @@
 import Dispatch
 import HTTPAPI
 import Logging
+import Synchronization
 import Threads
 
 extension JetStreamLog {
@@ -117,13 +118,17 @@ extension JetStreamLog {
 
     /// Records how far the stream was deleted before the gateways remove anything from it.
     ///
-    /// Removing handled jobs and delivered schedules moves the start of a stream, which readers would take for a gap.
+    /// Removing jobs, results and schedules moves the start of a stream, which readers would take for a gap.
     /// While this message exists, they use its value instead. An operator's purge deletes it with the messages.
     func markRemovals(in stream: StreamReader) async throws(Problem) {
         guard stream.knownInfo?.hasRemovalMark != true else { return }
-        let (subject, deleted) = (stream.partition.removalMark, try await stream.info().state.deletedThrough)
-        guard try await stream.message(1, orNextOf: subject) == nil else { return }
-        try await store(Array(String(deleted).utf8), under: subject, until: .now + hold)
+        let partition = stream.partition
+        if let start = stream.knownInfo?.state.firstSeq, markedStarts.withLock({ $0[partition] }) == start { return }
+        let state = try await stream.info().state
+        guard try await stream.message(1, orNextOf: partition.removalMark) == nil else {
+            return markedStarts.withLock { $0[partition] = state.firstSeq }
+        }
+        try await store(Array(String(state.deletedThrough).utf8), under: partition.removalMark, until: .now + hold)
     }
 
     /// Runs an auxiliary write. If NATS is full, the operation continues without it, because it helps to free space.

@@ -12,6 +12,8 @@ final class Publication: Sendable {
     private static let keyHeader: String = "Nats-Msg-Id"
     /// The most that `outgoing()` adds to a message of a batch.
     private static let batchHeaderBytes: Int = 96
+    /// What NATS stores for each message besides its subject, headers and data.
+    private static let recordBytes: Int = 34
 
     /// The last one has the key, so its position tells a retry how many there were.
     let messages: [NATSClient.Outgoing]
@@ -22,8 +24,10 @@ final class Publication: Sendable {
     let begun: MonotonicInstant
     private let key: String?
 
-    /// - Parameter key: NATS stores only one publication with this key, within the stream's `duplicate_window`.
-    init(_ drafts: [Draft], key: String?, partitions: Int, begun: MonotonicInstant) {
+    /// - Parameters:
+    ///   - key: NATS stores only one publication with this key, within the stream's `duplicate_window`.
+    ///   - lifetime: NATS deletes the messages after this time, which it takes in whole seconds.
+    init(_ drafts: [Draft], key: String?, partitions: Int, begun: MonotonicInstant, lifetime: Duration? = nil) {
         var messages: [NATSClient.Outgoing] = []
         var mailboxes: [Mailbox] = []
         var dueTimes: [Timestamp] = []
@@ -43,6 +47,7 @@ final class Publication: Sendable {
                 dueTimes.append(due)
                 draft.deliver = nil
             }
+            if let lifetime { message.headers.append(("Nats-TTL", "\(lifetime.components.seconds + 1)s")) }
             message.data.reserveCapacity(draft.contentBytes + 128)
             message.data.append(json: draft, embeddingJSON: true)
             messages.append(message)
@@ -62,6 +67,12 @@ final class Publication: Sendable {
 
     /// The size of the largest message with its headers.
     var largestBytes: Int { messages.reduce(0) { max($0, $1.bytes) } + (isBatch ? Self.batchHeaderBytes : 0) }
+
+    /// About how much the messages add to each replica.
+    var storedBytes: Int {
+        let overhead = Self.recordBytes + (isBatch ? Self.batchHeaderBytes : 0)
+        return messages.reduce(0) { $0 + $1.bytes + $1.subject.utf8.count + overhead }
+    }
 
     /// The messages for one attempt. Each attempt is a new batch, so that NATS never joins the parts of two.
     func outgoing() -> [NATSClient.Outgoing] {

@@ -13,11 +13,7 @@ package struct HTTPMetrics: Sendable {
         self.authorizer = authorizer
     }
 
-    /// Responds with `metrics`, followed by the HTTP and process metrics.
-    package func respond(to call: RoutedRequest, after metrics: MetricsText) {
-        call.exchange.respond(response(routes: call.table, after: metrics))
-    }
-
+    /// A response with `metrics`, followed by the HTTP and process metrics.
     package func response(routes: [Route], after metrics: MetricsText) -> Response {
         var metrics = metrics
         addRequests(routes, to: &metrics)

@@ -1,7 +1,11 @@
+import HTTPServer
 import Security
 
 /// `/status`, `/metrics` and `/` of a stateless gateway.
 struct EngineReports: Sendable {
+    /// After this time, a scrape gets the other metrics without the backlogs.
+    private static let backlogTimeout: Duration = .seconds(5)
+
     let engine: any ExternalEngine
     let version: String
     let credentials: Credentials
@@ -24,6 +28,23 @@ struct EngineReports: Sendable {
     }
 
     func metrics(_ call: RoutedRequest) throws(Problem) {
+        // Collect these first, or the scrape would count itself as a parked request.
+        let known = http.response(routes: call.table, after: knownMetrics())
+        call.exchange.park(until: Self.backlogTimeout) { known }
+        Task {
+            let backlogs = await engine.backlogs()
+            var metrics = MetricsText()
+            metrics.begin("consumer_backlog_messages", .gauge, "Unread messages.")
+            for (consumer, messages) in backlogs {
+                metrics.add("consumer_backlog_messages", ["consumer": consumer], Double(messages))
+            }
+            var response = known
+            response.body += metrics.text.utf8
+            call.exchange.respond(response)
+        }
+    }
+
+    private func knownMetrics() -> MetricsText {
         let status = engine.status
         var metrics = MetricsText()
         metrics.begin("gateway_info", .gauge, "Gateway metadata as labels; always 1.")
@@ -47,7 +68,7 @@ struct EngineReports: Sendable {
         add("partition_lagging_replicas", "Replicas that are offline or behind.") {
             $0.lagging.map { Double($0.count) }
         }
-        http.respond(to: call, after: metrics)
+        return metrics
     }
 
     func home(_ call: RoutedRequest) throws(Problem) {

@@ -7,6 +7,8 @@ package protocol ExternalEngine: MessageLog, MessageSource, TokenAuthority {
     var status: EngineStatus { get }
     /// The routes below `/consumers` that the engine supports.
     func consumerRoutes(messages: MessageHandler, authorizer: Authorizer?) -> [Route]
+    /// The unread messages of each consumer that responds.
+    func backlogs() async -> [(consumer: String, messages: UInt64)]
 }
 
 extension ExternalEngine {
