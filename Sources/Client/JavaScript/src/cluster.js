@@ -13,6 +13,7 @@ import { check, duration, seconds } from "./values.js";
  * @property {Crypto} [crypto]
  * @property {() => string} [workerName]
  * @property {() => Isolate} [captureContext]
+ * @property {(worker: import("./worker.js").Worker) => import("./node-standby.js").Standby} [standby]
  *
  * @typedef {(action: () => unknown) => unknown} Isolate Runs an action in a copy of the captured asynchronous context.
  *
@@ -160,6 +161,7 @@ export class Cluster {
       const aborted = new Promise((_, reject) => onAbort(abort.signal, () => reject(abort.signal.reason)));
       const bearer = await Promise.race([token, aborted]);
       hasToken = true;
+      this.token.latest = bearer;
       const headers = {
         "Tandem-Cluster": this.id,
         ...(bearer ? { Authorization: `Bearer ${bearer}` } : {}),

@@ -7,6 +7,8 @@ export class Token {
     this.source = source;
     /** @type {Promise<string> | string | undefined} */
     this.current = source === undefined || typeof source === "function" ? undefined : checkToken(source);
+    /** @type {string | undefined} The token of the latest request. */
+    this.latest = undefined;
   }
 
   /** Concurrent calls share one request to the function. */

@@ -3,11 +3,20 @@ import { isLeaseLost, isRefusal } from "./failures.js";
 import { leasesMax } from "./leases.js";
 import { now, sleep } from "./timers.js";
 
-/** @typedef {import("./run.js").Run} Run */
+/**
+ * @typedef {object} Holder A running job.
+ * @property {string} lease
+ * @property {number} startedAt
+ * @property {boolean} holdsLease
+ * @property {(error: unknown) => void} extensionDelayed
+ * @property {(lease: string, error: unknown) => unknown} extensionRefused
+ *
+ * @typedef {{leases: import("./leases.js").Leases, runs: {values(): Iterable<Holder>}}} Worker
+ */
 
 /**
  * Extends the leases of all running jobs together, through outages, until the signal is aborted.
- * @param {import("./worker.js").Worker} worker
+ * @param {Worker} worker
  * @param {AbortSignal} signal
  */
 export async function extendLeases(worker, signal) {
@@ -17,7 +26,7 @@ export async function extendLeases(worker, signal) {
     await sleep(hasFailed ? Math.min(interval, lastPause) : interval, signal);
     // A job that has just started can wait for the next round, and its ack would make this request fail.
     const startedBy = now() - interval / 4;
-    const runs = [...worker.runs].filter((run) => run.startedAt <= startedBy);
+    const runs = [...worker.runs.values()].filter((run) => run.startedAt <= startedBy);
     const requests = [];
     while (runs.length > 0) requests.push(extend(worker, runs.splice(0, leasesMax)));
     hasFailed = (await Promise.all(requests)).includes(false);
@@ -25,8 +34,8 @@ export async function extendLeases(worker, signal) {
 }
 
 /**
- * @param {import("./worker.js").Worker} worker
- * @param {Run[]} runs
+ * @param {Worker} worker
+ * @param {Holder[]} runs
  * @returns {Promise<boolean>} false after an outage
  */
 async function extend(worker, runs) {

@@ -7,6 +7,7 @@ import { env, pid, versions } from "node:process";
 import { clientOptions, Tandem as Client } from "./client.js";
 import { checkToken } from "./credentials.js";
 import { directFetch } from "./node-fetch.js";
+import { Standby } from "./node-standby.js";
 import { check } from "./values.js";
 
 export * from "./errors.js";
@@ -19,8 +20,14 @@ export class Tandem extends Client {
     check(!given.fetch || ca === undefined, "fetch can't be combined with ca or TANDEM_CA; give the CA to your fetch");
     // These runtimes only emulate the HTTP modules of Node.js.
     const prefersBuiltIn = Boolean(versions.bun ?? versions.deno) && ca === undefined;
-    const fetch = prefersBuiltIn ? undefined : directFetch(ca === undefined ? undefined : readCA(ca));
-    super({ ...given, url, token, ca }, { crypto: webcrypto, fetch, workerName, captureContext });
+    /** @type {import("./cluster.js").Platform} */
+    const platform = { crypto: webcrypto, workerName, captureContext };
+    if (!prefersBuiltIn && !given.fetch) {
+      const certificates = ca === undefined ? undefined : readCA(ca);
+      platform.fetch = directFetch(certificates);
+      platform.standby = (worker) => new Standby(worker, certificates);
+    }
+    super({ ...given, url, token, ca }, platform);
   }
 }
 

@@ -98,6 +98,7 @@ export class Run {
     const { timeout } = worker.options;
     const cancelTimeout = timeout === undefined ? () => {} : after(timeout, () => this.timeOut(timeout));
     this.timerCancellations.push(cancelTimeout);
+    worker.standby?.hold(this.lease);
     try {
       const value = await worker.call(job);
       // A handler that returns after a cancellation may have stopped early.

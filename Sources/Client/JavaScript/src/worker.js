@@ -51,6 +51,8 @@ export class Worker {
     /** @type {Error | undefined} Why the worker has stopped itself. */
     this.failure = undefined;
     this.extension = new AbortController();
+    /** @type {import("./node-standby.js").Standby | undefined} */
+    this.standby = undefined;
     this.isGraceOver = false;
     /** Wakes the loop that waits for a free slot. */
     this.wake = () => {};
@@ -117,12 +119,7 @@ export class Worker {
     const { concurrency, untilEmpty } = this.options;
     const settings = await this.queue.status({ signal });
     // Running jobs depend on the pace of their extensions, so the lease duration stays while there are any.
-    if (this.runs.size === 0) {
-      this.leases.configure(settings);
-      this.extension.abort();
-      this.extension = new AbortController();
-      extendLeases(this, this.extension.signal);
-    }
+    if (this.runs.size === 0) this.configure(settings);
     let wait = 0;
     while (!signal.aborted) {
       const free = concurrency - this.latest.size;
@@ -139,12 +136,26 @@ export class Worker {
     }
   }
 
+  /** @param {import("../tandem-client").QueueStatus} settings */
+  configure(settings) {
+    this.leases.configure(settings);
+    this.extension.abort();
+    this.extension = new AbortController();
+    extendLeases(this, this.extension.signal);
+    if (this.options.timeout === undefined) return;
+    const standby = this.queue.cluster.platform.standby?.(this);
+    onAbort(this.extension.signal, () => standby?.close());
+    this.standby = standby;
+  }
+
   /** @param {import("./leases.js").Delivery} delivery */
   accept(delivery) {
     const { id } = delivery.message;
     const previous = this.latest.get(id);
+    this.standby?.hold(delivery.lease);
     // After an outage, the cluster may deliver a job that this worker is still handling.
     if (previous?.needsLease) {
+      this.standby?.drop(previous.lease);
       previous.lease = delivery.lease;
       return;
     }
@@ -154,6 +165,7 @@ export class Worker {
     run.done.then(() => {
       if (this.latest.get(id) === run) this.latest.delete(id);
       this.runs.delete(run);
+      this.standby?.drop(run.lease);
       this.wake();
     });
   }

@@ -12,16 +12,20 @@ const application = `
   const { Tandem, JobFailed } = require("tandem-client");
   import("tandem-client").then(async ({ Fail }) => {
     const queue = new Tandem().queue(process.argv[2]);
-    await queue.create();
+    await queue.create({ lease: 4, attempts: 2 });
     const job = await queue.enqueue("job", { result: true });
-    await queue.work(() => Promise.reject(new Fail("hopeless")), { untilEmpty: true });
+    const block = () => {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5000);
+      throw new Fail("hopeless");
+    };
+    await queue.work(block, { untilEmpty: true, timeout: 60 });
     const error = await job.result().catch(Object);
     class Own extends JobFailed {}
     console.log(error.reason, error.attempt, error instanceof JobFailed, error instanceof Own);
   });
 `;
 
-test("require and import work together, and proxy variables are ignored", bounded, async (t) => {
+test("require works with import, proxies are ignored, and a blocked worker keeps its lease", bounded, async (t) => {
   const directory = temporaryDirectory(t);
   const installed = `${directory}/node_modules/tandem-client`;
   cpSync(new URL("../../../../Sources/Client/JavaScript", import.meta.url), installed, { recursive: true });
