@@ -151,6 +151,8 @@ export interface QueueSettings {
   labels?: Record<string, string> | null;
   /** The webhook that receives the jobs. */
   push?: object | null;
+  /** The cluster rejects a setting that it does not know. */
+  [setting: string]: unknown;
 }
 
 /** The response of `GET /consumers/NAME`. */
@@ -198,7 +200,7 @@ export interface Queue<C = any, R = any> {
   status(options?: CallOptions): Promise<QueueStatus>;
   /**
    * Runs jobs until it is stopped, through failovers and outages. A job is acknowledged if the handler returns, and
-   * retried if it throws. It can run more than once. Don't block the event loop, or its lease runs out.
+   * retried if it throws. It can run more than once. Set `timeout` if the handler can block the event loop.
    * @throws {Rejected} If leasing fails permanently, for example because the queue or the token is gone.
    */
   work(handler: (job: Job<C>) => R | Promise<R>, options?: WorkOptions<C>): Promise<void>;

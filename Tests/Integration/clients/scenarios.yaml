@@ -150,7 +150,7 @@
     - errors: The consumer does not exist
 
 - name: a handler that returns because it was cancelled has not finished its job
-  only: [python, asyncio, processes]
+  only: [python, asyncio, processes, javascript]
   queue: {attempts: 1}
   grace: 0.1
   jobs: {a: {do: [quit], result: true}}
@@ -163,7 +163,7 @@
     - stored_results: 0
 
 - name: a timeout fails the attempt and frees the slot, whatever the handler does
-  only: [python, asyncio, processes]
+  only: [python, asyncio, processes, javascript]
   queue: {attempts: 1}
   timeout: 1
   jobs: {a: {do: [hang], result: true}, b: {do: [quit], result: true}, c: {result: true}}
@@ -172,7 +172,7 @@
     - results: {c: null}
 
 - name: an unusual error fails its attempt at once
-  only: [python, asyncio, processes]
+  only: [python, asyncio, processes, javascript]
   queue: {attempts: 1, lease: 1h}
   jobs: {a: {do: [odd]}, b: {result: true}}
   steps:
@@ -180,13 +180,13 @@
     - counts: {leased: 0, dead: 1}
 
 - name: a large integer stays exact
-  only: [python]
+  only: [python, javascript]
   jobs: {a: {do: [echo], number: 3889108265204450030}}
   steps:
     - output: [start a 1, number 3889108265204450030]
 
 - name: an integer of thousands of digits harms no other job
-  only: [python]
+  only: [python, javascript]
   concurrency: 3
   queue: {attempts: 1, lease: 1h}
   jobs: {a: {result: true}, b: {digits: 4400}, c: {result: true}}
@@ -195,7 +195,7 @@
     - counts: {unread: 0, leased: 0}
 
 - name: a proxy's own response is an outage
-  only: [python]
+  only: [python, javascript]
   proxy: true
   steps:
     - proxy_responds: 404
@@ -205,7 +205,7 @@
     - results: {a: null}
 
 - name: a proxy's own response cancels no job
-  only: [python]
+  only: [python, javascript]
   proxy: true
   queue: {lease: 3s, backoff: [1h]}
   jobs: {a: {do: [hold], result: true}}
@@ -217,7 +217,7 @@
     - output: [start a 1]
 
 - name: one request extends all leases, and a lost one cancels only its job
-  only: [python]
+  only: [python, javascript]
   proxy: true
   concurrency: 3
   queue: {lease: 2s}

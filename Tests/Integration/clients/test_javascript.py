@@ -2,7 +2,7 @@
 
 from harness import TANDEM, TIMEOUT
 from tandem_client import Tandem
-from workers import HERE, start_worker
+from workers import HERE, NODE, start_worker
 
 
 def test_javascript_package(sandbox, plain, secure, gateway):
@@ -12,4 +12,4 @@ def test_javascript_package(sandbox, plain, secure, gateway):
     environment |= {f"SECURE_{name.upper()}": value for name, value in secure.items()}
     files = sorted(HERE.glob("javascript/*.test.mjs"))
     assert files
-    assert sandbox.start("node", "--test", *files, env=environment).wait(3 * TIMEOUT) == 0
+    assert sandbox.start(NODE, "--test", *files, env=environment).wait(3 * TIMEOUT) == 0
