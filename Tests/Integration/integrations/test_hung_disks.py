@@ -4,8 +4,10 @@ import asyncio
 import contextlib
 import itertools
 import os
+import signal
 import time
 
+import httpx
 import pytest
 from harness import TIMEOUT, launch_chromium, wait_until
 from playwright.sync_api import expect, sync_playwright
@@ -114,3 +116,23 @@ def test_clients_continue_while_each_disk_hangs(sandbox, report, name):
     assert clients.handled == set(clients.sent)
     assert clients.streams == [sorted(clients.sent)] * CLIENTS_OF_EACH_KIND
     assert max(clients.longest_pause.values()) < PAUSE_SECONDS_MAX
+
+
+def test_haproxy_avoids_a_stalled_node_and_closes_the_requests_of_a_frozen_one(sandbox):
+    nodes = sandbox.cluster(3, "--host", HOST, node_type=SlowDiskNode)
+    proxy = start_proxy("HAProxy", sandbox, nodes)
+
+    def nodes_in_use():
+        return {proxy.get("/status").json()["node"]["id"] for _ in range(6)}
+
+    nodes[2].delay(HANG)
+    nodes[0].send("hello")
+    wait_until("the proxy to avoid the node", lambda: nodes_in_use() == {"a", "b"})
+    nodes[2].delay(0)
+    wait_until("the proxy to use it again", lambda: nodes_in_use() == {"a", "b", "c"})
+
+    with proxy.stream("GET", "/messages?follow=true", timeout=PAUSE_SECONDS_MAX) as stream:
+        for node in nodes:
+            node.process.send_signal(signal.SIGSTOP)
+        with pytest.raises((httpx.RemoteProtocolError, httpx.ReadError)):
+            stream.read()
