@@ -31,7 +31,7 @@ let package = Package(
         library("Sources/Core/Messaging", ["Coding"]),
         library("Sources/Core/Consumers", ["Coding", "Messaging", deque]),
         library("Sources/Core/Coding"),
-        library("Sources/Core/Storage", ["Coding", "Raft"]),
+        library("Sources/Core/Storage", ["CSystem", "Coding", "Raft"]),
         library("Sources/Core/Replica", ["Coding", "Consumers", "Messaging", "Raft", "Storage", deque, heap]),
 
         library("Sources/Server/MessageQueries", ["Messaging"]),

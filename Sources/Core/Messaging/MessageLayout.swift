@@ -17,3 +17,19 @@ struct MessageLayout {
         content = try reader.skip(lengthBytes: 4)
     }
 }
+
+extension Command {
+    /// Reads the message in a range of some storage, and returns its payload with an empty content. Nil if a read
+    /// fails, or if the range holds something else.
+    package static func payloadWithoutContent(in range: Range<Int>, read: (Range<Int>) -> [UInt8]?) -> [UInt8]? {
+        guard let head = read(range.prefix(17 + 2 * Draft.partyBytesMax)), let names = try? parties(of: head) else {
+            return nil
+        }
+        let namesEnd = 13 + names.sender.utf8.count + names.recipient.utf8.count
+        var reader = ByteReader(head.dropFirst(namesEnd))
+        guard let length = try? reader.number(bytes: 4),
+            let extensions = read(range.dropFirst(namesEnd + 4 + Int(length)))
+        else { return nil }
+        return Array(head.prefix(namesEnd)) + [0, 0, 0, 0] + extensions
+    }
+}

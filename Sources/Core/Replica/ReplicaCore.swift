@@ -133,7 +133,7 @@ package final class ReplicaCore: ReplicaComponent {
         case .persisted(let token): persisted(token)
         case .diskSpace(let diskSpace):
             disk.update(diskSpace)
-            retention.cleaner.resumePass()
+            retention.cleaner.wake(for: .space)
         case .health(let health): receive(health)
         case .diskWork(let outcome): receive(outcome)
         case .failed(let reason): context.fail(reason)

@@ -46,6 +46,8 @@ final class FaultyFile: DiskFile {
         try write([UInt8](repeating: 0, count: max(0, size - end)), at: end)
     }
 
+    func deallocate(zeros range: Range<Int>) { disk.state.withLock { $0.volume[file].holeBytes = range.count } }
+
     func sync() throws(StorageError) {
         try disk.change(
             orFailing: { state in state.volume[self.file].forgetDirty() },

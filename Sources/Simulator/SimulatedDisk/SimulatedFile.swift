@@ -11,6 +11,8 @@ struct SimulatedFile: Sendable {
     /// Sectors written since they last reached the disk.
     private var dirtySectors = RangeSet<Int>()
     private var isSizeDirty = false
+    /// How much of the file takes no disk space.
+    var holeBytes = 0
 
     let isDirectory: Bool
 

@@ -10,7 +10,7 @@ struct SimulatedVolume: Sendable {
     private var unsyncedNames: [String: [Int?]] = [:]
     var locked: Set<String> = []
 
-    var usedBytes: Int { Set(names.values).reduce(0) { $0 + files[$1].current.count } }
+    var usedBytes: Int { Set(names.values).reduce(0) { $0 + max(0, files[$1].current.count - files[$1].holeBytes) } }
 
     func file(at path: String) -> Int? { names[path] }
 

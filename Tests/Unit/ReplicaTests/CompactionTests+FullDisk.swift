@@ -61,6 +61,32 @@ extension CompactionTests {
         XCTAssertEqual(broker.appliedIndex, last, "an idle cleaner writes nothing")
     }
 
+    func testPassOverLiveMessagesGrowsTheLogByLessThanItsReserve() throws {
+        for seed in 1...UInt64(12) {
+            var random = SplitMix64(seed: seed)
+            let segmentBytes = 65536 << Int(random.next(below: 4))
+            let largest = [600, segmentBytes / 8, segmentBytes * 2 / 3, segmentBytes * 3 / 2][Int(seed % 4)]
+            let batch = 1 + Int(random.next(below: 8))
+            try start(format: .latest, segmentBytes: segmentBytes) { $0 = CleaningTuning() }
+            for number in 0..<min(300, 16 * segmentBytes / largest) {
+                let size = largest - Int(random.next(below: UInt64(largest / 3)))
+                let draft = Draft(sender: "alice", recipient: "audit", content: String(repeating: "x", count: size))
+                propose([draft], key: seed > 6 ? IdempotencyKey("key-\(number)") : nil)
+                if number.isMultiple(of: batch) { try settle() }
+            }
+            try send(to: "chat")
+            try perform(.deleteMessage(XCTUnwrap(broker.lastID)))
+            try run(for: 2)
+            func usedBytes() -> Int { -replica.directory.diskSpace.certainBytes + replica.disk.usedBytes }
+            let bound = usedBytes() + replica.core.disk.passGrowth
+            let last = broker.appliedIndex
+            try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 86_400_000)))
+            try run(for: 8)
+            XCTAssertGreaterThanOrEqual(replica.directory.log.summary.base.index.rawValue, last, "seed \(seed)")
+            XCTAssertLessThanOrEqual(usedBytes(), bound, "seed \(seed)")
+        }
+    }
+
     func testFirstRuleFreesAFullDiskBehindLiveMessages() throws {
         try startWithSmallBlocks()
         for _ in 1...10 { try send(10, to: "audit") }
@@ -103,6 +129,7 @@ extension CompactionTests {
         try run(for: 4)
         XCTAssertEqual(broker.directory.messageCount, 359)
         limitDisk(toSpare: 60_000)
+        holdTime = .zero
         XCTAssertFalse(try accepts(1, to: "audit"))
         let audit = try stored("audit")
         try change(.policy(RetentionPolicy(maxAge: 1000)))
@@ -186,25 +213,10 @@ extension CompactionTests {
         let later = Timestamp(millisecondsSinceEpoch: replica.core.clock.time.millisecondsSinceEpoch + 120_000)
         for mayCarry in [true, false] {
             let step = CleaningRun(
-                state: replica.core.applier.state,
-                tuning: ReplicaSettings.Tuning(),
-                trustedNow: later,
-                now: later,
-                cutoffs: Cutoffs(),
-                keysEvictedThrough: 0,
-                policyCursor: 0,
-                target: 0,
-                recoveryTarget: 0,
-                ledger: nil,
-                scan: nil,
-                enforcesPolicy: true,
-                takesSample: false,
-                writesFifthFormat: true,
-                isShortOfSpace: false,
-                isDiskFull: false,
-                spareBytes: nil,
-                mayCarry: mayCarry,
-                writeBudget: 1 << 20
+                steps: [.enforcePolicy],
+                judge: RetentionJudge(replica.core.applier.state, now: later, cutoffs: Cutoffs(), tuning: .init()),
+                tuning: CleaningTuning(),
+                allowance: .init(mayCarry: mayCarry, writeBudget: 1 << 20)
             )
             let result = try step.run(in: replica.directory.log)
             XCTAssertEqual(result.carries.flatMap(\.items).count, mayCarry ? 1 : 0)

@@ -11,7 +11,7 @@ import XCTest
 extension CompactionTests {
     var ledger: UsageLedger { get throws { try XCTUnwrap(replica.core.retention.usage.ledger) } }
 
-    private func setQuota(_ recipient: ExactText, _ most: UInt64, untilHandled: Bool = true) throws {
+    func setQuota(_ recipient: ExactText, _ most: UInt64, untilHandled: Bool = true) throws {
         try setRule(recipient) {
             $0.untilHandled = untilHandled
             $0.limits.maxMessages = most
@@ -19,14 +19,14 @@ extension CompactionTests {
         }
     }
 
-    private func createQueue(_ name: ExactText, _ configure: (inout MessageFilter) -> Void) throws {
+    func createQueue(_ name: ExactText, _ configure: (inout MessageFilter) -> Void) throws {
         var settings = ConsumerSettings()
         settings.keep = true
         configure(&settings.filter)
         try perform(.consumer(name, .put(settings)))
     }
 
-    private func assertAccepts(_ recipient: String, line: UInt = #line) throws {
+    func assertAccepts(_ recipient: String, line: UInt = #line) throws {
         let outcome = try send(to: recipient)
         guard case .committed = outcome else { return XCTFail("\(outcome)", line: line) }
     }
@@ -95,9 +95,15 @@ extension CompactionTests {
         XCTAssertNil(try advanced(earlier).differenceFromScan(of: replica.directory.log))
     }
 
-    private func advanced(_ ledger: UsageLedger) throws -> UsageLedger {
+    func advanced(_ ledger: UsageLedger) throws -> UsageLedger {
         let (state, log) = (replica.core.applier.state, replica.directory.log)
-        return try LedgerAdvance(ledger, to: state, in: log, tuning: CleaningTuning()).ledger
+        return try LedgerAdvance(
+            ledger,
+            to: state,
+            in: log,
+            search: search,
+            tuning: replica.core.settings.tuning.cleaning
+        ).ledger
     }
 
     func testRefusalSaysWhatFillsTheQuota() throws {
@@ -181,7 +187,9 @@ extension CompactionTests {
 
         replica.shell.isClockSynchronized = true
         for _ in 0..<3 { replica.turn(after: .seconds(2)) }
-        let isSampling = replica.shell.work.contains { if case .clean(let run) = $0 { run.takesSample } else { false } }
+        let isSampling = replica.shell.work.contains {
+            if case .clean(let run) = $0 { run.steps.contains(.sample) } else { false }
+        }
         XCTAssertTrue(isSampling)
     }
 
@@ -217,7 +225,7 @@ extension CompactionTests {
     }
 
     /// The first update of a restarted node. It can count only one slice, so it is complete only if it uses the file.
-    private func ledgerAfterRestart() throws -> UsageLedger {
+    func ledgerAfterRestart() throws -> UsageLedger {
         let update = UsageUpdate(
             books: nil,
             state: replica.core.applier.state,
@@ -270,16 +278,20 @@ extension CompactionTests {
         try start(format: .latest) { $0.talliesMax = 2 }
         for recipient in ["a", "b", "c", "d", "d"] { try send(to: recipient) }
         try run(for: 4)
-        XCTAssertEqual(try ledger.tallies.map(\.key), [UsageLedger.others, "a", "b"])
+        XCTAssertEqual(try ledger.tallies.map(\.key), [Pool.key(of: "c", under: nil), "a", "b"])
         XCTAssertEqual(replica.core.cleaning.usage?.total.messages, 5)
         try setQuota("d", 2)
         try assertRefuses("d", .unclaimed(2))
     }
 
     func testLedgerEqualsAFullScanAfterRandomChanges() throws {
-        for seed in 1...UInt64(6) {
+        for seed in 1...UInt64(12) {
             var random = SplitMix64(seed: seed)
-            try start(format: .latest) { $0.readBytes = [1500, 20_000][Int(seed % 2)] }
+            try start(format: .latest) {
+                $0.readBytes = [1500, 20_000][Int(seed % 2)]
+                $0.talliesMax = [0, 1, 100][Int(seed % 3)]
+            }
+            hasSearch = seed > 6
             for step in 0..<70 {
                 try changeAtRandom(&random)
                 if random.next(below: 3) == 0 { try run(for: 4, step: 4) }
@@ -314,6 +326,7 @@ extension CompactionTests {
             try setRule(name) {
                 $0.untilHandled = id % 2 == 0
                 $0.limits = [RetentionPolicy(), RetentionPolicy(maxAge: 6000), .init(maxMessages: 3)][Int(id % 3)]
+                $0.isPrefix = id % 5 == 0
             }
         case 4: try perform(.consumer(name, .nack(lease(1, from: name), dead: true)))
         case 5, 6, 7: try perform(.consumer(name, .ack(lease(3, from: name))))

@@ -14,6 +14,8 @@ final class CompactionTests: XCTestCase {
     var reportsSpace = false
     /// How long a write may wait for a primary. It is zero for a forwarded one.
     var holdTime = Duration.seconds(5)
+    /// Whether the usage ledger can find a recipient's messages, as with a message index.
+    var hasSearch = false
     private var calls: UInt64 = 0
 
     override func setUpWithError() throws { try start(format: .latest) }
@@ -32,7 +34,7 @@ final class CompactionTests: XCTestCase {
     var broker: Broker { replica.core.applier.broker }
 
     /// Completes all writes, reads and disk work, and then the work that these cause.
-    private func settle() throws {
+    func settle() throws {
         replica.turn()
         while !replica.shell.written.isEmpty || !replica.shell.work.isEmpty || !replica.shell.reads.isEmpty {
             try replica.writeAll()
@@ -42,7 +44,7 @@ final class CompactionTests: XCTestCase {
                 replica.turn(.consumers(.candidates(token: token, try candidates(read))))
             }
             guard !replica.shell.work.isEmpty else { continue }
-            replica.turn(.diskWork(replica.shell.work.removeFirst().run(in: replica.directory) {}))
+            replica.turn(.diskWork(replica.shell.work.removeFirst().run(in: replica.directory, search: search) {}))
             XCTAssertNil(replica.core.brokenRetentionInvariant)
             reportSpace()
         }

@@ -6,7 +6,7 @@ import XCTest
 
 @testable import Replica
 
-/// The primary of a pair, whose backup and witness are played by the test.
+/// The primary of a pair or of three voters, whose peers are played by the test.
 final class PairTrimTests: XCTestCase {
     private var replica: ReplicaOnPaper!
     /// Whether the backup stops answering when a carry is sent to it.
@@ -17,19 +17,7 @@ final class PairTrimTests: XCTestCase {
     private var isTrimmed: Bool { replica.directory.log.summary.base.index > .zero }
 
     func testPrimaryTrimsOriginalsOnlyOnceItsBackupHasTheCarries() throws {
-        replica = try ReplicaOnPaper(["a", "b", "w"], format: .latest, segmentBytes: 8192)
-        replica.core.campaign()
-        try run(until: broker.appliedIndex > 1)
-        let written = Told<WriteOutcome>()
-        for recipient in ["audit"] + Array(repeating: "chat", count: 30) {
-            let draft = Draft(sender: "alice", recipient: recipient, content: String(repeating: "x", count: 1000))
-            let payloads = [Command.unstampedPayload(of: draft)]
-            replica.turn(
-                .write(.init(payloads: payloads, key: nil, copies: 1, holdUntil: .zero, completion: written.record))
-            )
-            try step()
-        }
-        try run(until: written.all.count == 31)
+        try start(["a", "b", "w"])
         var rule = RetentionRule(name: "chat", recipient: "chat", isPrefix: false)
         rule.limits.maxMessages = 1
         replica.turn(.retain(.setRule(rule), completion: { _ in }))
@@ -44,6 +32,55 @@ final class PairTrimTests: XCTestCase {
         losesCarries = false
         replica.shell.sent = unanswered + replica.shell.sent
         try run(until: isTrimmed)
+    }
+
+    /// Three voters make two copies of a carry without the third. A degraded pair must wait for its backup.
+    func testPolicyPassesASurvivorWithAVoterDownUnlessItsCarryWouldHaveOneCopy() throws {
+        for third: NodeID in ["c", "w"] {
+            (losesCarries, unanswered) = (true, [])
+            try start(["a", "b", third])
+            let rule = RetentionRule(name: "audit", recipient: "audit", isPrefix: false)
+            replica.turn(.retain(.setRule(rule), completion: { _ in }))
+            unanswered = replica.shell.sent.filter { $0.receiver.id == "b" }
+            for _ in 0..<100 { try step() }
+            replica.turn(.retain(.policy(RetentionPolicy(maxMessages: 5)), completion: { _ in }))
+            if third == "w" {
+                try run(until: replica.core.cleaning.obstacle == .degradedPair)
+                XCTAssertEqual(broker.messageCount, 31)
+                losesCarries = false
+                replica.shell.sent = unanswered + replica.shell.sent
+            }
+            try run(until: broker.messageCount == 6)
+        }
+    }
+
+    /// Otherwise a full cluster would never free any disk space.
+    func testRejectedDeletionIsProposedAgain() throws {
+        try start(["a", "b", "c"])
+        replica.turn(.retain(.policy(RetentionPolicy(maxMessages: 5)), completion: { _ in }))
+        replica.turn(.transfer(to: "b", completion: { _ in }))
+        try run(until: broker.retention != nil)
+        let last = replica.core.node.lastIndex
+        replica.core.retention.forget(through: broker.excess(over: 5), replica.core.applier.state)
+        XCTAssertEqual(replica.core.node.lastIndex, last)
+        try run(until: broker.messageCount == 5)
+    }
+
+    /// Elects the first member, and stores a message for `audit` and then 30 for `chat`.
+    private func start(_ members: [NodeID]) throws {
+        replica = try ReplicaOnPaper(members, format: .latest, segmentBytes: 8192)
+        replica.core.campaign()
+        try run(until: broker.appliedIndex > 1)
+        let written = Told<WriteOutcome>()
+        for recipient in ["audit"] + Array(repeating: "chat", count: 30) {
+            let draft = Draft(sender: "alice", recipient: recipient, content: String(repeating: "x", count: 1000))
+            let payloads = [Command.unstampedPayload(of: draft)]
+            replica.turn(
+                .write(.init(payloads: payloads, key: nil, copies: 1, holdUntil: .zero, completion: written.record))
+            )
+            try step()
+        }
+        try run(until: written.all.count == 31)
     }
 
     private func run(until isDone: @autoclosure () -> Bool, line: UInt = #line) throws {
@@ -63,8 +100,7 @@ final class PairTrimTests: XCTestCase {
         for message in sent {
             if losesCarries, message.receiver.id == "b", !unanswered.isEmpty || hasCarry(message.request) {
                 unanswered.append(message)
-            } else {
-                let reply = try XCTUnwrap(agreement(with: message.request))
+            } else if let reply = agreement(with: message.request) {
                 replica.turn(ReplicaOnPaper.answered(message, reply, from: message.receiver, reads: .latest))
             }
         }

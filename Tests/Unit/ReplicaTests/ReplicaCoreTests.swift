@@ -198,27 +198,6 @@ final class ReplicaCoreTests: XCTestCase {
         XCTAssertEqual(replica.shell.warnings.count, 1, "\(replica.shell.warnings)")
     }
 
-    /// Otherwise a full cluster would never free any disk space.
-    func testRejectedDeletionIsProposedAgain() throws {
-        var replica = try ReplicaOnPaper(["a"], format: .second)
-        replica.core.campaign()
-        replica.turn()
-        try replica.writeAll()
-        let told = Told<WriteOutcome>()
-        for _ in 1...3 {
-            replica.turn(write(replica, told))
-            try replica.writeAll()
-        }
-        replica.core.retention.forget(through: 3, replica.core.applier.state)
-        XCTAssertEqual(replica.core.retention.prefix.proposed, 3)
-        replica.core.requests.settle(.rejected(ReplicaContext.ownTicket, .transferring))
-        XCTAssertEqual(replica.core.retention.prefix.proposed, 0)
-        replica.core.retention.forget(through: 3, replica.core.applier.state)
-        replica.turn()
-        try replica.writeAll()
-        XCTAssertEqual(replica.core.applier.broker.floor, 3)
-    }
-
     func testWriteWaitingForALeaderIsRejectedOnceNoQuorumIsReachable() throws {
         var replica = try ReplicaOnPaper(["a", "b", "c"])
         let held = Told<WriteOutcome>()

@@ -59,7 +59,7 @@ extension ConsumerState {
 }
 
 /// Finds the consumers that have not handled a message. The caller checks whether it has expired.
-package struct KeepingConsumers {
+package struct KeepingConsumers: Sendable {
     private let state: ConsumerState
 
     package init(_ state: ConsumerState) { self.state = state }
@@ -69,6 +69,23 @@ package struct KeepingConsumers {
         var isReceived = false
         state.receivers.keeping.forEach(matching: envelope) { _ in isReceived = true }
         return isReceived
+    }
+
+    /// False if the filter of every `keep` consumer names its recipients.
+    package var mayHavePrefix: Bool { !state.receivers.keeping.parts.isEmpty }
+
+    /// Whether a `keep` consumer may receive messages of this recipient.
+    ///
+    /// - Parameter byName: whether to ignore the consumers of a prefix and of all recipients.
+    package func include(_ recipient: ExactText, byName: Bool) -> Bool {
+        var isFound = false
+        func consider(_ name: ExactText) {
+            isFound = isFound || !byName || state.table[name]?.settings.filter.recipientNames.isEmpty == false
+        }
+        let envelope = Envelope(sender: "", recipient: recipient.text)
+        state.receivers.keeping.forEach(matching: envelope, consider)
+        state.receivers.selective.forEach(matching: envelope, consider)
+        return isFound
     }
 
     /// The `keep` consumers for which the message is unread or open.

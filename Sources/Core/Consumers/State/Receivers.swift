@@ -4,6 +4,8 @@ import Messaging
 /// Leads from a message to the consumers that concern its retention. All but `formers` is derived from the consumers.
 struct Receivers: Sendable {
     private(set) var keeping = ConsumerIndex<ExactText>()
+    /// The `keep` consumers that have a condition on the sender or on attributes, by their recipients alone.
+    private(set) var selective = ConsumerIndex<ExactText>()
     /// The consumers without `keep`, except mailboxes. There can be millions of those, and their name finds them.
     private(set) var others = ConsumerIndex<ExactText>()
     /// The consumers' cleanups, by their recipients.
@@ -24,12 +26,14 @@ struct Receivers: Sendable {
         if let old {
             let filter = old.settings.filter
             if old.settings.keep { keeping.remove(old.name, for: filter) }
+            if old.keepsSelectively { selective.remove(old.name, for: filter.recipientsOnly) }
             if !old.settings.keep, !old.isMailbox { others.remove(old.name, for: filter) }
             if let cleanup = old.cleanup { cleanups.remove(cleanup, for: filter.recipientsOnly) }
         }
         if let new {
             let filter = new.settings.filter
             if new.settings.keep { keeping.insert(new.name, for: filter) }
+            if new.keepsSelectively { selective.insert(new.name, for: filter.recipientsOnly) }
             if !new.settings.keep, !new.isMailbox { others.insert(new.name, for: filter) }
             if let cleanup = new.cleanup { cleanups.insert(cleanup, for: filter.recipientsOnly) }
         }
@@ -55,6 +59,8 @@ struct Receivers: Sendable {
 }
 
 extension Consumer {
+    fileprivate var keepsSelectively: Bool { settings.keep && settings.filter != settings.filter.recipientsOnly }
+
     /// Whether the consumer has no `keep`, and receives exactly the messages for its own name.
     var isMailbox: Bool { !settings.keep && settings.filter.onlyRecipient == name }
 

@@ -42,6 +42,7 @@ package struct BlockDirectory: Hashable, Sendable {
     /// The same blocks in the order of their log entries. An entry holds at most one.
     private var logOrder = ChunkedArray<Reference>()
     package private(set) var messageCount: UInt64 = 0
+    package private(set) var stubCount: Int = 0
     package private(set) var byteCount: Int = 0
     /// The id of the first carried message.
     package private(set) var firstMessage: UInt64?
@@ -100,6 +101,7 @@ package struct BlockDirectory: Hashable, Sendable {
     private mutating func replace(_ positions: Range<Int>, with replacements: [Block]) {
         for block in blocks[positions] {
             messageCount -= UInt64(block.summary.messageCount)
+            stubCount -= Int(block.summary.stubCount)
             byteCount -= Int(block.summary.byteCount)
             logOrder.replace(logPositions(of: block.index...block.index), with: [])
         }
@@ -116,6 +118,7 @@ package struct BlockDirectory: Hashable, Sendable {
 
     private mutating func count(_ block: Block) {
         messageCount += UInt64(block.summary.messageCount)
+        stubCount += Int(block.summary.stubCount)
         byteCount += Int(block.summary.byteCount)
         if block.hasMessages { firstMessage = min(firstMessage ?? .max, block.firstMessage) }
     }

@@ -152,7 +152,6 @@ package final class RequestCoordinator: ReplicaComponent {
     }
 
     func settle(_ requestResult: RequestResult) {
-        retention.prefix.proposalSettled(requestResult)
         switch requestResult {
         case .committed(let ticket, let indexes, let copies):
             switch waiting.take(ticket) {

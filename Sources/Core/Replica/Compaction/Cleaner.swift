@@ -9,8 +9,8 @@ import Storage
 ///
 /// A *pass* compacts the log through a target index. It consists of bounded *runs*, and only one is in flight:
 ///
-/// 1. `start` waits until a run is due and all earlier carries are applied. It then sends a `CleaningRun` with a copy
-///    of the applied state to the disk thread, while the replica continues to serve clients.
+/// 1. After a wakeup, `start` waits until earlier carries are applied, and asks `CleanerTask` what to do. It sends a
+///    `CleaningRun` with a copy of the applied state to the disk thread, while the replica continues to serve clients.
 /// 2. Outside a pass, the run may sample the log (`GarbageEstimate`). If a prefix has enough garbage, its end becomes
 ///    the target. An erasure, the policy's `maxBytes` and a full disk (`ReserveRecovery`) also set targets.
 /// 3. A `Sweep` reads from `cutThrough` towards the target until its budget is spent. It packs the items that
@@ -24,16 +24,7 @@ import Storage
 /// Runs also take `Measurements` and enforce the cluster's policy, with or without a pass. The cleaner
 /// stores nothing: a new primary continues from the carries in the log.
 final class Cleaner: ReplicaComponent {
-    private enum Phase {
-        case idle
-        /// The last run has chosen a target. The next `start` begins a pass, unless that run has already reached it.
-        case planned(target: UInt64)
-        case compacting(Pass)
-    }
-
     private struct Pass {
-        /// The pass ends once `cutThrough` reaches this index and `ReserveRecovery` needs no more space.
-        var target: UInt64
         /// The bytes that the pass must still carry to keep pace with the clients.
         var debt = 0
         /// Whether the log has outgrown its bound, so that clients must be slowed down.
@@ -44,7 +35,11 @@ final class Cleaner: ReplicaComponent {
     private struct TermState {
         let since: LogIndex?
         let measurements: Measurements
-        var phase = Phase.idle
+        /// A pass lasts until `cutThrough` reaches this index and `ReserveRecovery` needs no more space.
+        var target: UInt64 = 0
+        var pass: Pass?
+        /// The value of `measurements.appended` when the cleaner last chose a task.
+        var reviewedGrowth = 0
         var obstacle: CleaningStatus.Obstacle?
         var erasure = ErasureSchedule()
         var recovery = ReserveRecovery()
@@ -68,14 +63,7 @@ final class Cleaner: ReplicaComponent {
     // The remaining state lasts as long as the process. A run, for example, can outlast the term that started it.
 
     private(set) var isRunning = false
-    /// Set by the periodic check, by enough writes of clients, and by a run that leaves work unfinished.
-    private(set) var isDue = false
-    /// How many more bytes clients may propose before a run is due.
-    private var bytesUntilDue = Int.max
-    /// The last entry whose size was passed to `recordGrowth`.
-    private var measuredThrough: UInt64?
-    /// The bytes that clients have appended since the last run began.
-    private var growthSinceRun = 0
+    private var wakeups: Set<CleanerTask.Wakeup> = []
     /// The time of the last periodic check that found no obstacle.
     private var unblockedAt = Instant.zero
     private var totals = CleaningStatus()
@@ -105,21 +93,14 @@ final class Cleaner: ReplicaComponent {
 
     private var tuning: CleaningTuning { settings.tuning.cleaning }
     private var hasWitness: Bool { node.membership.members.contains { $0.kind == .witness } }
-    private var pass: Pass? { if case .compacting(let pass) = term.phase { pass } else { nil } }
-    private var isCompactingAsLeader: Bool { term.since == node.leadingSince && pass != nil }
-
-    private var target: UInt64 {
-        switch term.phase {
-        case .idle: 0
-        case .planned(let target): target
-        case .compacting(let pass): pass.target
-        }
-    }
+    private var pass: Pass? { term.since == node.leadingSince ? term.pass : nil }
 
     var isEnabled: Bool { tuning.isEnabled && node.membership.format.allows(.compaction) }
+    var isAwake: Bool { !wakeups.isEmpty }
+    var isAtRest: Bool { !isRunning && !isFreeingSpace }
     var isBehind: Bool { pass?.isBehind == true }
     /// Whether a pass is about to free disk space.
-    var isFreeingSpace: Bool { isCompactingAsLeader && term.obstacle == nil }
+    var isFreeingSpace: Bool { pass != nil && term.obstacle == nil }
     /// Whether records may use the space reserved for carries, because no pass could make use of it.
     var lendsReserve: Bool { !isEnabled || term.recovery.lendsReserve }
 
@@ -127,7 +108,7 @@ final class Cleaner: ReplicaComponent {
         var status = totals
         status.usage = term.measurements.survey?.usage
         status.overbookedRecipients = term.measurements.survey?.overbooked ?? []
-        status.liveBytes = term.measurements.estimate?.liveBytes
+        status.liveBytes = term.measurements.liveBytes
         status.isCleaning = pass != nil
         // Hide a short trim delay. It is normal while a member catches up after a restart, and needs no operator.
         let isUsualDelay = term.obstacle == .trimDelayed && now.since(unblockedAt) < Self.usualTrimDelay
@@ -139,7 +120,9 @@ final class Cleaner: ReplicaComponent {
 
     /// Describes a broken invariant of the cleaner; nil if all hold.
     func brokenInvariant(in broker: Broker) -> String? {
-        if max(target, term.policyCursor) > broker.appliedIndex { return "the cleaner is ahead of the applied state" }
+        if max(term.target, term.policyCursor) > broker.appliedIndex {
+            return "the cleaner is ahead of the applied state"
+        }
         if term.announcedFloor > broker.floor { return "a witness may trim beyond the floor" }
         if isRunning, fence.lastRemoval > broker.appliedIndex { return "a removal was proposed during a run" }
         return nil
@@ -150,153 +133,144 @@ final class Cleaner: ReplicaComponent {
         term = TermState(since: node.leadingSince, measurements: Measurements(usage))
     }
 
-    private func updatePass(_ update: (inout Pass) -> Void) {
-        guard var pass else { return }
-        update(&pass)
-        term.phase = .compacting(pass)
-    }
+    // MARK: Events
 
-    // MARK: What makes a run due
+    func wake(for wakeup: CleanerTask.Wakeup) { if isEnabled { wakeups.insert(wakeup) } }
 
     /// Called with each periodic retention check.
-    func tick(isLeading: Bool) {
+    func tick() {
         checkLeadership()
         if term.obstacle == nil { unblockedAt = now }
-        isDue = isLeading && isEnabled
         term.isPolicyDue = true
+        wake(for: .tick)
     }
 
-    /// Called after a trim and when the free space has changed, because a pass may be waiting for a trim.
-    func resumePass() { if isCompactingAsLeader { isDue = true } }
-
-    /// Called when the ledger has changed, because a survey may be due. A run that only measures would clear an
-    /// obstacle, so a blocked cleaner waits for the periodic check.
-    func recordUsageChange() { if pass == nil, term.obstacle == nil, node.role == .leader { isDue = isEnabled } }
-
-    /// Counts a client's payloads. Under heavy load, the log would grow by several segments between periodic checks.
+    /// Counts entries that were just appended for a client.
     func recordProposed(_ payloads: [[UInt8]]) {
+        checkLeadership()
         var bytes = 0
         for position in payloads.indices { bytes += payloads[position].count + Entry.overhead }
-        bytesUntilDue -= bytes
-        term.recovery.growth += bytes
-        if bytesUntilDue < 0 { isDue = isEnabled }
+        term.measurements.appended += bytes
+        // Carrying two bytes for each byte of clients keeps the log within twice its live size.
+        term.pass?.debt += 2 * bytes
+        if term.measurements.appended - term.reviewedGrowth > disk.segmentBytes / 4 { wake(for: .growth) }
     }
 
     /// Looks for garbage again soon, because the new rules or policy may keep less.
     func recordRuleChange() {
         checkLeadership()
-        term.recovery.growth += 2 * Entry.overhead
         term.measurements.recordRuleChange()
         quotas.beyondShare = []
     }
 
     // MARK: Starting a run
 
-    /// Starts a run if one is due, or begins an erasure. Returns whether it proposed an entry.
+    /// Begins the next task. Returns whether it proposed an entry.
     ///
     /// - Parameter enforcesPolicy: false if the policy has no limits, or if `PrefixRetention` enforces them.
     func start(_ state: ReplicatedState, enforcesPolicy: Bool) -> Bool {
         assert(!isRunning, "only one run may be in flight")
         let broker = state.broker
-        guard isDue, fence.isCurrent(broker.appliedIndex) else { return false }
+        guard isAwake, fence.isCurrent(broker.appliedIndex) else { return false }
         checkLeadership()
-        isDue = false
-        if term.erasure.mayBegin(under: broker.compaction.options, now: now) {
-            guard let directive = term.erasure.begin(under: broker.compaction.options, clock) else { return false }
-            isDue = fence.propose(directive)
-            if isDue { term.measurements.recordErasure() }
-            return true
-        }
-        let hasProposed = announceFloor(of: LogContents(broker))
-        if let run = nextRun(state, enforcesPolicy: enforcesPolicy) {
-            isRunning = true
-            shell.begin(.clean(run))
-        }
-        return hasProposed
-    }
+        let wakeups = wakeups
+        self.wakeups = []
+        let recoveryTarget = term.recovery.nextTarget(for: state, appended: term.measurements.appended, on: disk)
+        updatePass(broker, recoveryTarget: recoveryTarget)
+        let situation = observe(broker, after: wakeups, enforcesPolicy: enforcesPolicy)
+        if !wakeups.isDisjoint(with: [.tick, .growth]) { term.reviewedGrowth = term.measurements.appended }
+        if pass == nil, !enforcesPolicy { term.obstacle = nil }
 
-    /// Tells a witness the new floor, because it can't read the carries. Returns whether it proposed an entry.
-    private func announceFloor(of contents: LogContents) -> Bool {
-        let isNew = contents.isCompacted && contents.floor > term.announcedFloor
-        guard isNew, hasWitness, fence.propose(.cut(through: contents.floor)) else { return false }
-        term.announcedFloor = contents.floor
+        switch CleanerTask.next(in: situation) {
+        case .rest: return false
+        case .run(let steps):
+            isRunning = true
+            shell.begin(.clean(beginRun(steps, state, recoveryTarget: recoveryTarget)))
+            return false
+        case .beginErasure:
+            guard fence.propose(term.erasure.begin(under: broker.compaction.options, clock)) else { return true }
+            term.measurements.recordErasure()
+        case .announceFloor:
+            guard fence.propose(.cut(through: broker.floor)) else { return true }
+            term.announcedFloor = broker.floor
+        }
+        wake(for: .progress)
         return true
     }
 
-    /// Decides which tasks the next run has; nil if it has none.
-    private func nextRun(_ state: ReplicatedState, enforcesPolicy: Bool) -> CleaningRun? {
-        let broker = state.broker
-        let growth = log.bytes(after: measuredThrough ?? broker.appliedIndex, through: broker.appliedIndex)
-        recordGrowth(growth)
-        measuredThrough = broker.appliedIndex
-        bytesUntilDue = log.largestSegmentBytes / 4
-        if case let terms = RetentionTerms(broker), terms != term.policyTerms {
-            (term.policyTerms, term.policyCursor) = (terms, 0)
-        }
-
-        let recoveryTarget = term.recovery.nextTarget(for: state, on: disk)
-        updatePhase(broker, recoveryTarget: recoveryTarget)
+    private func observe(_ broker: Broker, after wakeups: Set<CleanerTask.Wakeup>, enforcesPolicy: Bool)
+        -> CleanerTask.Situation
+    {
         let measurements = term.measurements
-        let ledger = measurements.beginSurveyIfDue(broker)
-        measurements.beginScanIfDue(broker, on: disk)
         let hasTime = clock.retentionTime != nil
-        let takesSample =
-            pass == nil && measurements.beginSampleIfDue(broker, isBusy: growth > 0, hasTime: hasTime, on: disk)
-        // A pass changes the log.
-        if pass != nil { measurements.repeatSample() }
-        let checksPolicy = enforcesPolicy && term.isPolicyDue
-        if checksPolicy, let id = measurements.takeReleased(through: term.policyCursor, broker) {
-            term.policyCursor = id - 1
-        }
-        let mayRemove = pass != nil || checksPolicy
-        if !mayRemove { term.obstacle = nil }
-        let measures = takesSample || ledger != nil || measurements.scan != nil
-        guard mayRemove || measures || (hasTime && measurements.erasureAwaitsClock) else { return nil }
-
-        term.isPolicyDue = false
-        // Carrying two bytes for each byte of clients keeps the log within twice its live size.
-        updatePass { $0.debt += 2 * max(0, growthSinceRun) }
-        growthSinceRun = 0
-        return CleaningRun(
-            state: state,
-            tuning: settings.tuning,
-            trustedNow: clock.retentionTime,
-            now: clock.time,
-            cutoffs: measurements.cutoffs,
-            keysEvictedThrough: keys.writes.evictedThrough,
-            policyCursor: term.policyCursor,
-            target: target,
-            recoveryTarget: recoveryTarget,
-            ledger: ledger,
-            scan: isBehind ? nil : measurements.scan,
-            enforcesPolicy: checksPolicy,
-            takesSample: takesSample,
-            writesFifthFormat: node.membership.format.allows(.safeQueues),
-            isShortOfSpace: disk.isShortOfSpace,
-            isDiskFull: disk.isRefusingWrites,
-            spareBytes: disk.isReserveLow ? disk.spareBytes : nil,
-            mayCarry: obstacleToCarrying(state) == nil,
-            writeBudget: writeBudget
+        var due: Set<CleanerTask.Step> = []
+        if measurements.isSurveyDue(broker) { due.insert(.survey) }
+        if measurements.isScanDue(broker, on: disk) { due.insert(.scan) }
+        let isBusy = measurements.appended > term.reviewedGrowth
+        if measurements.isSampleDue(broker, isBusy: isBusy, hasTime: hasTime, on: disk) { due.insert(.sample) }
+        if enforcesPolicy, term.isPolicyDue { due.insert(.enforcePolicy) }
+        if pass != nil { due.insert(.compact) }
+        let hasRemovedContent = measurements.hasRemovedContent(in: broker, hasTime: hasTime)
+        return CleanerTask.Situation(
+            wakeups: wakeups,
+            due: due,
+            isErasureDue: term.erasure.isDue(broker, hasRemovedContent: hasRemovedContent, now: now),
+            isFloorUnannounced: hasWitness && LogContents(broker).isCompacted && broker.floor > term.announcedFloor,
+            isBlocked: term.obstacle != nil,
+            isBehind: isBehind
         )
     }
 
-    private func recordGrowth(_ bytes: Int) {
-        growthSinceRun += bytes
-        term.measurements.recordGrowth(bytes)
+    private func beginRun(_ steps: Set<CleanerTask.Step>, _ state: ReplicatedState, recoveryTarget: UInt64)
+        -> CleaningRun
+    {
+        let measurements = term.measurements
+        if case let terms = RetentionTerms(state.broker), terms != term.policyTerms {
+            (term.policyTerms, term.policyCursor) = (terms, 0)
+        }
+        if steps.contains(.sample) { measurements.beginSample(state.broker, hasTime: clock.retentionTime != nil) }
+        if steps.contains(.compact) { measurements.repeatSample() }
+        if steps.contains(.enforcePolicy) {
+            term.isPolicyDue = false
+            term.policyCursor = measurements.rewound(term.policyCursor, state.broker)
+        }
+        var judge = RetentionJudge(
+            state,
+            now: clock.retentionTime,
+            cutoffs: measurements.cutoffs,
+            tuning: settings.tuning
+        )
+        judge.keysEvictedThrough = keys.writes.evictedThrough
+        judge.isShortOfSpace = disk.isShortOfSpace
+        judge.writesFifthFormat = node.membership.format.allows(.safeQueues)
+        judge.reportTime = clock.time
+        return CleaningRun(
+            steps: steps,
+            judge: judge,
+            tuning: tuning,
+            position: .init(policyCursor: term.policyCursor, target: term.target, recoveryTarget: recoveryTarget),
+            allowance: .init(
+                mayCarry: obstacleToCarrying(state) == nil,
+                writeBudget: writeBudget,
+                spareBytes: disk.isReserveLow ? disk.spareBytes : nil,
+                isDiskFull: disk.isRefusingWrites
+            ),
+            ledger: steps.contains(.survey) ? measurements.beginSurvey() : nil,
+            scan: steps.contains(.scan) ? measurements.continueScan() : nil
+        )
     }
 
     /// Begins or continues a pass if a target lies beyond `cutThrough`, and ends it otherwise.
-    private func updatePhase(_ broker: Broker, recoveryTarget: UInt64) {
-        let target = max(target, broker.compaction.eraseThrough)
-        guard max(target, recoveryTarget) > LogContents(broker).cutThrough else {
-            term.phase = .idle
+    private func updatePass(_ broker: Broker, recoveryTarget: UInt64) {
+        term.target = max(term.target, broker.compaction.eraseThrough)
+        guard max(term.target, recoveryTarget) > LogContents(broker).cutThrough else {
+            term.pass = nil
             return
         }
         let stored = log.uncutBytes(of: broker)
-        let bound = 2 * (term.measurements.estimate?.liveBytes ?? stored) + log.largestSegmentBytes * 3 / 2
+        let bound = 2 * (term.measurements.liveBytes ?? stored) + log.largestSegmentBytes * 3 / 2
         // Slowing down the clients would not help a pass that has an obstacle.
-        let isBehind = stored > bound && term.obstacle == nil
-        term.phase = .compacting(Pass(target: target, debt: pass?.debt ?? 0, isBehind: isBehind))
+        term.pass = Pass(debt: pass?.debt ?? 0, isBehind: stored > bound && term.obstacle == nil)
     }
 
     /// How many bytes the next run may copy.
@@ -338,32 +312,19 @@ final class Cleaner: ReplicaComponent {
         // A survey and a scan stay valid for the whole term.
         guard let result, fence.leads(since: result.basis) else { return measurements.recordFailure() }
         measurements.adopt(result)
+        wake(for: .result)
+
+        // The shares, the estimate and the target stay valid until a rule or the policy changes.
+        guard result.basis >= fence.lastRuleChange else { return wake(for: .progress) }
         if let survey = result.survey, survey.terms == RetentionTerms(state.broker) {
             quotas.beyondShare = survey.beyondShare
         }
-        let hasTime = clock.retentionTime != nil
-        if let hasRemovedContent = measurements.hasRemovedContent(in: state.broker, hasTime: hasTime) {
-            term.erasure.update(hasRemovedContent: hasRemovedContent, state.broker)
-        }
-
-        // The estimate and the target stay valid until a rule or the policy changes.
-        guard result.basis >= fence.lastRuleChange else {
-            quotas.beyondShare = []
-            isDue = true
-            return
-        }
-        if let estimate = result.estimate { measurements.estimate = estimate }
-        if pass == nil, result.target > 0 { term.phase = .planned(target: result.target) }
-        updatePass { $0.target = result.target }
+        if let estimate = result.estimate { measurements.liveBytes = estimate.liveBytes }
+        term.target = result.target
         term.recovery.isStuck = result.lacksSpace
         let lackOfSpace = result.lacksSpace ? CleaningStatus.Obstacle.diskFull : nil
         term.obstacle = result.isBlocked ? (obstacleToCarrying(state) ?? lackOfSpace) : nil
-        let continuesPolicy = result.isPolicyUnfinished && result.carries.isEmpty && !result.isBlocked
-        // An erasure that must wait is left to the periodic check. Runs would otherwise follow each other until then.
-        let beginsErasure = term.erasure.mayBegin(under: state.broker.compaction.options, now: now)
-        // A survey may call for a scan.
-        let continuesMeasuring = measurements.scan != nil || (result.survey != nil && !result.isBlocked)
-        isDue = continuesMeasuring || beginsErasure || continuesPolicy
+        if result.isPolicyUnfinished, result.carries.isEmpty, !result.isBlocked { wake(for: .progress) }
         term.isPolicyDue = term.isPolicyDue || result.isPolicyUnfinished
 
         // The carries stay valid until anything changes which messages are needed.
@@ -372,7 +333,7 @@ final class Cleaner: ReplicaComponent {
             guard propose(carry) else { return }
             proposed(carry)
             // The next run starts once this carry is applied, even if the rest is rejected.
-            isDue = true
+            wake(for: .progress)
         }
         term.policyCursor = result.policyCursor
         totals.removedMessages += result.removedMessages
@@ -388,9 +349,7 @@ final class Cleaner: ReplicaComponent {
         Command.stamp(&payload, with: clock.stamp())
         guard fence.propose(carry: payload) else { return false }
         totals.carriedBytes += payload.count
-        // The next `start` measures this entry too, but only the bytes of clients count as growth.
-        recordGrowth(-payload.count)
-        updatePass { $0.debt = max(0, $0.debt - payload.count) }
+        if let debt = pass?.debt { term.pass?.debt = max(0, debt - payload.count) }
         return true
     }
 }

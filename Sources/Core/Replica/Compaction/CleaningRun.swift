@@ -15,8 +15,8 @@ package struct CleaningTuning: Sendable {
     package var writeBytes: ClosedRange<Int> = (128 << 10)...(4 << 20)
     package var sampleCount: Int = 256
     package var sampleInterval: Duration = .seconds(10)
-    /// The number of recipients above which the `UsageLedger` counts those without a rule together.
-    package var talliesMax: Int = 200_000
+    /// The number of recipients above which the `UsageLedger` pools those that need no tally of their own.
+    package var talliesMax: Int = 50_000
     /// How long the key of a removed message is remembered.
     package var keyWindow: Duration = .seconds(600)
     /// The same for the ID of a webhook's delivery.
@@ -54,33 +54,34 @@ package struct CleaningRun: Sendable {
         var isScanComplete = false
     }
 
-    let state: ReplicatedState
-    let tuning: ReplicaSettings.Tuning
-    /// The time used for irreversible decisions; nil if the clock is not trusted. Reports use `now` instead.
-    let trustedNow: Timestamp?
-    let now: Timestamp
-    let cutoffs: Cutoffs
-    let keysEvictedThrough: UInt64
-    /// The last id for which the retention policy has been enforced.
-    let policyCursor: UInt64
-    /// The log index through which the current pass compacts. The pass ends once the log is cut through that index.
-    let target: UInt64
-    /// Like `target`, but only for this run. See `ReserveRecovery`.
-    let recoveryTarget: UInt64
-    /// The ledger to survey, if that is due.
-    let ledger: UsageLedger?
-    let scan: LimitScan?
-    let enforcesPolicy: Bool
-    let takesSample: Bool
-    let writesFifthFormat: Bool
-    /// Whether fewer than two segments are free for messages.
-    let isShortOfSpace: Bool
-    let isDiskFull: Bool
-    /// How much the log can still grow; nil unless the reserve of a full disk is low.
-    let spareBytes: Int?
-    /// False if `Cleaner` has an obstacle to copying survivors.
-    let mayCarry: Bool
-    let writeBudget: Int
+    /// How far the cleaner has come, and where it is going.
+    struct Position {
+        /// The last id for which the retention policy has been enforced.
+        var policyCursor: UInt64 = 0
+        /// The log index through which the current pass compacts.
+        var target: UInt64 = 0
+        /// Like `target`, but only for this run. See `ReserveRecovery`.
+        var recoveryTarget: UInt64 = 0
+    }
+
+    /// What the run may write.
+    struct Allowance {
+        /// False if `Cleaner` has an obstacle to copying survivors.
+        let mayCarry: Bool
+        let writeBudget: Int
+        /// How much the log can still grow; nil unless the reserve of a full disk is low.
+        var spareBytes: Int?
+        var isDiskFull = false
+    }
+
+    let steps: Set<CleanerTask.Step>
+    let judge: RetentionJudge
+    let tuning: CleaningTuning
+    var position = Position()
+    let allowance: Allowance
+    /// What the steps `survey` and `scan` work on.
+    var ledger: UsageLedger?
+    var scan: LimitScan?
 
     /// The minimum fractions of garbage at which a part of the log is compacted. `cheapShare` always applies,
     /// `usualShare` once the log exceeds 1.5 times its live size, `urgentShare` when disk space is short, and
@@ -90,40 +91,39 @@ package struct CleaningRun: Sendable {
     private static let urgentShare: Double = 1.0 / 8
     private static let lastShare: Double = 1.0 / 64
 
+    private var state: ReplicatedState { judge.state }
+    private var policyCursor: UInt64 { position.policyCursor }
     private var broker: Broker { state.broker }
     private var contents: LogContents { LogContents(broker) }
 
     func run(in log: SegmentedLog) throws -> Result {
-        var result = Result(basis: broker.appliedIndex, policyCursor: policyCursor, target: target, scan: scan)
-        let cutoffs = cutoffs.valid(under: RetentionTerms(broker))
-        var judge = RetentionJudge(state, now: trustedNow, cutoffs: cutoffs, tuning: tuning)
-        judge.keysEvictedThrough = keysEvictedThrough
-        judge.isShortOfSpace = isShortOfSpace
-        judge.writesFifthFormat = writesFifthFormat
-        judge.reportTime = now
+        var result = Result(basis: broker.appliedIndex, policyCursor: policyCursor, target: position.target, scan: scan)
+        let enforcesPolicy = steps.contains(.enforcePolicy)
+        var judge = judge
+        judge.cutoffs = judge.cutoffs.valid(under: RetentionTerms(broker))
         // A consumer that retains the whole log may have rewound to before the policy's cursor.
         judge.policyThrough = min(policyCursor, heldAfter)
 
         // 1. Measure, and choose a target if there is enough garbage.
-        result.survey = ledger.map { Survey(of: $0, at: now) }
+        result.survey = ledger.map { Survey(of: $0, at: judge.reportTime) }
         result.isScanComplete =
-            try result.scan?.advance(in: log, judge: judge, bytesMax: tuning.cleaning.readBytes) ?? false
+            try result.scan?.advance(in: log, judge: judge, bytesMax: tuning.readBytes) ?? false
         judge.isOverBudget = log.uncutBytes(of: broker) > (broker.retention?.maxBytes ?? .max)
-        if takesSample || (enforcesPolicy && judge.isOverBudget) {
-            let estimate = try GarbageEstimate(log, judge: judge, sampleCount: tuning.cleaning.sampleCount)
+        if steps.contains(.sample) || (enforcesPolicy && judge.isOverBudget) {
+            let estimate = try GarbageEstimate(log, judge: judge, sampleCount: tuning.sampleCount)
             result.estimate = estimate
-            result.target = max(target, passTarget(estimate, slack: log.largestSegmentBytes) ?? 0)
+            result.target = max(result.target, passTarget(estimate, slack: log.largestSegmentBytes) ?? 0)
         }
 
         // 2. Remove the oldest messages if they fall outside the policy's limits.
-        var sweepTarget = recoveryTarget
+        var sweepTarget = position.recoveryTarget
         if enforcesPolicy {
             var policyJudge = judge
-            policyJudge.policyThrough = try policyLimit(in: log, cutoffs, &result)
+            policyJudge.policyThrough = try policyLimit(in: log, judge.cutoffs, &result)
             if policyJudge.policyThrough > policyCursor { try enforcePolicy(with: policyJudge, in: log, &result) }
             // Blocked although it may carry, so the disk is full. Let a sweep in log order enforce the policy instead,
             // because that frees segments as it goes.
-            if result.isBlocked, mayCarry {
+            if result.isBlocked, allowance.mayCarry {
                 judge = policyJudge
                 sweepTarget = broker.appliedIndex
             }
@@ -138,9 +138,9 @@ package struct CleaningRun: Sendable {
     }
 
     private func enforcePolicy(with judge: RetentionJudge, in log: SegmentedLog, _ result: inout Result) throws {
-        var sweep = Sweep(log, judge: judge, tuning: tuning.cleaning, writeBudget: writeBudget)
+        var sweep = Sweep(log, judge: judge, tuning: tuning, writeBudget: allowance.writeBudget)
         // Copies in id order free no segment, so a full disk can't afford them.
-        sweep.mayCarry = mayCarry && spareBytes == nil
+        sweep.mayCarry = allowance.mayCarry && allowance.spareBytes == nil
         result.policyCursor = max(policyCursor, try sweep.enforcePolicy(after: policyCursor))
         try sweep.absorbSmallBlocks()
         result.isPolicyUnfinished = result.policyCursor < judge.policyThrough
@@ -151,15 +151,15 @@ package struct CleaningRun: Sendable {
         throws
     {
         var last = target
-        var sweep = Sweep(log, judge: judge, tuning: tuning.cleaning, writeBudget: writeBudget)
-        sweep.mayCarry = mayCarry
-        if let spareBytes {
+        var sweep = Sweep(log, judge: judge, tuning: tuning, writeBudget: allowance.writeBudget)
+        sweep.mayCarry = allowance.mayCarry
+        if let spareBytes = allowance.spareBytes {
             // Free one segment at a time. Carrying only some of its survivors would take the space that acks need.
             let end = log.endOfSegment(after: contents.cutThrough, through: broker.appliedIndex)
             let fits = try survivors(through: end, in: log, judge, fitIn: spareBytes)
             let awaitsTrim = log.possibleBeginning(through: LogIndex(contents.cutThrough)) != nil
             last = min(last, end)
-            sweep.mayCarry = mayCarry && fits
+            sweep.mayCarry = allowance.mayCarry && fits
             result.lacksSpace = !fits && !awaitsTrim
         }
         try sweep.compact(through: last)
@@ -170,7 +170,7 @@ package struct CleaningRun: Sendable {
         -> Bool
     {
         guard log.bytes(after: contents.cutThrough, through: end) > bytes else { return true }
-        let estimate = try GarbageEstimate(log, judge: judge, sampleCount: tuning.cleaning.sampleCount, through: end)
+        let estimate = try GarbageEstimate(log, judge: judge, sampleCount: tuning.sampleCount, through: end)
         return estimate.liveBytes <= bytes
     }
 
@@ -179,13 +179,13 @@ package struct CleaningRun: Sendable {
         // The index is hashed, because passes of equal length would otherwise trigger each other for ever.
         let isChosen = ((broker.appliedIndex &* 0x9E37_79B9_7F4A_7C15) >> 32).isMultiple(of: 3)
         // A log beyond `maxBytes` is also estimated during a pass, which must not extend it for ever.
-        if tuning.cleaning.carriesNeedlessly, takesSample, isChosen { return broker.appliedIndex }
+        if tuning.carriesNeedlessly, steps.contains(.sample), isChosen { return broker.appliedIndex }
         let isWasteful = estimate.garbageBytes > estimate.liveBytes / 2 + slack
-        if isDiskFull, estimate.garbageBytes > slack {
+        if allowance.isDiskFull, estimate.garbageBytes > slack {
             return estimate.longestPrefix(withGarbageShare: Self.urgentShare, atLeast: slack)
                 ?? estimate.longestPrefix(withGarbageShare: Self.lastShare)
         }
-        if isShortOfSpace, estimate.hasRemovableContent || estimate.garbageBytes > slack {
+        if judge.isShortOfSpace, estimate.hasRemovableContent || estimate.garbageBytes > slack {
             return estimate.longestPrefix(withGarbageShare: Self.urgentShare)
         }
         // Messages that are past their retention must also disappear from a log that is too small to free a segment.
@@ -204,16 +204,9 @@ package struct CleaningRun: Sendable {
     /// Returns the last id that falls outside the policy's limits. Raises the target if `maxBytes` needs a pass.
     private func policyLimit(in log: SegmentedLog, _ cutoffs: Cutoffs, _ result: inout Result) throws -> UInt64 {
         guard let policy = broker.retention else { return 0 }
-        var last: UInt64 = 0
-        if let most = policy.maxMessages {
-            last = state.exemptsFromPolicy ? cutoffs.unruled : try cutoff(keeping: most, in: log)
-        }
-        if let age = policy.maxAge, let now = trustedNow?.millisecondsSinceEpoch, age < now {
-            let oldest = Timestamp(millisecondsSinceEpoch: now - age)
-            last = max(last, try contents.place(before: oldest, through: broker.appliedIndex, in: log))
-        }
-        // A consumer that holds the log suspends the limits above, but not `maxBytes`.
-        last = min(last, heldAfter)
+        let cutoff = PolicyCutoff(broker: broker, log: log, scanned: state.exemptsFromPolicy ? cutoffs.unruled : nil)
+        // A consumer that holds the log suspends these limits, but not `maxBytes`.
+        var last = min(try cutoff.last(under: policy, now: judge.now), heldAfter)
         if let most = policy.maxBytes, let estimate = result.estimate {
             let plan = plan(toFit: sizeBudget(maxBytes: Int(clamping: most), estimate), estimate, in: log)
             last = max(last, plan.removeThrough)
@@ -221,20 +214,6 @@ package struct CleaningRun: Sendable {
         }
         guard last > contents.floor else { return last }
         return try log.endOfBatch(atOrBefore: LogIndex(last), after: LogIndex(contents.floor)).rawValue
-    }
-
-    /// The last id to remove so that only `most` messages remain.
-    private func cutoff(keeping most: UInt64, in log: SegmentedLog) throws -> UInt64 {
-        guard broker.messageCount - contents.directory.messageCount < most else { return broker.excess(over: most) }
-        guard broker.messageCount > most else { return 0 }
-        // Count from the oldest block, because the excess is usually small.
-        var excess = Int(broker.messageCount - most)
-        for block in contents.directory.blocks {
-            let count = Int(block.summary.messageCount)
-            if excess <= count { return try contents.read(block, in: log).items.filter(\.isMessage)[excess - 1].id }
-            excess -= count
-        }
-        return 0
     }
 
     /// The size that the log may have. It exceeds `maxBytes` if data that the policy can't remove nearly fills that,

@@ -19,8 +19,8 @@ struct Cutoffs: Sendable {
     var terms = RetentionTerms()
     /// The cutoffs that result from the limits of retention rules.
     var ruled: [ExactText: UInt64] = [:]
-    /// The same for the messages that only consumers without `keep` hold. These count for no other cutoff.
-    var held: [ExactText: UInt64] = [:]
+    /// The same for the messages that yield their space. These count for no other cutoff.
+    var yielding: [ExactText: UInt64] = [:]
     /// The cutoffs for unhandled messages that exceed their recipient's share of the policy's `maxBytes`.
     var unprotected: [ExactText: UInt64] = [:]
     /// The cutoff that results from the policy's `maxMessages`, counting only messages without a rule.
@@ -32,6 +32,6 @@ struct Cutoffs: Sendable {
         func unchanged(_ cutoffs: [ExactText: UInt64]) -> [ExactText: UInt64] {
             cutoffs.filter { terms.rules.rule(for: $0.key.text) == current.rules.rule(for: $0.key.text) }
         }
-        return Cutoffs(terms: current, ruled: unchanged(ruled), held: unchanged(held))
+        return Cutoffs(terms: current, ruled: unchanged(ruled), yielding: unchanged(yielding))
     }
 }

@@ -4,28 +4,24 @@ import Raft
 /// Decides when the primary begins an erasure: a pass over the whole log, so that no disk holds removed content for
 /// longer than `eraseWithin`. The pass follows from the directive, which sets `CompactionState.eraseThrough`.
 struct ErasureSchedule {
-    private var isDue = false
     private var lastBegan: Instant?
 
-    mutating func update(hasRemovedContent: Bool, _ broker: Broker) {
+    /// - Parameter hasRemovedContent: see `Measurements.hasRemovedContent`.
+    func isDue(_ broker: Broker, hasRemovedContent: Bool?, now: Instant) -> Bool {
         let compaction = broker.compaction
-        guard compaction.options.eraseWithin != nil else { return }
+        guard let time = compaction.options.eraseWithin, let hasRemovedContent, !LogContents(broker).isErasing else {
+            return false
+        }
+        // An erasure rewrites all live data, so the next one waits for a third of `eraseWithin`.
+        if let lastBegan, now.since(lastBegan) < .milliseconds(time / 3) { return false }
         // Removed content stays in its entry until a trim. Before the first carry, that is any entry up to the floor.
         let residue = max(compaction.residue, compaction.lastCarry == nil ? broker.floor : 0)
-        let needsErasure = hasRemovedContent || residue > compaction.eraseThrough
-        isDue = needsErasure && !LogContents(broker).isErasing
+        return hasRemovedContent || residue > compaction.eraseThrough
     }
 
-    /// An erasure rewrites all live data, so the next one waits for a third of `eraseWithin`.
-    func mayBegin(under options: RetentionOptions, now: Instant) -> Bool {
-        guard isDue, let lastBegan else { return isDue }
-        return now.since(lastBegan) >= .milliseconds((options.eraseWithin ?? 0) / 3)
-    }
-
-    /// Returns the directive to propose; nil if an operator has turned erasure off meanwhile.
-    mutating func begin(under options: RetentionOptions, _ clock: ClockMonitor) -> Directive? {
-        isDue = false
-        guard let time = options.eraseWithin else { return nil }
+    /// Returns the directive to propose.
+    mutating func begin(under options: RetentionOptions, _ clock: ClockMonitor) -> Directive {
+        let time = options.eraseWithin ?? 0
         lastBegan = clock.now
         let deadline = Timestamp(millisecondsSinceEpoch: clock.time.millisecondsSinceEpoch + time / 2)
         return .beginErasure(deadline: min(deadline, .latest))

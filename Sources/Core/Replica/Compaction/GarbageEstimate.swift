@@ -1,3 +1,4 @@
+import Coding
 import Messaging
 import Raft
 import Storage
@@ -17,6 +18,9 @@ struct GarbageEstimate: Sendable {
     /// For each part, its last entry and how many of its bytes are garbage.
     private var parts: [(end: UInt64, garbage: Int)] = []
 
+    /// From this size on, three small reads are cheaper than reading a whole message.
+    private static let largeBytes = 16 << 10
+
     /// The byte counts of one sampled entry.
     private struct Sample {
         var total: Int = 0
@@ -33,7 +37,7 @@ struct GarbageEstimate: Sendable {
                 return false
             }
             live += bytes
-            if !item.isMessage || verdict.message?.followsPolicy == false {
+            if !item.isMessage || verdict.message?.terms.followsPolicy == false {
                 exempt += bytes
             } else if verdict.message?.awaiting.isEmpty == false, !judge.state.broker.keepHoldsLog {
                 protected += bytes
@@ -99,6 +103,30 @@ struct GarbageEstimate: Sendable {
         return index
     }
 
+    /// The message without its content, and its real size, if the entry holds a single large one.
+    private static func largeMessage(at index: UInt64, _ contents: LogContents, _ log: SegmentedLog) -> (
+        Carry.Item, Int
+    )? {
+        guard log.bytes(after: index - 1, through: index) >= largeBytes,
+            let (count, read) = log.unverifiedPayload(at: LogIndex(index))
+        else { return nil }
+        var (id, start) = (index, 0)
+        if let block = contents.directory.blocks(storedIn: index...index).first?.summary {
+            // The item ends its carry, unless that has totals. It begins with its id.
+            id = block.firstMessage
+            start = count - Int(block.byteCount) + Int(block.stubCount) * KeyStub.byteCount
+            guard block.ids.count == 1, (0..<largeBytes).contains(start), let head = read(start..<start + 8),
+                head.count == 8, head.littleEndian(at: 0, as: UInt64.self) == id
+            else { return nil }
+            start += Carry.Item.overhead
+        } else if index <= contents.floor {
+            return nil
+        }
+        return Command.payloadWithoutContent(in: start..<count, read: read).map {
+            (Carry.Item(id: id, payload: $0), count)
+        }
+    }
+
     private static func sample(
         _ index: UInt64,
         _ contents: LogContents,
@@ -106,6 +134,12 @@ struct GarbageEstimate: Sendable {
         _ judge: RetentionJudge
     ) throws -> Sample {
         var sample = Sample()
+        // A large message that can't be parsed is read again in full, which verifies it.
+        if let (item, bytes) = largeMessage(at: index, contents, log),
+            (try? sample.add(item, bytes: bytes, judge)) != nil
+        {
+            return sample
+        }
         if let block = contents.directory.blocks(storedIn: index...index).first {
             let carry = try Carry(payload: log.entry(at: LogIndex(index)).payload)
             var survivors: Set<UInt64> = []

@@ -10,10 +10,10 @@ import Storage
 struct LimitScan: Sendable {
     /// The messages that one limit covers.
     enum Scope: Hashable {
-        /// Those of a recipient with a rule, except the held ones.
+        /// Those of a recipient with a rule, except the yielding ones.
         case ruled(ExactText)
-        /// The same with the held ones, which are the only ones that this limit removes.
-        case held(ExactText)
+        /// The same with the yielding ones, which are the only ones that this limit removes.
+        case yielding(ExactText)
         /// The unhandled ones of a recipient without a rule.
         case protected(ExactText)
         /// Those of all recipients without a rule.
@@ -46,7 +46,7 @@ struct LimitScan: Sendable {
 
     /// Counts the next slice. Returns whether the scan is complete.
     mutating func advance(in log: SegmentedLog, judge: RetentionJudge, bytesMax: Int) throws -> Bool {
-        var reader = ItemReader(judge.state.broker, in: log)
+        var reader = ItemReader(LogContents(judge.state.broker), in: log)
         defer { bytesRead += reader.bytesRead }
         let hasSameRules = judge.state.broker.compaction.rules == cutoffs.terms.rules
         cursor = min(cursor, judge.state.broker.appliedIndex)
@@ -58,7 +58,8 @@ struct LimitScan: Sendable {
                 // Messages beyond an earlier cutoff count too, so that the new cutoff still removes them.
                 let verdict = try judge.verdict(on: id, payload)
                 guard verdict.fate != .finished, let message = verdict.message else { return }
-                let hasSameRule = hasSameRules || message.rule == cutoffs.terms.rules.rule(for: message.recipient.text)
+                let hasSameRule =
+                    hasSameRules || message.terms.rule == cutoffs.terms.rules.rule(for: message.recipient.text)
                 if hasSameRule { found.append((id, payload.count, message)) }
             }
             for (id, bytes, message) in found.reversed() { count(id, bytes: bytes, message) }
@@ -69,9 +70,10 @@ struct LimitScan: Sendable {
 
     private mutating func count(_ id: UInt64, bytes: Int, _ message: RetentionJudge.Facts) {
         let isUnhandled = !message.awaiting.isEmpty
-        guard message.followsPolicy else {
-            count(id, bytes, !message.isHeld, in: .held(message.recipient))
-            if !message.isHeld { count(id, bytes, isUnhandled, in: .ruled(message.recipient)) }
+        guard message.terms.followsPolicy else {
+            let yieldsSpace = message.terms.standing.yieldsSpace
+            count(id, bytes, !yieldsSpace, in: .yielding(message.recipient))
+            if !yieldsSpace { count(id, bytes, isUnhandled, in: .ruled(message.recipient)) }
             return
         }
         count(id, bytes, isUnhandled, in: .unruled)
@@ -93,8 +95,8 @@ struct LimitScan: Sendable {
         case .ruled(let recipient):
             cutoffs.ruled[recipient] = id
             hasExcess = hasExcess || limit.removable > 0
-        case .held(let recipient):
-            cutoffs.held[recipient] = id
+        case .yielding(let recipient):
+            cutoffs.yielding[recipient] = id
             hasExcess = hasExcess || limit.removable > 0
         case .protected(let recipient): cutoffs.unprotected[recipient] = id
         case .unruled: cutoffs.unruled = id

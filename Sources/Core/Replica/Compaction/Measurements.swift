@@ -12,27 +12,25 @@ import Storage
 final class Measurements: ReplicaComponent {
     let context: ReplicaContext
     private let usage: UsageTracker
-    var estimate: GarbageEstimate?
+    /// From the latest estimate.
+    var liveBytes: Int?
     private(set) var survey: Survey?
     private(set) var cutoffs = Cutoffs()
     /// The scan in progress.
-    private(set) var scan: LimitScan?
+    private var scan: LimitScan?
     /// Whether the latest scan has found messages that a rule's limit removes.
     private var hasExcess = false
 
     /// The bytes that clients have appended.
-    private var appended = 0
+    var appended = 0
     private var lastSample: Mark?
     private var lastSurvey: Mark?
     private var lastScan: Mark?
     private var lastScanBytes = 0
-    private var surveyedBasis: UInt64 = 0
     /// The erasure that had finished when the latest scan began.
     private var scannedErasure: UInt64?
     /// The version of the ledger when the latest erasure under the current rules began.
     private var erasedVersion: UInt64?
-    /// Whether an erasure was left out for lack of a trusted clock. A run must decide again once there is one.
-    private(set) var erasureAwaitsClock = false
     /// When to sample again without a change, because expired messages and key stubs turn into garbage over time.
     private var laterSamples: [Instant] = []
     /// Whether the last sample was taken without a trusted clock, so that it found nothing that has aged.
@@ -54,8 +52,6 @@ final class Measurements: ReplicaComponent {
     private var tuning: CleaningTuning { settings.tuning.cleaning }
     private var version: UInt64 { usage.ledger?.version ?? 0 }
 
-    func recordGrowth(_ bytes: Int) { appended += bytes }
-
     /// A scan in progress continues. Otherwise frequent changes would prevent every erasure and size limit.
     func recordRuleChange() { (lastSample, lastSurvey, lastScan, erasedVersion) = (nil, nil, nil, nil) }
 
@@ -66,44 +62,53 @@ final class Measurements: ReplicaComponent {
     /// Takes another sample after the usual pause, because the last one is outdated or unreliable.
     func repeatSample() { if !laterSamples.contains(where: { $0 <= now }) { laterSamples.append(now) } }
 
-    /// Returns whether the next run must take a sample.
-    func beginSampleIfDue(_ broker: Broker, isBusy: Bool, hasTime: Bool, on disk: DiskSpaceMonitor) -> Bool {
-        if lastSampleLackedTime, hasTime { repeatSample() }
-        var hasChanged = true
-        if let last = lastSample {
-            // A sample can't detect a change much smaller than one of its parts.
-            let change = max(0, appended - last.appended) + Int(clamping: version - min(version, last.version))
-            hasChanged = change > log.uncutBytes(of: broker) / (4 * tuning.sampleCount)
-            let hasGrown = appended - last.appended >= log.largestSegmentBytes / 4
-            // A sample that serves only a report yields to clients, for a minute by default.
-            let keepsAll = broker.compaction.rules.isEmpty && !broker.hasPolicyLimits
-            let pause = tuning.sampleInterval * (keepsAll && isBusy ? 6 : 1)
-            let isOutdated = hasChanged || laterSamples.contains { $0 <= now }
-            guard hasGrown || disk.isShortOfSpace || (isOutdated && now.since(last.at) >= pause) else { return false }
+    /// - Parameter isBusy: whether clients are writing.
+    func isSampleDue(_ broker: Broker, isBusy: Bool, hasTime: Bool, on disk: DiskSpaceMonitor) -> Bool {
+        guard let last = lastSample else { return true }
+        let hasGrown = appended - last.appended >= log.largestSegmentBytes / 4
+        // A sample that serves only a report yields to clients, for a minute by default.
+        let keepsAll = broker.compaction.rules.isEmpty && !broker.hasPolicyLimits
+        let pause = tuning.sampleInterval * (keepsAll && isBusy ? 6 : 1)
+        let hasAged = (lastSampleLackedTime && hasTime) || laterSamples.contains { $0 <= now }
+        let isOutdated = hasAged || hasChangedSinceSample(broker)
+        return hasGrown || disk.isShortOfSpace || (isOutdated && now.since(last.at) >= pause)
+    }
+
+    /// A sample can't detect a change much smaller than one of its parts.
+    private func hasChangedSinceSample(_ broker: Broker) -> Bool {
+        guard let last = lastSample else { return true }
+        let change = appended - last.appended + Int(clamping: version - min(version, last.version))
+        return change > log.uncutBytes(of: broker) / (4 * tuning.sampleCount)
+    }
+
+    func beginSample(_ broker: Broker, hasTime: Bool) {
+        laterSamples.removeAll { $0 <= now }
+        if hasChangedSinceSample(broker) {
+            laterSamples = [now + settings.tuning.expiredGracePeriod, now + tuning.keyWindow]
         }
         lastSample = Mark(at: now, appended: appended, version: version)
         lastSampleLackedTime = !hasTime
-        laterSamples.removeAll { $0 <= now }
-        if hasChanged { laterSamples = [now + settings.tuning.expiredGracePeriod, now + tuning.keyWindow] }
-        return true
     }
 
     // MARK: Surveys
 
-    /// Returns the ledger if the next run must survey it.
-    func beginSurveyIfDue(_ broker: Broker) -> UsageLedger? {
-        guard let ledger = usage.ledger, !ledger.recount.isRebuilding else { return nil }
-        if let last = lastSurvey, survey?.terms == RetentionTerms(ledger.state.broker) {
-            // An erasure also depends on records and directives, which change no tally.
-            let isWatching = broker.compaction.options.eraseWithin != nil && surveyedBasis != ledger.basis
-            guard version != last.version || isWatching else { return nil }
-            let pause = tuning.pause(afterScanOf: 100 * ledger.tallies.count, under: broker.compaction.options)
-            let hasPaused = now.since(last.at) >= max(pause, tuning.sampleInterval / 10)
-            guard hasPaused || appended - last.appended >= urgentGrowth(broker) else { return nil }
+    func isSurveyDue(_ broker: Broker) -> Bool {
+        guard let ledger = usage.ledger, !ledger.recount.isRebuilding else { return false }
+        guard let last = lastSurvey, let survey, survey.terms == RetentionTerms(ledger.state.broker) else {
+            return true
         }
+        // An erasure also depends on records and directives, which change no tally.
+        let isWatching = broker.compaction.options.eraseWithin != nil && survey.basis != ledger.basis
+        guard version != last.version || isWatching else { return false }
+        let pause = tuning.pause(afterScanOf: 100 * ledger.tallies.count, under: broker.compaction.options)
+        let hasPaused = now.since(last.at) >= max(pause, tuning.sampleInterval / 10)
+        return hasPaused || appended - last.appended >= urgentGrowth(broker)
+    }
+
+    /// Returns the ledger to survey.
+    func beginSurvey() -> UsageLedger? {
         lastSurvey = Mark(at: now, appended: appended, version: version)
-        surveyedBasis = ledger.basis
-        return ledger
+        return usage.ledger
     }
 
     /// The growth after which the limits are checked without a pause.
@@ -121,28 +126,34 @@ final class Measurements: ReplicaComponent {
         return survey.limitsVersion > lastScan.version || !hasSameBasis
     }
 
-    func beginScanIfDue(_ broker: Broker, on disk: DiskSpaceMonitor) {
-        guard scan == nil, needsScan, let survey else { return }
-        if let last = lastScan {
-            // Time or writes must pay for the previous scan.
-            let cost = disk.isShortOfSpace ? lastScanBytes / 10 : lastScanBytes
-            let hasPaused = now.since(last.at) >= tuning.pause(afterScanOf: cost, under: broker.compaction.options)
-            let growthMax = cutoffs.unprotected.isEmpty ? max(cost / 2, urgentGrowth(broker)) : urgentGrowth(broker)
-            guard hasPaused || appended - last.appended >= growthMax else { return }
-        }
+    func isScanDue(_ broker: Broker, on disk: DiskSpaceMonitor) -> Bool {
+        guard scan == nil else { return true }
+        guard needsScan else { return false }
+        guard let last = lastScan else { return true }
+        // Time or writes must pay for the previous scan.
+        let cost = disk.isShortOfSpace ? lastScanBytes / 10 : lastScanBytes
+        let hasPaused = now.since(last.at) >= tuning.pause(afterScanOf: cost, under: broker.compaction.options)
+        let growthMax = cutoffs.unprotected.isEmpty ? max(cost / 2, urgentGrowth(broker)) : urgentGrowth(broker)
+        return hasPaused || appended - last.appended >= growthMax
+    }
+
+    /// Returns the scan in progress, or else a new one.
+    func continueScan() -> LimitScan? {
+        guard scan == nil, let survey else { return scan }
         scan = LimitScan(survey.limits, under: survey.terms)
         (hasExcess, scannedErasure) = (false, survey.finishedErasure)
         lastScan = Mark(at: now, appended: appended, version: survey.limitsVersion)
+        return scan
     }
 
-    /// The first id that the policy may have skipped, but can now remove. Returning to it reads the blocks after it
-    /// again, so that is done at the pace of a scan.
-    func takeReleased(through cursor: UInt64, _ broker: Broker) -> UInt64? {
-        guard let id = usage.firstReleased, id > cursor || now >= nextRewind else { return nil }
+    /// Moves the policy's cursor before the first id that it may have skipped, but can now remove. That reads the
+    /// blocks after it again, so it is done at the pace of a scan.
+    func rewound(_ cursor: UInt64, _ broker: Broker) -> UInt64 {
+        guard let id = usage.firstReleased, id > cursor || now >= nextRewind else { return cursor }
         usage.firstReleased = nil
-        guard id <= cursor else { return nil }
+        guard id <= cursor else { return cursor }
         nextRewind = now + tuning.pause(afterScanOf: broker.directory.byteCount, under: broker.compaction.options)
-        return id
+        return id - 1
     }
 
     // MARK: Results
@@ -171,7 +182,7 @@ final class Measurements: ReplicaComponent {
         // An erasure removes the excess that an earlier scan has found.
         let isExcessStored = hasExcess && !survey.limits.isEmpty && scannedErasure == broker.compaction.erasureIndex
         // Without a trusted clock, an erasure keeps the messages that the ledger counts as aged. So would the next one.
-        erasureAwaitsClock = survey.hasRemovedMessages && !hasTime && survey.version == erasedVersion
-        return survey.hasRemovedText || isExcessStored || (survey.hasRemovedMessages && !erasureAwaitsClock)
+        let awaitsClock = !hasTime && survey.version == erasedVersion
+        return survey.hasRemovedText || isExcessStored || (survey.hasRemovedMessages && !awaitsClock)
     }
 }

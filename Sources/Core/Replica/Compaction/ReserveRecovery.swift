@@ -7,8 +7,8 @@ import Messaging
 struct ReserveRecovery {
     /// The index through which the latest pass compacts; 0 before the first.
     private var target: UInt64 = 0
-    /// The bytes that clients have proposed since that pass began.
-    var growth = 0
+    /// The bytes that clients had appended when that pass began.
+    private var appendedBefore = 0
     /// Whether the latest run had too little space to free the oldest segment.
     var isStuck = false
     /// Whether records may use the space for carries. That is the case if something else has taken part of it, and no
@@ -16,16 +16,16 @@ struct ReserveRecovery {
     private(set) var lendsReserve = false
 
     /// Returns the index through which to compact now, or 0.
-    mutating func nextTarget(for state: ReplicatedState, on disk: DiskSpaceMonitor) -> UInt64 {
+    mutating func nextTarget(for state: ReplicatedState, appended: Int, on disk: DiskSpaceMonitor) -> UInt64 {
         lendsReserve = false
         guard disk.isReserveLow else { return 0 }
         let cutThrough = LogContents(state.broker).cutThrough
         // Only new entries justify another pass, so that an idle cluster writes nothing.
-        let hasGrown = target == 0 || growth > disk.recordHeadroom / 8
+        let hasGrown = target == 0 || appended - appendedBefore > disk.recordHeadroom / 8
         let mayHaveGarbage = state.hasRecords || !state.broker.compaction.rules.isEmpty
         if target <= cutThrough, hasGrown, mayHaveGarbage {
             target = state.broker.appliedIndex
-            growth = 0
+            appendedBefore = appended
         }
         lendsReserve = !disk.hasCarryReserve && (target <= cutThrough || isStuck)
         return target

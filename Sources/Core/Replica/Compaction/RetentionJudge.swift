@@ -3,9 +3,8 @@ import Messaging
 
 /// Decides whether a carry must keep a stored item. Every sweep, sample and limit scan asks this type.
 ///
-/// Two others apply a part of these rules: `RetentionCheck` finds a prefix that the policy or expiry removes, and
-/// `PostingRules` counts the messages that retention keeps.
-struct RetentionJudge {
+/// It compares the `RemovalTerms` of a message with the time, and with the cutoffs of the limits.
+struct RetentionJudge: Sendable {
     enum Fate: Equatable {
         case kept
         /// The message was handled, deleted or has expired, so its removal is not reported as a gap.
@@ -27,20 +26,16 @@ struct RetentionJudge {
 
     struct Facts {
         var recipient: ExactText
-        var timestamp: Timestamp
         var expires: Timestamp?
-        var rule: RetentionRule?
-        /// The `keep` consumers that have not handled the message.
-        var awaiting: [ExactText]
-        var followsPolicy: Bool
-        /// Whether the message would be removed as handled, but for a consumer without `keep`.
-        var isHeld = false
+        var terms: RemovalTerms
+
+        var awaiting: [ExactText] { terms.awaiting }
     }
 
     let state: ReplicatedState
     /// The current time; nil while the clock may be wrong, which suspends removal by age or expiry.
     let now: Timestamp?
-    let cutoffs: Cutoffs
+    var cutoffs: Cutoffs
     /// The last id that falls outside the policy's limits.
     var policyThrough: UInt64 = 0
     /// Whether the log exceeds the policy's `maxBytes`.
@@ -52,7 +47,7 @@ struct RetentionJudge {
     var reportTime = Timestamp(millisecondsSinceEpoch: 0)
     /// The id through which idempotency keys were evicted to make room for newer ones.
     var keysEvictedThrough: UInt64 = 0
-    private let keeping: KeepingConsumers
+    private let removal: RemovalRule
     private let expiredGracePeriod: UInt64
     private let keyWindow: UInt64
     private let hookKeyWindow: UInt64
@@ -61,12 +56,14 @@ struct RetentionJudge {
         self.state = state
         self.now = now
         self.cutoffs = cutoffs
-        keeping = KeepingConsumers(state.consumers)
+        removal = RemovalRule(state.consumers, state.broker.compaction.rules)
         keyWindow = UInt64(tuning.cleaning.keyWindow / .milliseconds(1))
         hookKeyWindow = UInt64(tuning.cleaning.hookKeyWindow / .milliseconds(1))
         let erasureShare = (state.broker.compaction.options.eraseWithin ?? .max) / 8
         expiredGracePeriod = min(UInt64(tuning.expiredGracePeriod / .milliseconds(1)), erasureShare)
     }
+
+    private var keeping: KeepingConsumers { removal.keeping }
 
     /// - Parameter payload: the encoded message or consumer record.
     func verdict(on id: UInt64, _ payload: [UInt8]) throws -> Verdict {
@@ -75,51 +72,31 @@ struct RetentionJudge {
         }
         guard !state.consumers.deleted.contains(id) else { return Verdict(fate: .finished) }
         let expires = try Command.expiry(of: payload)
-        let rule = state.broker.compaction.rules.rule(for: envelope.recipient)
         if let expires, hasPassed(0, since: expires) {
-            let isRemoved = hasPassed(expiredGracePeriod, since: expires) || (rule == nil && id <= policyThrough)
+            let isBeyondPolicy = id <= policyThrough && removal.rules.rule(for: envelope.recipient) == nil
+            let isRemoved = isBeyondPolicy || hasPassed(expiredGracePeriod, since: expires)
             return Verdict(fate: isRemoved ? .finished : .kept, hasExpired: true)
         }
-        let stamp = try Command.messageStamp(of: payload)
-        let removalAge = rule == nil ? keeping.removalAge(of: id, envelope, stamp: stamp) : nil
-        var message = Facts(
-            recipient: ExactText(envelope.recipient),
-            timestamp: stamp.timestamp,
-            expires: expires,
-            rule: rule,
-            awaiting: state.consumers.hasKeepingConsumer ? keeping.awaiting(id, envelope) : [],
-            followsPolicy: rule == nil && removalAge == nil
-        )
-        guard !message.followsPolicy else { return Verdict(fate: fateUnderPolicy(of: id, message), message: message) }
-
-        let isHandled =
-            message.awaiting.isEmpty && (rule.map { $0.removesHandled && keeping.receive(envelope) } ?? true)
-        guard isHandled else { return Verdict(fate: fateUnderLimits(of: id, message), message: message) }
-        message.isHeld = !keeping.othersAwaiting(id, envelope).isEmpty
-        return Verdict(fate: fate(ofHandled: id, message, removalAge: removalAge ?? .zero), message: message)
+        let terms = removal.terms(of: id, envelope, stamp: try Command.messageStamp(of: payload))
+        let message = Facts(recipient: ExactText(envelope.recipient), expires: expires, terms: terms)
+        return Verdict(fate: fate(of: id, message), message: message)
     }
 
-    private func fate(ofHandled id: UInt64, _ message: Facts, removalAge: Duration) -> Fate {
-        let isOldEnough =
-            removalAge == .zero || hasPassed(UInt64(removalAge / .milliseconds(1)), since: message.timestamp)
-        guard isOldEnough else { return .kept }
-        guard message.isHeld else { return .finished }
-        let isExcess = id <= (cutoffs.held[message.recipient] ?? 0)
-        return isShortOfSpace || isExcess || isTooOld(message) ? .abandoned : .kept
-    }
-
-    private func fateUnderLimits(of id: UInt64, _ message: Facts) -> Fate {
-        guard let rule = message.rule, !rule.isPaused else { return .kept }
-        let isExcess = id <= (cutoffs.ruled[message.recipient] ?? 0)
-        guard message.awaiting.isEmpty else {
-            return isExcess && rule.whenFull == .drop ? .beyondLimit(rule: rule.name) : .kept
+    private func fate(of id: UInt64, _ message: Facts) -> Fate {
+        let terms = message.terms
+        guard !terms.followsPolicy else { return fateUnderPolicy(of: id, message) }
+        let cutoff = (terms.standing.yieldsSpace ? cutoffs.yielding : cutoffs.ruled)[message.recipient] ?? 0
+        let exceedsLimit = id <= cutoff || hasReached(terms.tooOldAt)
+        if terms.releasedAt != nil {
+            guard hasReached(terms.releasedAt) else { return .kept }
+            guard terms.standing == .held else { return .finished }
+            return isShortOfSpace || exceedsLimit ? .abandoned : .kept
         }
-        return isExcess || isTooOld(message) ? .beyondLimit(rule: rule.name) : .kept
+        guard let rule = terms.rule, !rule.isPaused, exceedsLimit else { return .kept }
+        return terms.awaiting.isEmpty || rule.whenFull == .drop ? .beyondLimit(rule: rule.name) : .kept
     }
 
-    private func isTooOld(_ message: Facts) -> Bool {
-        message.rule?.activeMaxAge.map { hasPassed($0 + 1, since: message.timestamp) } ?? false
-    }
+    private func hasReached(_ time: UInt64?) -> Bool { (time ?? .max) <= (now?.millisecondsSinceEpoch ?? 0) }
 
     private func fateUnderPolicy(of id: UInt64, _ message: Facts) -> Fate {
         // If consumers retain the whole log, unhandled messages get no further protection here: only `maxBytes` can

@@ -13,7 +13,8 @@ struct Survey: Sendable {
     private(set) var beyondShare: Set<ExactText> = []
     /// Up to 100 recipients whose scheduled messages don't fit in their quotas.
     private(set) var overbooked: [ExactText] = []
-    /// The version of the ledger.
+    /// The basis and the version of the ledger.
+    let basis: UInt64
     let version: UInt64
     /// Whether the log holds messages that should be erased, apart from the excess of limits.
     private(set) var hasRemovedMessages = false
@@ -29,6 +30,7 @@ struct Survey: Sendable {
         terms = RetentionTerms(broker)
         usage = StorageUsage(measuredAt: time)
         finishedErasure = LogContents(broker).isErasing ? nil : broker.compaction.erasureIndex
+        basis = ledger.basis
         version = ledger.version
         hasRemovedText = ledger.lastErasableRecord > broker.floor
 
@@ -39,7 +41,7 @@ struct Survey: Sendable {
             report(key, tally, under: rule)
             if let rule {
                 check(key, tally, under: rule)
-            } else if broker.hasPolicyLimits, !ledger.state.consumers.hasCleanup(for: key) {
+            } else if broker.hasPolicyLimits, Pool.isKey(key) || !ledger.state.consumers.hasCleanup(for: key) {
                 unruled.append((key, tally))
             }
         }
@@ -58,10 +60,11 @@ struct Survey: Sendable {
             if isUnhandledBeyond, rule.whenFull == .drop { unhandled = kept }
             if isUnhandledBeyond { kept = unhandled }
         }
+        kept += tally[.rejected]
         usage.total.add(kept, unhandled: unhandled, held: tally[.held])
         var amount = StorageUsage.Amount()
         amount.add(kept, unhandled: unhandled, held: tally[.held])
-        guard amount.messages > 0, amount.bytes > smallestListedBytes, key != UsageLedger.others else { return }
+        guard amount.messages > 0, amount.bytes > smallestListedBytes, !Pool.isKey(key) else { return }
         usage.recipients.append(StorageUsage.Recipient(name: key, amount: amount))
         if usage.recipients.count >= 4 * StorageUsage.recipientsMax { keepLargest() }
     }
@@ -85,10 +88,10 @@ struct Survey: Sendable {
 
     private mutating func check(_ recipient: ExactText, _ tally: Tally, under rule: RetentionRule) {
         let kept = tally.kept(under: rule)
-        if rule.limitsSize, tally[.held].messages > 0, (kept + tally[.held]).exceeds(rule.limits) {
+        if rule.limitsSize, tally.yielding.messages > 0, (kept + tally.yielding).exceeds(rule.limits) {
             var limit = LimitScan.Limit(rule.limits)
-            limit.removable = tally[.held].messages
-            add(limit, for: .held(recipient), version: tally.version)
+            limit.removable = tally.yielding.messages
+            add(limit, for: .yielding(recipient), version: tally.version)
         }
         if rule.isQuota {
             let isOverbooked = tally[.scheduled].messages > 0 && (kept + tally[.scheduled]).exceeds(rule.limits)
@@ -110,7 +113,7 @@ struct Survey: Sendable {
             add(LimitScan.Limit(countLimit), for: .unruled, version: unruled.map(\.tally.version).max() ?? 0)
         }
 
-        let protected = unruled.filter { $0.tally[.unhandled].bytes > 0 && $0.key != UsageLedger.others }
+        let protected = unruled.filter { $0.tally[.unhandled].bytes > 0 && !Pool.isKey($0.key) }
         guard !broker.keepHoldsLog, let most = policy.maxBytes,
             let share = Self.fairShare(of: Int(clamping: most / 2), among: protected.map { $0.tally[.unhandled].bytes })
         else { return }

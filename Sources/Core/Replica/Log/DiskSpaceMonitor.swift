@@ -1,4 +1,5 @@
 import Consumers
+import Messaging
 import Raft
 package import Storage
 
@@ -26,14 +27,18 @@ package final class DiskSpaceMonitor: ReplicaComponent {
     /// Space reserved for acks. Without it, `keep` consumers could not release messages to free a full disk.
     private var ackHeadroom = 0
     /// A segment and a half, because the survivors of a segment are carried before the trim that frees it. Small
-    /// segments get a margin for snapshots, and for free space that is too small for another segment. A pass can also
-    /// grow the log slightly, because a carry that does not fit in a segment leaves its end unused.
-    private var carryHeadroom: Int { segmentBytes / 4 * 3 + min(segmentBytes / 2, 2 << 20) + logBytes / 128 }
+    /// segments get a margin for snapshots, and for free space that is too small for another segment.
+    private var carryHeadroom: Int { segmentBytes / 4 * 3 + min(segmentBytes / 2, 2 << 20) + passGrowth / 2 }
+    /// How much more disk space the log can take after a pass that removes nothing. Carries have headers, can need
+    /// more segments than the original entries, and add a stub for each idempotency key.
+    var passGrowth: Int { logBytes / 64 + segmentOverhead + keysWithoutStub * KeyStub.byteCount }
+    private var keysWithoutStub = 0
+    private var segmentOverhead = 0
     var recordHeadroom: Int { ackHeadroom + segmentBytes / 4 + logBytes / 512 }
     /// It does not depend on retention rules, because an operator may add the first one when the disk is full.
     private var headroom: Int { carryHeadroom + recordHeadroom }
     /// The size of the largest segment.
-    private var segmentBytes = 0
+    private(set) var segmentBytes = 0
     private var logBytes = 0
     /// The largest snapshot that space was reserved for.
     private var reservedStateBytes = 0
@@ -69,13 +74,18 @@ package final class DiskSpaceMonitor: ReplicaComponent {
     }
 
     /// Called with each periodic retention check.
-    func tick() {
+    func tick(keysWithoutStub: Int) {
+        self.keysWithoutStub = keysWithoutStub
         measureLog()
         // An idle log writer does not watch a disk with plenty of space, but a large log reserves more than that.
         if diskSpace.hasPlenty, !hasLocalSpace(for: headroom + segmentBytes) { update(context.directory.diskSpace) }
     }
 
-    private func measureLog() { (segmentBytes, logBytes) = (log.largestSegmentBytes, log.storedBytes) }
+    private func measureLog() {
+        segmentBytes = log.largestSegmentBytes
+        logBytes = log.bytes(after: 0, through: node.lastIndex.rawValue)
+        segmentOverhead = log.overheadOfRewriting(logBytes)
+    }
 
     /// Whether fewer than two segments are free for messages.
     var isShortOfSpace: Bool { !hasSpace(for: headroom + segmentBytes) }

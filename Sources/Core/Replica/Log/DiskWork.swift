@@ -64,10 +64,14 @@ package enum DiskWork: Sendable {
 extension DiskWork {
     /// Performs the work, blocking on the disk.
     ///
-    /// - Parameter reportCorruption: called if the work finds corrupt data.
-    package func run(in directory: DataDirectory, reportCorruption: () -> Void) -> Outcome {
+    /// - Parameters:
+    ///   - search: saves the usage ledger from scanning the log.
+    ///   - reportCorruption: called if the work finds corrupt data.
+    package func run(in directory: DataDirectory, search: (any RecipientSearch)? = nil, reportCorruption: () -> Void)
+        -> Outcome
+    {
         do {
-            return try attempt(in: directory)
+            return try attempt(in: directory, search: search)
         } catch {
             let isCorruption = (error as? StorageError)?.isCorruption ?? false
             if isCorruption { reportCorruption() }
@@ -92,7 +96,7 @@ extension DiskWork {
         }
     }
 
-    private func attempt(in directory: DataDirectory) throws -> Outcome {
+    private func attempt(in directory: DataDirectory, search: (any RecipientSearch)?) throws -> Outcome {
         switch self {
         case .readEntries(let wanted): return try Self.read(wanted, from: directory.log)
         case .readBase(let term, let peer, let epoch, let forWitness):
@@ -107,7 +111,7 @@ extension DiskWork {
             return .deferredInput(input)
         case .readKeys(let last, let contents):
             return .keys(try KeyTable.read(from: directory.log, contents, through: last))
-        case .updateUsage(let update): return .usageUpdated(try update.run(in: directory))
+        case .updateUsage(let update): return .usageUpdated(try update.run(in: directory, search: search))
         case .findKey(let key, let id, let contents):
             guard let block = contents.directory.block(containing: id),
                 try contents.stub(at: id, in: directory.log)?.key == key.fingerprint

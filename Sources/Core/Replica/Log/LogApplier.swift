@@ -88,6 +88,7 @@ package final class LogApplier: ReplicaComponent {
                 }
                 context.observer?.applied(entry)
             }
+            retention.usage.offer(entries)
             checkpoints.stateBytes = state.checkpointBytes
             if checkpoints.isDue { saveCheckpoint() }
         } catch let error as StorageError where error.isCorruption {
@@ -194,6 +195,7 @@ package final class LogApplier: ReplicaComponent {
         // The snapshot covers any corrupt entries that blocked applying.
         awaitsRepair = false
         checkpoints.restart()
+        retention.usage.discardOffered()
         clock.merge(broker.latestStamp)
         enforceRetention()
         publish(nil)

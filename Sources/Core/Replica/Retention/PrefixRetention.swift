@@ -37,8 +37,6 @@ final class PrefixRetention: ReplicaComponent {
     private let fence: RemovalFence
     /// The applied index at which the latest check began.
     private var basis = UInt64.max
-    /// The last entry whose deletion this node has proposed.
-    private(set) var proposed: UInt64 = 0
 
     init(clock: ClockMonitor, fence: RemovalFence) {
         context = clock.context
@@ -59,8 +57,7 @@ final class PrefixRetention: ReplicaComponent {
         )
         if policy?.isUnlimited == false { check.consumers = state.consumers }
         if policy?.maxBytes != nil {
-            let countedThrough = max(broker.floor, proposed)
-            check.unhandledScan = UnhandledScan(consumers: state.consumers, after: countedThrough, now: clock.time)
+            check.unhandledScan = UnhandledScan(consumers: state.consumers, after: broker.floor, now: clock.time)
         }
         shell.begin(.findExcess(check))
     }
@@ -68,16 +65,7 @@ final class PrefixRetention: ReplicaComponent {
     /// Proposes the deletion that the latest check has found, if it is still safe. Returns whether it was appended.
     func forget(through last: UInt64, _ state: ReplicatedState) -> Bool {
         // The fence also stops the deletion if a consumer was created or rewound during the check.
-        guard last > max(state.broker.floor, proposed), fence.isCurrent(basis) else { return false }
-        proposed = last
+        guard last > state.broker.floor, fence.isCurrent(basis) else { return false }
         return fence.propose(.forget(through: last))
-    }
-
-    /// If this node's own proposal was rejected or overwritten, the next check proposes it again.
-    func proposalSettled(_ requestResult: RequestResult) {
-        switch requestResult {
-        case .rejected(ReplicaContext.ownTicket, _), .overwritten(ReplicaContext.ownTicket): proposed = 0
-        default: break
-        }
     }
 }

@@ -20,7 +20,7 @@ package struct RetentionCheck: Sendable {
     var unhandledScan: UnhandledScan?
 
     /// Finds the messages to delete, and counts those that a `keep` consumer has not handled.
-    func run() throws(StorageError) -> DiskWork.Outcome {
+    func run() throws -> DiskWork.Outcome {
         let heldAfter = consumers?.retentionHold?.after ?? .max
         let last = try excess(heldAfter: heldAfter)
         guard let last, var scan = unhandledScan else { return .excess(last) }
@@ -34,15 +34,11 @@ package struct RetentionCheck: Sendable {
     /// - Parameter heldAfter: consumers with `keep` need the messages after this entry. Only `maxBytes` and expiry may
     ///   delete those.
     /// - Throws: `StorageError` if an entry can't be read.
-    func excess(heldAfter: UInt64 = .max) throws(StorageError) -> UInt64? {
-        var last = broker.floor
-        if let most = policy.maxMessages { last = max(last, min(heldAfter, broker.excess(over: most))) }
+    func excess(heldAfter: UInt64 = .max) throws -> UInt64? {
+        let cutoff = try PolicyCutoff(broker: broker, log: log).last(under: policy, now: now)
+        var last = max(broker.floor, min(heldAfter, cutoff))
         if let most = policy.maxBytes { last = max(last, excess(overBytes: most)) }
         if let now {
-            if let age = policy.maxAge, age < now.millisecondsSinceEpoch {
-                let oldest = Timestamp(millisecondsSinceEpoch: now.millisecondsSinceEpoch - age)
-                last = max(last, min(heldAfter, try log.place(before: oldest, in: kept).rawValue))
-            }
             let stay = UInt64(expiredGracePeriod / .milliseconds(1))
             let milliseconds = now.millisecondsSinceEpoch
             last = try endOfExpired(
@@ -83,9 +79,7 @@ package struct RetentionCheck: Sendable {
                 if isInBatch, entry.kind == .record, entry.index.rawValue == end + 1 { end += 1 }
                 isInBatch = entry.continues
                 guard entry.kind == .command else { continue }
-                guard case .message(let draft, let hlc)? = try? Command(payload: entry.payload),
-                    Message(draft, id: entry.index.rawValue, hlc: hlc).hasExpired(at: now)
-                else { return end }
+                guard let expires = try? Command.expiry(of: entry.payload), expires <= now else { return end }
                 end = entry.index.rawValue
             }
             next = last.index.next

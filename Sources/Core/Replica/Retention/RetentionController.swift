@@ -32,18 +32,20 @@ final class RetentionController: ReplicaComponent {
 
     func logTrimmed() {
         schedule.recordTrimmed(storedBytes: log.storedBytes)
-        cleaner.resumePass()
+        cleaner.wake(for: .space)
     }
 
     func usageUpdated(_ result: UsageUpdate.Result?, _ broker: Broker) {
         let released = usage.releasedThrough(broker)
-        if usage.finish(result) { cleaner.recordUsageChange() }
+        if usage.finish(result) { cleaner.wake(for: .ledger) }
         if usage.releasedThrough(broker) != released { schedule.mayTrim = true }
     }
 
     func propose(_ directive: Directive, for ticket: Ticket) {
         let previous = fence.lastRuleChange
-        if fence.propose(directive, for: ticket), fence.lastRuleChange > previous { cleaner.recordRuleChange() }
+        guard fence.propose(directive, for: ticket) else { return }
+        cleaner.recordProposed([directive.payload])
+        if fence.lastRuleChange > previous { cleaner.recordRuleChange() }
     }
 
     /// Accounts for messages or consumer records that were just appended to the log.
@@ -86,16 +88,16 @@ final class RetentionController: ReplicaComponent {
         if isTick {
             warnIfOptionsDiffer(applier.broker)
             unhandledRemovals.expire(now: now)
-            disk.tick()
+            disk.tick(keysWithoutStub: max(0, applier.keys.writes.count - applier.broker.directory.stubCount))
             quotas.tick()
             usage.tick()
-            cleaner.tick(isLeading: isLeading)
+            cleaner.tick()
         }
         // An operator who has changed a rule may look at the usage next.
         let lacksRuleChange = usage.basis < fence.lastRuleChange && fence.lastRuleChange <= applier.appliedIndex
         if lacksRuleChange, !usage.hasFailed { usage.tick() }
         if !applier.isInstallingSnapshot { usage.check(applier) }
-        guard isLeading, !isBusy, isTick || cleaner.isDue else { return false }
+        guard isLeading, !isBusy, isTick || cleaner.isAwake else { return false }
         return enforce(applier.state, isTick: isTick)
     }
 
@@ -110,7 +112,7 @@ final class RetentionController: ReplicaComponent {
         )
     }
 
-    /// Chooses the engine. If both have work, the prefix goes first, and the cleaner stays due until that check ends.
+    /// Chooses the engine. If both have work, the prefix goes first, and the cleaner stays awake until that check ends.
     private func enforce(_ state: ReplicatedState, isTick: Bool) -> Bool {
         if isTick, let policy = policyToPropose(state) {
             // Until the policy is applied, it may be proposed more than once.

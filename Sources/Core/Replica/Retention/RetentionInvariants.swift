@@ -15,6 +15,9 @@ extension ReplicaCore {
         return retention.cleaner.brokenInvariant(in: broker)
     }
 
+    /// Whether the cleaner has nothing to do before the next periodic check.
+    package var isCleanerAtRest: Bool { retention.cleaner.isAtRest }
+
     /// The leader's last unapplied entry that removes messages or changes the rules, according to the log itself.
     private var lastUnappliedRetentionEntry: Entry? {
         let first = LogIndex(applier.appliedIndex + 1)

@@ -13,8 +13,8 @@ struct ItemReader {
 
     private static let readStep = 1 << 20
 
-    init(_ broker: Broker, in log: SegmentedLog) {
-        contents = LogContents(broker)
+    init(_ contents: LogContents, in log: SegmentedLog) {
+        self.contents = contents
         self.log = log
     }
 
@@ -26,6 +26,12 @@ struct ItemReader {
             bytes += Int(block.summary.byteCount)
         }
         return bytes
+    }
+
+    /// The number of bytes that visiting each of these ids reads.
+    func bytes(ofScattered ids: [UInt64]) -> Int {
+        let entries = Set(ids.map { contents.directory.block(containing: $0)?.index ?? $0 })
+        return entries.reduce(0) { $0 + log.bytes(after: $1 - 1, through: $1) }
     }
 
     /// The id after which a range begins that ends at `last` and takes one read.

@@ -22,8 +22,8 @@ struct LedgerAdvance {
     private let oldRules: PostingRules
     private let newRules: PostingRules
     /// Reads under the old state. The log is not trimmed beyond what that state needs.
-    private var reader: ItemReader
-    private var changes = UsageLedger.Changes()
+    private let reader: ItemReader
+    private var changes: UsageLedger.Changes
 
     // What the entries concern.
     private var removals: [Removal] = []
@@ -38,65 +38,86 @@ struct LedgerAdvance {
     /// Touched ids this close to each other share one read. Touching an unchanged message has no effect.
     private static let gapMax: UInt64 = 8
 
-    init(_ ledger: UsageLedger, to new: ReplicatedState, in log: SegmentedLog, tuning: CleaningTuning) throws {
+    /// - Parameter applied: runs of the new entries, in log order. Those that are missing are read from the log.
+    init(
+        _ ledger: UsageLedger,
+        to new: ReplicatedState,
+        applied: [[Entry]] = [],
+        in log: SegmentedLog,
+        search: (any RecipientSearch)? = nil,
+        tuning: CleaningTuning
+    ) throws {
         self.ledger = ledger
         self.log = log
         self.tuning = tuning
         old = ledger.state
         oldRules = PostingRules(old, precision: ledger.precision)
         newRules = PostingRules(new, precision: ledger.precision)
-        reader = ItemReader(old.broker, in: log)
+        reader = ItemReader(LogContents(old.broker), in: log)
+        changes = UsageLedger.Changes(talliesMax: tuning.talliesMax)
 
         // `eraseWithin` decides how all deadlines are rounded.
         let keepsRounding = old.broker.compaction.options.eraseWithin == new.broker.compaction.options.eraseWithin
         let distance = log.bytes(after: ledger.basis, through: new.broker.appliedIndex)
         guard keepsRounding || ledger.deadlines.isEmpty, distance <= bytesMax else { throw NeedsRebuild() }
 
-        try readEntries(through: new)
-        let stale = try staleKeys(in: new)
+        try readEntries(through: LogIndex(new.broker.appliedIndex), applied: applied)
+        var revision = Revision(of: ledger, to: new, reader, search, bytesMax: bytesMax / 4)
+        for filter in changedClaims(in: new) { revision.addClaim(on: filter) }
+        for name in ruleNames.sorted() { revision.addRule(name) }
+        touch(Array(revision.ids))
         try reverseRemoved()
-        try repostTouched(in: new)
+        try repostTouched(in: new, revised: revision.ids)
         self.ledger.state = new
-        self.ledger.apply(changes, talliesMax: tuning.talliesMax)
-        // A tally without earlier messages was posted wholly under the new state.
-        self.ledger.reset(stale, withMessagesThrough: old.broker.appliedIndex)
+        self.ledger.apply(changes)
+        self.ledger.reset(revision.staleRecipients)
+        // A tally that this advance has begun may lack messages that are in a pool.
+        if revision.hasStalePools { self.ledger.resetAll { recipient, _ in ledger.tallies[recipient] != nil } }
     }
 
     /// Bounds the time of one advance, because it can't be interrupted.
     private var bytesMax: Int { 16 * tuning.readBytes }
 
-    private mutating func post(_ posting: Posting?, of id: UInt64, sign: Int) {
-        guard let posting else { return }
-        let isCounted = ledger.recount.isIdle || ledger.recount.isCounted(id, in: ledger.key(of: posting.recipient))
-        if isCounted { ledger.post(posting, of: id, sign: sign, to: &changes) }
+    /// Replaces the posting of an item that the ledger's state has.
+    private mutating func replace(_ before: Posting?, with after: Posting?, of id: UInt64) {
+        guard let recipient = (before ?? after)?.recipient, ledger.recount.isCounted(id, of: recipient) else { return }
+        if let before { ledger.reverse(before, of: id, in: &changes) }
+        if let after { ledger.post(after, of: id, by: newRules, to: &changes) }
+    }
+
+    /// Posts an item of the new entries, or cancels its posting.
+    private mutating func postNew(_ id: UInt64, _ payload: [UInt8], sign: Int) throws {
+        guard let posting = try newRules.posting(of: id, payload) else { return }
+        ledger.post(posting, of: id, sign: sign, by: newRules, to: &changes)
     }
 
     // MARK: The new entries
 
     /// Posts the new items, and collects what the other entries concern.
-    private mutating func readEntries(through new: ReplicatedState) throws {
-        var cursor = LogIndex(old.broker.appliedIndex)
-        let last = LogIndex(new.broker.appliedIndex)
-        while cursor < last {
-            for entry in try log.entries(from: cursor.next, through: last, bytesMax: 1 << 20) {
-                cursor = entry.index
-                if entry.kind == .directive {
-                    note(try Directive(payload: entry.payload), at: cursor.rawValue)
-                } else if entry.kind.holdsClientData, !entry.payloadElsewhere {
-                    try read(entry)
-                }
+    private mutating func readEntries(through last: LogIndex, applied: [[Entry]]) throws {
+        var next = LogIndex(old.broker.appliedIndex + 1)
+        var runs = applied[...]
+        while next <= last {
+            let gapEnd = runs.first?.first?.index.previous ?? last
+            let entries =
+                try next > gapEnd ? runs.removeFirst() : log.entries(from: next, through: gapEnd, bytesMax: 1 << 20)
+            for position in entries.indices where entries[position].index == next {
+                try read(entries[position])
+                next = next.next
             }
         }
     }
 
     private mutating func read(_ entry: Entry) throws {
         let id = entry.index.rawValue
+        if entry.kind == .directive { return note(try Directive(payload: entry.payload), at: id) }
+        guard entry.kind.holdsClientData, !entry.payloadElsewhere else { return }
         if entry.kind == .record, Carry.isCarry(entry.payload) {
             let carry = try Carry(payload: entry.payload)
             if carry.residue > 0 { removals.append(Removal(carry)) }
             return
         }
-        post(try newRules.posting(of: id, entry.payload), of: id, sign: 1)
+        try postNew(id, entry.payload, sign: 1)
         guard entry.kind == .record else { return }
         let record = try ConsumerRecord(body: RecordPayload.body(of: entry.payload))
         for change in record.changes { note(change) }
@@ -134,10 +155,11 @@ struct LedgerAdvance {
 
     // MARK: Changes that concern whole recipients
 
-    /// The tallies that must be counted again. A consumer that has moved a short distance only touches that range.
-    private mutating func staleKeys(in new: ReplicatedState) throws -> Set<ExactText> {
-        var stale: Set<ExactText> = []
-        for (name, hasJumped) in consumers {
+    /// The filters whose messages must be counted again. A consumer that has moved a short distance only touches that
+    /// range.
+    private mutating func changedClaims(in new: ReplicatedState) -> [MessageFilter] {
+        var filters: [MessageFilter] = []
+        for (name, hasJumped) in consumers.sorted(by: { $0.key < $1.key }) {
             let claims = [old, new].map { $0.claim(of: name) }
             if let before = claims[0], let after = claims[1], before.terms == after.terms {
                 let first = min(before.handledThrough, after.handledThrough) + 1
@@ -148,29 +170,15 @@ struct LedgerAdvance {
                     continue
                 }
             }
-            for case let claim? in claims { stale.formUnion(keys(matching: claim.terms.filter)) }
+            for case let claim? in claims where claim.terms.filter != filters.last {
+                filters.append(claim.terms.filter)
+            }
             // The consumer may have open messages of other recipients.
             if claims[0] != nil { formerFilters += old.consumers.formerFilters(of: name).map(\.ended) }
         }
         let states = [old.consumers, new.consumers]
-        for former in formerFilters.flatMap({ ended in states.compactMap { $0.formerFilter(ended: ended) } }) {
-            stale.formUnion(keys(matching: former.recipients))
-        }
-        let (before, after) = (old.broker.compaction.rules, new.broker.compaction.rules)
-        for rule in ruleNames.flatMap({ [before[$0], after[$0]] }).compactMap({ $0 }) {
-            let keys = rule.isPrefix ? ledger.keys(withPrefix: rule.recipient) : [rule.recipient]
-            // A recipient with a rule needs its own tally, but its messages may be in `others`.
-            if ledger.isOverflowing, rule.isPrefix || ledger.tallies[rule.recipient] == nil { throw NeedsRebuild() }
-            stale.formUnion(
-                keys.filter { RuleEffect(on: $0, rules: before, states) != RuleEffect(on: $0, rules: after, states) }
-            )
-        }
-        return stale
-    }
-
-    private func keys(matching filter: MessageFilter) -> [ExactText] {
-        guard filter.recipientNames.isEmpty else { return filter.recipientNames.map(ledger.key) }
-        return ledger.keys(withPrefix: filter.recipientPrefix ?? "") + [UsageLedger.others]
+        return filters
+            + formerFilters.flatMap { ended in states.compactMap { $0.formerFilter(ended: ended)?.recipients } }
     }
 
     // MARK: The earlier messages
@@ -184,13 +192,13 @@ struct LedgerAdvance {
             let earlier = removals[..<position].filter { $0.ids.overlaps(removal.ids) }
             try reader.visit(removal.ids) { id, payload in
                 guard removal.contains(id), !earlier.contains(where: { $0.contains(id) }) else { return }
-                let rules = id > old.broker.appliedIndex ? newRules : oldRules
-                post(try rules.posting(of: id, payload), of: id, sign: -1)
+                if id > old.broker.appliedIndex { return try postNew(id, payload, sign: -1) }
+                replace(try oldRules.posting(of: id, payload), with: nil, of: id)
             }
         }
     }
 
-    private mutating func repostTouched(in new: ReplicatedState) throws {
+    private mutating func repostTouched(in new: ReplicatedState, revised: Set<UInt64>) throws {
         var reader = reader
         for ids in mergedRanges {
             let overlapping = removals.filter { $0.ids.overlaps(ids) }
@@ -198,10 +206,12 @@ struct LedgerAdvance {
                 guard !overlapping.contains(where: { $0.contains(id) }) else { return }
                 let before = try oldRules.posting(of: id, payload)
                 let after = try newRules.posting(of: id, payload)
-                guard before != after else { return }
-                post(before, of: id, sign: -1)
-                post(after, of: id, sign: 1)
-                guard firstReleased == nil, let before, before.standing == .unhandled else { return }
+                // A revised message may belong in another tally, even with the same posting.
+                guard before != after || revised.contains(id) else { return }
+                replace(before, with: after, of: id)
+                guard firstReleased == nil, let before, before.standing == .unhandled || revised.contains(id) else {
+                    return
+                }
                 if new.broker.compaction.rules.rule(for: before.recipient.text) == nil { firstReleased = id }
             }
         }

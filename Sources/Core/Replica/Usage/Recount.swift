@@ -6,15 +6,32 @@ import Messaging
 /// example a new `keep` consumer for existing messages. The ledger then resets the tallies concerned, and counts them
 /// again. Meanwhile these tallies are too low, so a quota or a limit never acts too early.
 struct Recount: Sendable {
+    /// The recipients whose messages a scan counts.
+    fileprivate enum Scope {
+        /// Each has the last id to count.
+        case only([ExactText: UInt64])
+        /// Pools don't know their recipients, so their recount names the other ones.
+        case allExcept(Set<ExactText>)
+        case all
+    }
+
     /// A scan of the log in id order.
     struct Scan: Sendable {
         /// The scan has counted the ids up to this one.
         var cursor: UInt64
         /// The last id to count.
         let end: UInt64
-        /// For each tally, the last id to count. Nil stands for all tallies, through `end`.
-        fileprivate var ends: [ExactText: UInt64]?
+        fileprivate let scope: Scope
         var bytesRead = 0
+
+        /// The last id to count for a recipient; 0 for none.
+        fileprivate func end(for recipient: ExactText) -> UInt64 {
+            switch scope {
+            case .only(let ends): ends[recipient] ?? 0
+            case .allExcept(let spared): spared.contains(recipient) ? 0 : end
+            case .all: end
+            }
+        }
     }
 
     var scan: Scan?
@@ -25,38 +42,43 @@ struct Recount: Sendable {
 
     init() {}
 
-    /// Counts all messages up to an id.
-    init(through end: UInt64) { scan = Scan(cursor: 0, end: end) }
+    /// Counts all messages up to an id, except those of the spared recipients.
+    init(through end: UInt64, sparing spared: Set<ExactText>? = nil) {
+        scan = Scan(cursor: 0, end: end, scope: spared.map { .allExcept($0) } ?? .all)
+    }
 
     var isIdle: Bool { scan == nil && waiting.isEmpty }
-    var isRebuilding: Bool { scan.map { $0.ends == nil } ?? false }
+    var isRebuilding: Bool { if case .all? = scan?.scope { true } else { false } }
+    /// Whether a scan continues regardless of the pause between recounts.
+    var isInProgress: Bool { isRebuilding || (scan?.bytesRead ?? 0) > 0 }
 
-    /// Whether this tally was reset, and is not complete yet.
-    func names(_ key: ExactText) -> Bool { waiting[key] != nil || scan?.ends?[key] != nil }
+    /// Whether some messages of this recipient may not be counted yet.
+    func covers(_ recipient: ExactText) -> Bool { waiting[recipient] != nil || (scan?.end(for: recipient) ?? 0) > 0 }
 
-    /// Whether the tally includes the message with this id.
-    func isCounted(_ id: UInt64, in key: ExactText) -> Bool {
-        if !waiting.isEmpty, let last = waiting[key] { return id > last }
+    /// Whether the ledger includes the message with this id.
+    func isCounted(_ id: UInt64, of recipient: ExactText) -> Bool {
+        if !waiting.isEmpty, let last = waiting[recipient] { return id > last }
         guard let scan, id > scan.cursor else { return true }
-        return id > (scan.ends.map { $0[key] ?? 0 } ?? scan.end)
+        return id > scan.end(for: recipient)
     }
 
     /// Whether the current scan must count the message with this id.
-    func isScanned(_ id: UInt64, in key: ExactText) -> Bool { waiting[key] == nil && !isCounted(id, in: key) }
+    func isScanned(_ id: UInt64, of recipient: ExactText) -> Bool {
+        waiting[recipient] == nil && !isCounted(id, of: recipient)
+    }
 
     /// Notes that a tally was reset while `last` was the last entry.
     mutating func add(_ key: ExactText, firstID: UInt64, through last: UInt64) {
         // A tally that was incomplete may have earlier messages than it knows of.
-        if let scan, isRebuilding || names(key) { waitingAfter = min(waitingAfter, scan.cursor) }
+        if let scan, covers(key) { waitingAfter = min(waitingAfter, scan.cursor) }
         waitingAfter = min(waitingAfter, firstID - 1)
         waiting[key] = last
-        scan?.ends?[key] = nil
     }
 
     /// Begins one scan for all waiting tallies, unless a scan is in progress.
     mutating func begin() {
         guard scan == nil, let end = waiting.values.max() else { return }
-        scan = Scan(cursor: waitingAfter, end: end, ends: waiting)
+        scan = Scan(cursor: waitingAfter, end: end, scope: .only(waiting))
         (waiting, waitingAfter) = ([:], .max)
     }
 }

@@ -20,24 +20,7 @@ struct Amount: AdditiveArithmetic, Hashable, Sendable {
     }
 }
 
-/// Why a message is stored. The raw values are saved in the usage file.
-enum Standing: UInt8, CaseIterable, Sendable {
-    /// A `keep` consumer has not handled the message.
-    case unhandled = 0
-    /// All `keep` consumers that match the message have handled it, or `removeHandled` covers it and no consumer
-    /// needs it.
-    case handled = 1
-    /// No `keep` consumer matches the message.
-    case unclaimed = 2
-    /// The message was deleted, has expired, or has passed `maxAge` or `removeHandled`. It only awaits compaction.
-    case finished = 3
-    /// The message is not due yet.
-    case scheduled = 4
-    /// The message would be removed as handled, but a consumer without `keep` has not handled it.
-    case held = 5
-}
-
-/// The stored messages of one recipient.
+/// The stored messages of one recipient, or of a `Pool`.
 struct Tally: Sendable {
     private var unhandled = Amount()
     private var handled = Amount()
@@ -45,6 +28,7 @@ struct Tally: Sendable {
     private var finished = Amount()
     private var scheduled = Amount()
     private var held = Amount()
+    private var rejected = Amount()
     /// No counted message has a lower id.
     var firstID = UInt64.max
     /// The ledger's `version` when the amounts last changed.
@@ -61,6 +45,7 @@ struct Tally: Sendable {
             case .finished: finished
             case .scheduled: scheduled
             case .held: held
+            case .rejected: rejected
             }
         }
         set {
@@ -71,12 +56,17 @@ struct Tally: Sendable {
             case .finished: finished = newValue
             case .scheduled: scheduled = newValue
             case .held: held = newValue
+            case .rejected: rejected = newValue
             }
         }
     }
 
-    /// The messages that count towards the size limits of the recipient's rule. Held ones don't, so that they never
-    /// cause a refusal or the removal of another message.
+    var stored: Amount { Standing.allCases.reduce(.zero) { $0 + self[$1] } }
+    /// See `Standing.yieldsSpace`.
+    var yielding: Amount { held + rejected }
+
+    /// The messages that count towards the size limits of the recipient's rule. The yielding ones don't, so that they
+    /// never cause a refusal or the removal of another message.
     func kept(under rule: RetentionRule?) -> Amount {
         unhandled + unclaimed + (rule?.removesHandled == true ? .zero : handled)
     }
@@ -92,7 +82,22 @@ struct Tally: Sendable {
     }
 }
 
-extension RetentionRule {
-    var removesHandled: Bool { untilHandled && !isPaused }
-    var activeMaxAge: UInt64? { isPaused ? nil : limits.maxAge }
+/// Names the tallies that recipients share if they have none of their own. The policy and each rule have two: one for
+/// the results of jobs, and one for the rest. A key begins with a control character, which no recipient has.
+enum Pool {
+    private static let resultsMark = Array(".results.".utf8.reversed())
+
+    static func key(of recipient: ExactText, under rule: RetentionRule?) -> ExactText {
+        ExactText((isResult(recipient) ? "\u{1}" : "\u{0}") + (rule?.name.text ?? ""))
+    }
+
+    static func isKey(_ key: ExactText) -> Bool { key.text.utf8.first ?? 0 <= 1 }
+
+    static func ruleName(in key: ExactText) -> ExactText { ExactText(String(key.text.unicodeScalars.dropFirst())) }
+
+    /// Whether the name has the form `QUEUE.results.ID`, which the client packages use for a single message.
+    static func isResult(_ recipient: ExactText) -> Bool {
+        let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
+        return recipient.text.utf8.reversed().drop { digits.contains($0) }.starts(with: resultsMark)
+    }
 }

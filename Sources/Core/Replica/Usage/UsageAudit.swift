@@ -1,5 +1,5 @@
 import Consumers
-import Messaging
+package import Messaging
 package import Storage
 
 extension UsageUpdate.Result {
@@ -17,7 +17,7 @@ extension UsageLedger {
     private struct Figures: Equatable {
         var stored = Amount()
         var kept = Amount()
-        var held = Amount()
+        var yielding = Amount()
         var unhandled = Amount()
         var scheduled = Amount()
     }
@@ -30,9 +30,9 @@ extension UsageLedger {
         var counted: [ExactText: Figures] = [:]
         for (key, tally) in aged.tallies {
             counted[key] = Figures(
-                stored: Standing.allCases.reduce(.zero) { $0 + tally[$1] },
-                kept: tally.kept(under: rule(of: key)) + tally[.held],
-                held: tally[.held],
+                stored: tally.stored,
+                kept: tally.kept(under: rule(of: key)) + tally.yielding,
+                yielding: tally.yielding,
                 unhandled: tally[.unhandled],
                 scheduled: tally[.scheduled]
             )
@@ -46,21 +46,40 @@ extension UsageLedger {
 
     private func scan(_ log: SegmentedLog) throws -> [ExactText: Figures] {
         let judge = RetentionJudge(state, now: .latest, cutoffs: Cutoffs(), tuning: ReplicaSettings.Tuning())
+        let rules = PostingRules(state, precision: precision)
         var figures: [ExactText: Figures] = [:]
-        var reader = ItemReader(state.broker, in: log)
+        var reader = ItemReader(LogContents(state.broker), in: log)
         try reader.visit(1...basis) { id, payload in
             let verdict = try judge.verdict(on: id, payload)
             let amount = Amount(messages: 1, bytes: payload.count)
             let schedule = verdict.fate == .kept ? try Schedule(record: payload) : nil
             guard let name = try Command.parties(of: payload)?.recipient ?? schedule?.recipient else { return }
-            let key = key(of: ExactText(name))
+            let recipient = ExactText(name)
+            let key = rules.pool(of: recipient) == nil ? recipient : key(of: recipient)
             figures[key, default: Figures()].stored += amount
             if schedule != nil { figures[key]?.scheduled += amount }
             guard verdict.fate == .kept, let message = verdict.message else { return }
             figures[key]?.kept += amount
-            if message.isHeld { figures[key]?.held += amount }
+            if message.terms.standing.yieldsSpace { figures[key]?.yielding += amount }
             if !message.awaiting.isEmpty { figures[key]?.unhandled += amount }
         }
         return figures
+    }
+}
+
+/// Stands in for the message index in the simulator and in tests.
+package struct ScanningSearch: RecipientSearch {
+    private let log: SegmentedLog
+
+    package init(_ log: SegmentedLog) { self.log = log }
+
+    package func ids(matching filter: MessageFilter, in contents: LogContents, through: UInt64, limit: Int) -> [UInt64]?
+    {
+        var ids: [UInt64] = []
+        var reader = ItemReader(contents, in: log)
+        let last = try? reader.visit(1...through) { id, payload in
+            if let envelope = try Command.envelope(of: payload), filter.matches(envelope) { ids.append(id) }
+        }
+        return last == nil || ids.count > limit ? nil : ids
     }
 }

@@ -6,6 +6,9 @@ import Messaging
 ///
 /// The invariant: the tallies are the sum of the postings of all stored items under `state`, except for the items that
 /// `recount` has yet to count. `UsageUpdate` keeps it true when the state advances. Copying a ledger is cheap.
+///
+/// All counted messages of a recipient are in one tally: its own if it has one, and otherwise its `Pool`. A recipient
+/// always has its own if a decision needs that. Others get one only while there are few tallies, for the usage report.
 struct UsageLedger: Sendable {
     /// The messages of a recipient that become `finished` at the same time.
     struct Deadline: Comparable, Hashable, Sendable {
@@ -20,13 +23,27 @@ struct UsageLedger: Sendable {
 
     /// Postings that were collected for one call of `apply`.
     struct Changes {
-        fileprivate var tallies: [ExactText: Tally] = [:]
+        fileprivate var tallies: [(key: ExactText, change: Tally)] = []
+        /// The positions in `tallies`. With them, a posting hashes its recipient only once.
+        fileprivate var slots: [ExactText: Int] = [:]
         fileprivate var deadlines: [Deadline: Amount] = [:]
         fileprivate var bytes = 0
+        /// How many of the tallies the ledger does not have yet.
+        fileprivate var newCount = 0
+        fileprivate let talliesMax: Int
+
+        init(talliesMax: Int) { self.talliesMax = talliesMax }
+
+        fileprivate mutating func slot(for key: ExactText) -> Int {
+            if let slot = slots[key] { return slot }
+            slots[key] = tallies.count
+            tallies.append((key, Tally()))
+            return tallies.count - 1
+        }
     }
 
-    /// The key of the tally for all recipients that have none of their own. No recipient has this name.
-    static let others: ExactText = ""
+    /// Results get tallies of their own only below this fraction of `talliesMax`, so that they displace no recipient.
+    private static let resultsDivisor = 50
     static let precisionMax = 12
 
     var state: ReplicatedState
@@ -39,8 +56,6 @@ struct UsageLedger: Sendable {
     private(set) var deadlines = SortedMap<Deadline, Amount>()
     /// The number of `finished` messages in all tallies.
     private(set) var finishedCount = 0
-    /// Whether there were too many tallies. A recipient without a rule then gets no new one, which bounds the memory.
-    private(set) var isOverflowing = false
     /// The last record that removed users' text from the state.
     var lastErasableRecord: UInt64 = 0
     var recount = Recount()
@@ -61,61 +76,75 @@ struct UsageLedger: Sendable {
         (deadlines.first?.key.time ?? .max) <= (now?.millisecondsSinceEpoch ?? 0)
     }
 
-    /// The key of the tally that counts a recipient's messages.
+    /// The tallies of the pools. Their keys sort first.
+    var pools: [Tally] { tallies.prefix { Pool.isKey($0.key) }.map { $0.value } }
+
+    /// The key of the tally that has a recipient's counted messages.
     func key(of recipient: ExactText) -> ExactText {
-        guard isOverflowing, tallies[recipient] == nil, !recount.names(recipient) else { return recipient }
-        return state.broker.compaction.rules.rule(for: recipient.text) == nil ? Self.others : recipient
+        tallies[recipient] == nil ? Pool.key(of: recipient, under: rule(of: recipient)) : recipient
     }
 
     /// The rule of a tally's recipients.
     func rule(of key: ExactText) -> RetentionRule? {
-        key == Self.others ? nil : state.broker.compaction.rules.rule(for: key.text)
+        let rules = state.broker.compaction.rules
+        return Pool.isKey(key) ? rules[Pool.ruleName(in: key)] : rules.rule(for: key.text)
     }
 
-    /// The keys of the tallies whose names start with a prefix.
-    func keys(withPrefix prefix: ExactText) -> [ExactText] {
+    /// The recipients of a filter that have tallies of their own.
+    func recipients(matching filter: MessageFilter) -> [ExactText] {
+        guard filter.recipientNames.isEmpty else { return filter.recipientNames.filter { tallies[$0] != nil } }
+        let prefix = filter.recipientPrefix ?? ""
         let longer = tallies.elements(after: prefix).prefix { $0.key.hasPrefix(prefix) }.map { $0.key }
-        return tallies[prefix] == nil ? longer : [prefix] + longer
+        return (tallies[prefix] == nil ? longer : [prefix] + longer).filter { !Pool.isKey($0) }
     }
 
     // MARK: Changing
 
-    /// Adds a posting to `changes`, or with a sign of -1, its reversal.
-    func post(_ posting: Posting, of id: UInt64, sign: Int, to changes: inout Changes) {
+    /// Adds a posting that `rules` has made to `changes`. A sign of -1 cancels one that `changes` already has.
+    func post(_ posting: Posting, of id: UInt64, sign: Int = 1, by rules: PostingRules, to changes: inout Changes) {
+        add(posting, of: id, sign: sign, to: &changes, in: slot(for: posting.recipient, rules, &changes))
+    }
+
+    /// Adds the reversal of a posting that the ledger has counted.
+    func reverse(_ posting: Posting, of id: UInt64, in changes: inout Changes) {
+        add(posting, of: id, sign: -1, to: &changes, in: changes.slot(for: key(of: posting.recipient)))
+    }
+
+    private func slot(for recipient: ExactText, _ rules: PostingRules, _ changes: inout Changes) -> Int {
+        if let slot = changes.slots[recipient] { return slot }
+        guard tallies[recipient] == nil else { return changes.slot(for: recipient) }
+        if let pool = rules.pool(of: recipient) {
+            // A pool that is not empty may have earlier messages of this recipient.
+            if let slot = changes.slots[pool] { return slot }
+            let most = changes.talliesMax / (Pool.isResult(recipient) ? Self.resultsDivisor : 1)
+            if tallies[pool] != nil || tallies.count + changes.newCount >= most { return changes.slot(for: pool) }
+        }
+        changes.newCount += 1
+        return changes.slot(for: recipient)
+    }
+
+    private func add(_ posting: Posting, of id: UInt64, sign: Int, to changes: inout Changes, in slot: Int) {
         let amount = Amount(messages: sign, bytes: sign * posting.bytes)
         var standing = posting.standing
         if let deadline = posting.deadline, deadline <= time {
             standing = .finished
         } else if let deadline = posting.deadline {
-            let entry = Deadline(time: deadline, key: posting.recipient, standing: standing)
+            let entry = Deadline(time: deadline, key: changes.tallies[slot].key, standing: standing)
             changes.deadlines[entry, default: .zero] += amount
         }
-        changes.tallies[posting.recipient, default: Tally()].add(amount, to: standing, id: id)
+        changes.tallies[slot].change.add(amount, to: standing, id: id)
         changes.bytes += posting.bytes
     }
 
-    mutating func apply(_ changes: Changes, talliesMax: Int) {
+    mutating func apply(_ changes: Changes) {
         version += UInt64(changes.bytes)
-        // The keys are chosen first, because a tally that becomes empty would change its recipient's key.
-        var keys: [ExactText: ExactText] = [:]
-        // Sorting costs more than the updates, and their order matters only if the tallies can overflow.
-        let mayOverflow = isOverflowing || tallies.count + changes.tallies.count >= talliesMax
-        let updates = mayOverflow ? changes.tallies.sorted { $0.key < $1.key } : Array(changes.tallies)
-        for (recipient, change) in updates {
-            if tallies.count >= talliesMax { isOverflowing = true }
-            let key = key(of: recipient)
-            if key != recipient { keys[recipient] = key }
-            update(key) { $0.add(change) }
-        }
+        for (key, change) in changes.tallies { update(key) { $0.add(change) } }
         for (entry, change) in changes.deadlines {
-            let keyed = Deadline(time: entry.time, key: keys[entry.key] ?? entry.key, standing: entry.standing)
-            deadlines.update(keyed, default: .zero) { amount in
+            deadlines.update(entry, default: .zero) { amount in
                 amount += change
                 return amount != .zero
             }
         }
-        // While `others` has a message, its recipient must keep that key.
-        if recount.isIdle, tallies.count < talliesMax, tallies[Self.others] == nil { isOverflowing = false }
     }
 
     /// Finishes the messages whose deadlines have passed.
@@ -131,18 +160,31 @@ struct UsageLedger: Sendable {
         }
     }
 
-    /// Resets the tallies that have a message up to `last`, so that a scan counts them again.
-    mutating func reset(_ keys: Set<ExactText>, withMessagesThrough last: UInt64) {
-        var removed: Set<ExactText> = []
-        for key in keys {
-            guard let firstID = tallies[key]?.firstID, firstID <= last else { continue }
-            update(key) { $0 = Tally() }
-            recount.add(key, firstID: firstID, through: basis)
-            removed.insert(key)
+    /// Resets the tallies of these recipients, so that a scan counts them again.
+    mutating func reset(_ recipients: Set<ExactText>) {
+        for recipient in recipients {
+            if let tally = tallies[recipient] { recount.add(recipient, firstID: tally.firstID, through: basis) }
         }
-        guard !removed.isEmpty else { return }
+        removeTallies(recipients)
+    }
+
+    /// Resets the pools, and all other tallies except those of the recipients that are complete and spared.
+    mutating func resetAll(sparing isSpared: (ExactText, Tally) -> Bool) {
+        var spared: Set<ExactText> = []
+        var others: Set<ExactText> = []
+        for (key, tally) in tallies {
+            let stays = !Pool.isKey(key) && !recount.covers(key) && isSpared(key, tally)
+            if stays { spared.insert(key) } else { others.insert(key) }
+        }
+        recount = Recount(through: basis, sparing: recount.isRebuilding ? nil : spared)
+        removeTallies(others)
+    }
+
+    private mutating func removeTallies(_ keys: Set<ExactText>) {
+        guard !keys.isEmpty else { return }
         version += 1
-        for (entry, _) in deadlines where removed.contains(entry.key) { deadlines.remove(entry) }
+        for key in keys { update(key) { $0 = Tally() } }
+        for (entry, _) in deadlines where keys.contains(entry.key) { deadlines.remove(entry) }
     }
 
     private mutating func update(_ key: ExactText, _ body: (inout Tally) -> Void) {
@@ -168,17 +210,19 @@ extension Tally {
 /// The encoding of a complete ledger. It is derived data, so a release may change it together with the first byte.
 ///
 /// ```
-/// 2 │ precision (1) │ isOverflowing (1) │ time (8) │ lastErasableRecord (8)
+/// 3 │ precision (1) │ time (8) │ lastErasableRecord (8)
 /// tallies     count (8), each: key (2 bytes length, UTF-8), firstID (8), an amount for each standing
 /// deadlines   count (8), each: time (8), key, standing (1), amount
 /// the state, as in a checkpoint
 /// ```
 extension UsageLedger {
-    private static let encodingVersion: UInt8 = 2
+    private static let encodingVersion: UInt8 = 3
+    /// Version 0.4.0 wrote a flag after the precision, had a single pool, and counted rejected messages as unclaimed.
+    private static let earlierVersion: UInt8 = 2
 
     var encoded: [UInt8] {
         assert(recount.isIdle, "a recount is not saved")
-        var bytes = [Self.encodingVersion, UInt8(precision), isOverflowing ? 1 : 0]
+        var bytes = [Self.encodingVersion, UInt8(precision)]
         for number in [time, lastErasableRecord, UInt64(tallies.count)] { bytes.append(littleEndian: number) }
         for (key, tally) in tallies {
             bytes.append(key.text, lengthBytes: 2)
@@ -197,18 +241,22 @@ extension UsageLedger {
 
     init(decoding bytes: [UInt8]) throws(ByteCodingError) {
         var reader = ByteReader(bytes[...])
-        guard try reader.number(bytes: 1) == Self.encodingVersion else {
+        let encoding = try reader.number(bytes: 1)
+        let isEarlier = encoding == Self.earlierVersion
+        guard isEarlier || encoding == Self.encodingVersion else {
             throw ByteCodingError("another release has saved the usage")
         }
         precision = Int(try reader.number(bytes: 1))
-        isOverflowing = try reader.number(bytes: 1) != 0
+        if isEarlier { _ = try reader.number(bytes: 1) }
         time = try reader.number(bytes: 8)
         lastErasableRecord = try reader.number(bytes: 8)
         for _ in 0..<(try reader.number(bytes: 8)) {
             let key = ExactText(try reader.text(lengthBytes: 2))
             var tally = Tally()
             tally.firstID = try reader.number(bytes: 8)
-            for standing in Standing.allCases { tally[standing] = try reader.amount() }
+            for standing in Standing.allCases where !isEarlier || standing != .rejected {
+                tally[standing] = try reader.amount()
+            }
             tallies.set(key, tally)
             finishedCount += tally[.finished].messages
         }
@@ -221,6 +269,17 @@ extension UsageLedger {
             deadlines.set(Deadline(time: time, key: key, standing: standing), try reader.amount())
         }
         state = try ReplicatedState(checkpoint: Array(bytes[reader.position...]))
+        if isEarlier { keepOnlyNeededTallies() }
+    }
+
+    /// Converts an earlier ledger, so that its limits stay in force while the other recipients are counted again.
+    private mutating func keepOnlyNeededTallies() {
+        let state = state
+        let rules = PostingRules(state, precision: precision)
+        resetAll { recipient, tally in
+            let effect = RuleEffect(on: recipient, rules: state.broker.compaction.rules, [state.consumers])
+            return rules.pool(of: recipient) == nil && !(effect.mayReject && tally[.unclaimed].messages > 0)
+        }
     }
 }
 

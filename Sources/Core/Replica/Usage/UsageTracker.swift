@@ -14,8 +14,8 @@ final class UsageTracker: ReplicaComponent {
     private var books: UsageUpdate.Books?
     private var isUpdating = false
     private var isDue = true
-    /// The applied index when an update was last due.
-    private var checkedAt: UInt64 = 0
+    /// The entries that were applied since an update was last due, so that the next one need not read them.
+    private var applied: (runs: [[Entry]], bytes: Int) = ([], 0)
     /// Whether the last update could not read the log. Nothing waits for the ledger then.
     private(set) var hasFailed = false
     /// Whether the next update, and the one in flight, were requested with `refresh`.
@@ -25,10 +25,12 @@ final class UsageTracker: ReplicaComponent {
     /// When the ledger last became incomplete.
     private var recountBegan = Instant.zero
     private var nextRecount = Instant.zero
+    private var nextSave = Instant.zero
     /// See `LedgerAdvance.firstReleased`. The cleaner clears it.
     var firstReleased: UInt64?
 
-    private static let entriesPerUpdate: UInt64 = 1 << 14
+    /// An update is due after this many applied bytes. About twice as many are kept in memory.
+    private static let bytesPerUpdate = 2 << 20
     /// Bounds the work of `overdue` in one turn.
     private static let overdueMax = 2000
     /// How long writes wait for a recount. After that, a quota is checked against the messages counted so far.
@@ -65,7 +67,7 @@ final class UsageTracker: ReplicaComponent {
     /// recount has just begun, so that it is worth waiting for.
     func hurryRecount(of recipient: ExactText) -> Bool {
         guard let recount = books?.ledger.recount, !recount.isIdle, !hasFailed else { return false }
-        guard recount.isRebuilding || recount.names(recipient) else { return false }
+        guard recount.covers(recipient) else { return false }
         if nextRecount > now { (nextRecount, recountBegan, isDue) = (now, now, true) }
         return now.since(recountBegan) < Self.recountWait
     }
@@ -91,6 +93,16 @@ final class UsageTracker: ReplicaComponent {
     /// Called with each periodic retention check, and when a trim waits.
     func tick() { isDue = true }
 
+    /// Takes consecutive entries that were just applied.
+    func offer(_ entries: [Entry]) {
+        guard !entries.isEmpty, applied.bytes < 2 * Self.bytesPerUpdate else { return }
+        applied.runs.append(entries)
+        for position in entries.indices { applied.bytes += entries[position].payload.count + Entry.overhead }
+    }
+
+    /// Called when a snapshot replaces the state, because it may have another history.
+    func discardOffered() { applied = ([], 0) }
+
     /// Updates the ledger as soon as possible.
     func refresh(_ applier: LogApplier) {
         isRequested.next = true
@@ -100,25 +112,28 @@ final class UsageTracker: ReplicaComponent {
     /// Begins an update if one is due.
     func check(_ applier: LogApplier) {
         guard !isUpdating else { return }
-        let isFarBehind = applier.appliedIndex >= checkedAt + Self.entriesPerUpdate
+        let isFarBehind = applied.bytes >= Self.bytesPerUpdate
         if isDue || isRequested.next || isFarBehind { begin(applier.state) }
     }
 
     private func begin(_ state: ReplicatedState) {
         isRequested = (next: false, current: isRequested.next)
         isDue = false
-        checkedAt = state.broker.appliedIndex
+        defer { discardOffered() }
         let mayBeginRecount = now >= nextRecount
-        let canRecount = ledger.map { $0.recount.scan != nil || (!$0.recount.isIdle && mayBeginRecount) } ?? false
-        guard tracks(state.broker), isBehind(state.broker) || canRecount else { return }
+        let canRecount = ledger.map { $0.recount.isInProgress || (!$0.recount.isIdle && mayBeginRecount) } ?? false
+        let canSave = books?.needsSaving == true && now >= nextSave && !disk.isShortOfSpace
+        guard tracks(state.broker), isBehind(state.broker) || canRecount || canSave else { return }
         isUpdating = true
         let update = UsageUpdate(
             books: books,
             state: state,
+            applied: applied.runs,
             now: clock.retentionTime,
             tuning: tuning,
             mayBeginRecount: mayBeginRecount,
-            maySave: !disk.isShortOfSpace
+            maySave: !disk.isShortOfSpace,
+            isSaveAffordable: now >= nextSave
         )
         shell.begin(.updateUsage(update))
     }
@@ -136,10 +151,12 @@ final class UsageTracker: ReplicaComponent {
         if isRequested.current { refreshedAt = now }
         if wasIdle, !ledger.recount.isIdle { recountBegan = now }
         if let id = result.firstReleased { firstReleased = min(firstReleased ?? .max, id) }
+        let options = ledger.state.broker.compaction.options
         if let bytes = result.recountedBytes {
-            nextRecount = now + tuning.pause(afterScanOf: bytes / 10, under: ledger.state.broker.compaction.options)
+            nextRecount = now + tuning.pause(afterScanOf: bytes / 10, under: options)
         }
-        isDue = isDue || !ledger.recount.isIdle
+        if let bytes = result.savedBytes { nextSave = now + tuning.pause(afterScanOf: bytes, under: options) }
+        isDue = isDue || (!ledger.recount.isIdle && !result.isAhead)
         return !isRequested.current
     }
 }

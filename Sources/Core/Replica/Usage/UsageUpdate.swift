@@ -12,6 +12,8 @@ package struct UsageUpdate: Sendable {
         /// The last entry that the ledger includes. A forced promotion or a snapshot can replace it.
         fileprivate var last: (id: EntryID, chain: ChainValue)
         fileprivate var saved = Saved()
+        /// Whether there is no file, although a restart would have much to count.
+        fileprivate(set) var needsSaving = false
     }
 
     fileprivate struct Saved {
@@ -25,29 +27,38 @@ package struct UsageUpdate: Sendable {
         let books: Books
         /// See `LedgerAdvance.firstReleased`.
         var firstReleased: UInt64?
-        /// The bytes that a recount has read, if this step has finished one.
+        /// The bytes that a recount has read, if this step has finished or restarted one.
         var recountedBytes: Int?
+        /// The size of the file, if this step has saved it.
+        var savedBytes: Int?
+        /// Whether the saved ledger is ahead of the applied state, as it can be after a restart. It can only wait then.
+        var isAhead = false
     }
 
     /// Nil for the first step, which loads the saved ledger.
     let books: Books?
     let state: ReplicatedState
+    /// See `LedgerAdvance.init`.
+    var applied: [[Entry]] = []
     /// Nil while the clock may be wrong.
     let now: Timestamp?
     let tuning: CleaningTuning
     let mayBeginRecount: Bool
     let maySave: Bool
+    /// Whether enough time has passed since the last save to pay for another one.
+    var isSaveAffordable = false
 
     /// A ledger whose time is this many milliseconds ahead has seen a wrong clock, and has finished messages too early.
     private static let clockErrorMax: UInt64 = 60_000
 
-    func run(in directory: DataDirectory) throws -> Result {
+    func run(in directory: DataDirectory, search: (any RecipientSearch)? = nil) throws -> Result {
         let log = directory.log
         let previous = try books ?? load(from: directory)
-        // After a restart, the saved ledger can be ahead of the applied state.
-        if let previous, previous.ledger.basis > state.broker.appliedIndex { return Result(books: previous) }
+        if let previous, previous.ledger.basis > state.broker.appliedIndex {
+            return Result(books: previous, isAhead: true)
+        }
 
-        let advance = try previous.flatMap { try self.advance($0, in: log) }
+        let advance = try previous.flatMap { try self.advance($0, in: log, search: search) }
         if advance == nil { directory.removeUsage() }
         var books = Books(
             ledger: advance?.ledger ?? rebuilt(after: previous?.ledger),
@@ -55,24 +66,29 @@ package struct UsageUpdate: Sendable {
             saved: advance == nil ? Saved() : previous?.saved ?? Saved()
         )
         if let now { books.ledger.advance(to: now) }
-        let recountedBytes = try continueRecount(of: &books.ledger, in: log)
-        save(&books, in: directory)
+        // Changes that keep restarting a scan must wait like those that follow a finished one.
+        let earlier = previous?.ledger.recount
+        let isRestarted = earlier?.isInProgress == true && !books.ledger.recount.isInProgress
+        let recountedBytes = try isRestarted ? earlier?.scan?.bytesRead : continueRecount(of: &books.ledger, in: log)
+        let savedBytes = save(&books, in: directory)
         // A recount does not tell which messages have changed.
         return Result(
             books: books,
             firstReleased: recountedBytes == nil ? advance?.firstReleased : 1,
-            recountedBytes: recountedBytes
+            recountedBytes: recountedBytes,
+            savedBytes: savedBytes
         )
     }
 
     /// Nil if the ledger must be rebuilt.
-    private func advance(_ books: Books, in log: SegmentedLog) throws -> LedgerAdvance? {
+    private func advance(_ books: Books, in log: SegmentedLog, search: (any RecipientSearch)?) throws -> LedgerAdvance?
+    {
         let ledger = books.ledger
         let hasSeenWrongClock = now.map { $0.millisecondsSinceEpoch + Self.clockErrorMax < ledger.time } ?? false
         guard !hasSeenWrongClock, !hasTooManyDeadlines(ledger) else { return nil }
         do {
             guard try log.identity(at: books.last.id.index) == books.last else { return nil }
-            return try LedgerAdvance(ledger, to: state, in: log, tuning: tuning)
+            return try LedgerAdvance(ledger, to: state, applied: applied, in: log, search: search, tuning: tuning)
         } catch is LedgerAdvance.NeedsRebuild {
             return nil
         } catch let error as StorageError where error.code == .outOfRange {
@@ -81,7 +97,7 @@ package struct UsageUpdate: Sendable {
     }
 
     private func hasTooManyDeadlines(_ ledger: UsageLedger) -> Bool {
-        ledger.deadlines.count > 2 * tuning.talliesMax && ledger.precision > 0
+        ledger.deadlines.count > max(8 * tuning.talliesMax, 2 * ledger.tallies.count) && ledger.precision > 0
     }
 
     private func rebuilt(after previous: UsageLedger?) -> UsageLedger {
@@ -92,23 +108,24 @@ package struct UsageUpdate: Sendable {
 
     /// Counts the next slice. Returns the bytes that the scan has read, if it is finished.
     private func continueRecount(of ledger: inout UsageLedger, in log: SegmentedLog) throws -> Int? {
-        if mayBeginRecount { ledger.recount.begin() }
+        guard mayBeginRecount || ledger.recount.isInProgress else { return nil }
+        ledger.recount.begin()
         guard var scan = ledger.recount.scan else { return nil }
         let rules = PostingRules(state, precision: ledger.precision)
         let findsErasable = ledger.recount.isRebuilding
-        var reader = ItemReader(state.broker, in: log)
-        var changes = UsageLedger.Changes()
+        var reader = ItemReader(LogContents(state.broker), in: log)
+        var changes = UsageLedger.Changes(talliesMax: tuning.talliesMax)
         if scan.cursor < scan.end {
             scan.cursor = try reader.visit(scan.cursor + 1...scan.end, bytesMax: tuning.readBytes) { id, payload in
                 if let posting = try rules.posting(of: id, payload) {
-                    guard ledger.recount.isScanned(id, in: ledger.key(of: posting.recipient)) else { return }
-                    ledger.post(posting, of: id, sign: 1, to: &changes)
+                    guard ledger.recount.isScanned(id, of: posting.recipient) else { return }
+                    ledger.post(posting, of: id, by: rules, to: &changes)
                 } else if findsErasable, try ConsumerRecord(body: RecordPayload.body(of: payload)).removesText {
                     ledger.lastErasableRecord = max(ledger.lastErasableRecord, id)
                 }
             }
         }
-        ledger.apply(changes, talliesMax: tuning.talliesMax)
+        ledger.apply(changes)
         scan.bytesRead += reader.bytesRead
         let isFinished = scan.cursor >= scan.end
         ledger.recount.scan = isFinished ? nil : scan
@@ -126,22 +143,26 @@ package struct UsageUpdate: Sendable {
         return Books(ledger: ledger, last: (file.entry, file.chain), saved: saved)
     }
 
-    private func save(_ books: inout Books, in directory: DataDirectory) {
+    /// Returns the size of the file if it was saved.
+    private func save(_ books: inout Books, in directory: DataDirectory) -> Int? {
         let log = directory.log
         let cutThrough = LogContents(state.broker).cutThrough
-        var work = log.bytes(after: books.saved.basis, through: books.ledger.basis)
+        let work = log.bytes(after: books.saved.basis, through: books.ledger.basis)
         // The next trim would make the file useless. The file also has names that an erasure must remove.
         let trimmed = log.possibleBeginning(through: LogIndex(cutThrough))?.rawValue ?? 0
         if trimmed > (books.saved.cutThrough ?? .max) {
             directory.removeUsage()
             books.saved.cutThrough = nil
-            work += log.largestSegmentBytes
         }
+        guard books.ledger.recount.isIdle else { return nil }
         // A log that one step can count needs no file.
+        books.needsSaving = books.saved.cutThrough == nil && log.uncutBytes(of: state.broker) >= tuning.readBytes
         let isPaidFor = work >= max(8 * books.saved.byteCount, tuning.readBytes)
-        guard maySave, isPaidFor, books.ledger.recount.isIdle else { return }
+        guard maySave, isPaidFor || (books.needsSaving && isSaveAffordable) else { return nil }
         let bytes = books.ledger.encoded
         directory.saveUsage(Checkpoint(entry: books.last.id, chain: books.last.chain, state: bytes))
         books.saved = Saved(basis: books.ledger.basis, byteCount: bytes.count, cutThrough: cutThrough)
+        books.needsSaving = false
+        return bytes.count
     }
 }

@@ -63,6 +63,10 @@ package protocol DiskFile: AnyObject, Sendable {
     /// system supports that. Durable after `sync`.
     func allocate(upTo size: Int) throws(StorageError)
 
+    /// Frees the disk space of a range that holds only zeros, if the file system can. The file keeps its size and its
+    /// contents, so a failure or a crash does no harm.
+    func deallocate(zeros range: Range<Int>)
+
     /// Makes all written data and the file size durable (fdatasync). After an error, anything written since the last
     /// successful sync may be lost, because the kernel may drop it and report success on the next sync. Quotas and
     /// network file systems may report `.diskFull` only here. The caller must then rewrite all unsynced data before it
@@ -78,6 +82,7 @@ package protocol DiskFile: AnyObject, Sendable {
 
 extension DiskFile {
     package func willRead(at offset: Int, count: Int) {}
+    package func deallocate(zeros range: Range<Int>) {}
 }
 
 /// An acquired file lock.

@@ -1,3 +1,4 @@
+import CSystem
 import Glibc
 import Synchronization
 
@@ -219,6 +220,12 @@ private final class RealFile: DiskFile {
             errno = posix_fallocate(open, 0, size)
             return errno == 0 ? 0 : -1
         }
+    }
+
+    func deallocate(zeros range: Range<Int>) {
+        // Start at a block boundary, so that the file system does not rewrite a block that has synced data.
+        let start = (range.lowerBound + 4095) & ~4095
+        if start < range.upperBound { callocator_punch_hole(open, Int64(start), Int64(range.upperBound - start)) }
     }
 
     func sync() throws(StorageError) {

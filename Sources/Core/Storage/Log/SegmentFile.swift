@@ -63,5 +63,11 @@ final class SegmentFile: Sendable {
         return SegmentFile(header: header, file: file.renamed(to: header.path))
     }
 
+    /// Frees the unused end of a finished segment. A batch that did not fit can leave half of a segment unused, so
+    /// compaction could otherwise need much more space for the same messages.
+    func releaseSpace(after end: Int) {
+        if header.capacity - end > header.capacity / 256 { file.deallocate(zeros: end..<header.capacity) }
+    }
+
     private static let chunkBytes = 1 << 20
 }

@@ -63,18 +63,30 @@ extension SegmentedLog {
         return part.count == bytes.count && part[...].checksum == checksum ? part : nil
     }
 
+    /// The length of an entry's payload, and a function that reads a part of it without verifying that. Only estimates
+    /// may use this. Both return nil on any failure.
+    package func unverifiedPayload(at index: LogIndex) -> (count: Int, read: (Range<Int>) -> [UInt8]?)? {
+        guard let record = locateRecord(at: index), case (let header?, let offset)? = try? record.header(of: index)
+        else { return nil }
+        let start = offset + RecordHeader.byteCount
+        return (header.payloadLength, { try? record.file.file.read(at: start + $0.lowerBound, count: $0.count) })
+    }
+
     /// Prefetches a part of an entry's payload.
     package func willRead(_ bytes: Range<Int>, of index: LogIndex) {
         guard let (file, start) = locatePayload(at: index) else { return }
         file.willRead(at: start + bytes.lowerBound, count: bytes.count)
     }
 
-    private func locatePayload(at index: LogIndex) -> (file: any DiskFile, offset: Int)? {
-        let record = positions.withLock { positions -> RecordLocation? in
+    private func locateRecord(at index: LogIndex) -> RecordLocation? {
+        positions.withLock { positions in
             guard index > positions.summary.base.index, index <= positions.summary.last.index else { return nil }
             return positions.record(of: index)
         }
-        guard let record, let offset = try? record.offset() else { return nil }
+    }
+
+    private func locatePayload(at index: LogIndex) -> (file: any DiskFile, offset: Int)? {
+        guard let record = locateRecord(at: index), let offset = try? record.offset() else { return nil }
         return (record.file.file, offset + RecordHeader.byteCount)
     }
 

@@ -46,6 +46,14 @@ package final class SegmentedLog: Sendable {
     /// The size of the largest segment, which is the unit in which disk space is freed.
     package var largestSegmentBytes: Int { positions.withLock { $0.largestSegmentBytes } }
 
+    /// The disk space that further segments would take if entries of this size were appended again in other batches,
+    /// in place of the current ones. Two consecutive segments hold at least the capacity of one.
+    package func overheadOfRewriting(_ bytes: Int) -> Int {
+        let count = 2 * bytes / settings.firstSegmentBytes - positions.withLock { $0.segments.count }
+        // Each has a summary file and a partly used block. Tests have tiny segments, on disks without blocks.
+        return max(0, count) * min(8192, settings.firstSegmentBytes / 8)
+    }
+
     /// Whether the current segment's file has been deleted.
     var isDeleted: Bool {
         get throws(StorageError) {
@@ -210,6 +218,7 @@ package final class SegmentedLog: Sendable {
             preparer.giveBack(next)
             throw error
         }
+        current.releaseSpace(after: writer.position)
         writer.segment = next
         writer.position = SegmentHeader.byteCount
         let summary = positions.withLock { positions in

@@ -49,8 +49,10 @@ final class ServerShell: ReplicaShell, ReplicaReporter {
     func write(_ persist: Persist) { writer.write(persist) }
 
     func begin(_ work: DiskWork) {
-        let run: @Sendable () -> Void = { [directory = node.directory, scrubber = node.scrubber, inbox] in
-            inbox.send(.replica(.diskWork(work.run(in: directory, reportCorruption: scrubber.reportCorruption))))
+        let run: @Sendable () -> Void = { [directory = node.directory, scrubber = node.scrubber, reader, inbox] in
+            let search = IndexedSearch(reader: reader)
+            let outcome = work.run(in: directory, search: search, reportCorruption: scrubber.reportCorruption)
+            inbox.send(.replica(.diskWork(outcome)))
         }
         switch work {
         case .readEntries, .readBase, .findKey: entriesQueue.async(run)

@@ -24,7 +24,7 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case expiredEarly, deliveredEarly, attemptMiscounted, deadLetterWrong, formatTooNew
         // Rules for retention.
         case removedWrongly, survivorChanged, removedReappears, gapUnreported, onlyCopyCut, diskNotFreed, notErased
-        case retentionInconsistent
+        case retentionInconsistent, noRest
         // Rules for the end of a run.
         case noProgress, noConvergence, needlessElection
     }

@@ -54,7 +54,10 @@ final class SimulatedShell: ReplicaShell {
     func begin(_ work: DiskWork) {
         process.runOnDisk { [self] in
             let beginning = directory.log.summary.base
-            let outcome = work.run(in: directory, reportCorruption: reportCorruption)
+            // Like an index that is being rebuilt, the search is sometimes missing.
+            let search =
+                directory.log.summary.last.index.rawValue.isMultiple(of: 3) ? nil : ScanningSearch(directory.log)
+            let outcome = work.run(in: directory, search: search, reportCorruption: reportCorruption)
             if let replica, !machine.disk.isDead { judge(work, outcome, by: replica, beginning) }
             process.report(.diskWork(outcome))
         }

@@ -67,7 +67,7 @@ extension CleaningTuning {
         carriesNeedlessly = scenario.knobs.compaction == 2
         blockBytes = random.pick([300, 1500])
         readBytes = random.pick([2000, 20_000])
-        talliesMax = random.pick([3, 1000, 1000])
+        talliesMax = random.pick([1, 3, 1000])
         writeBytes = 1500...6000
         sampleCount = 24
         sampleInterval = .milliseconds(400)

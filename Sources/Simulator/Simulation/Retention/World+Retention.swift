@@ -27,24 +27,22 @@ extension World {
             else { continue }
             return (.notErased, "\(machine.id) still has message \(id)")
         }
-        return nil
+        // Recurring messages and needless passes keep a cluster busy.
+        guard knobs.recurring == 0, knobs.compaction < 2 else { return nil }
+        let busy = members.first { $0.replica?.core.isCleanerAtRest == false }
+        return busy.map { (.noRest, "the cleaner of \($0.id) keeps working in an idle cluster") }
     }
 
     /// An upper bound on the size of the live data: everything still stored that is neither deleted nor handled.
     private func liveBytes(_ state: ReplicatedState) -> Int {
-        let keeping = KeepingConsumers(state.consumers)
+        let removal = RemovalRule(state.consumers, state.broker.compaction.rules)
         return prevailing.applied.reduce(0) { bytes, entry in
             let id = entry.index.rawValue
             let stub = entry.kind.holdsClientData && (try? Command.key(of: entry.payload)) != nil ? 200 : 0
             var isLive = state.consumers.needsRecord(id)
             if let message = Message(entry), prevailing.removedAt[id] == nil, !state.consumers.deleted.contains(id) {
-                let rule = state.broker.compaction.rules.rule(for: message.recipient)
-                let envelope = message.envelope
-                let isRemovedIfHandled =
-                    rule.map { $0.untilHandled && !$0.isPaused && keeping.receive(envelope) }
-                    ?? (keeping.removalAge(of: id, envelope, stamp: message.hlc) != nil)
-                let isHandled = keeping.awaiting(id, envelope).isEmpty && keeping.othersAwaiting(id, envelope).isEmpty
-                isLive = !(isHandled && isRemovedIfHandled)
+                let terms = removal.terms(of: id, message.envelope, stamp: message.hlc)
+                isLive = terms.releasedAt == nil || terms.standing == .held
             }
             return bytes + stub + (isLive ? entry.payload.count + 200 : 0)
         }

@@ -1,0 +1,63 @@
+/// What the `Cleaner` does next.
+enum CleanerTask: Equatable {
+    case rest
+    case beginErasure
+    /// Tells a witness the new floor, because it can't read the carries.
+    case announceFloor
+    case run(Set<Step>)
+
+    /// A part of a `CleaningRun`.
+    enum Step {
+        case survey, scan, sample, enforcePolicy, compact
+    }
+
+    /// An event after which the cleaner chooses its next task.
+    enum Wakeup: CaseIterable {
+        /// The periodic check.
+        case tick
+        /// Clients have written a quarter of a segment. Under heavy load, that is long before the next tick.
+        case growth
+        /// A run has advanced, or must be repeated under new rules.
+        case progress
+        /// A run has ended, with or without progress.
+        case result
+        /// The log was trimmed, or the free space has changed.
+        case space
+        case ledger
+    }
+
+    /// What the cleaner observes while no run is in flight and all of its proposals are applied.
+    struct Situation {
+        var wakeups: Set<Wakeup>
+        /// The steps that have work to do.
+        var due: Set<Step> = []
+        var isErasureDue = false
+        var isFloorUnannounced = false
+        /// Whether the last run met an obstacle.
+        var isBlocked = false
+        /// Whether the log has outgrown its bound during a pass.
+        var isBehind = false
+    }
+
+    /// A run without progress causes no further one, except to continue a scan. So an idle cleaner comes to rest.
+    static func next(in situation: Situation) -> CleanerTask {
+        if situation.isErasureDue { return .beginErasure }
+        if situation.isFloorUnannounced { return .announceFloor }
+        let isCompacting = situation.due.contains(.compact)
+        var steps = situation.due
+        // A pass would outdate the sample.
+        if isCompacting { steps.remove(.sample) }
+        // Clients wait for a pass that is behind.
+        if situation.isBehind { steps.remove(.scan) }
+        let mayAdvance = situation.wakeups.contains { wakeup in
+            switch wakeup {
+            case .tick, .growth, .progress: true
+            case .result: steps.contains(.scan)
+            case .space: isCompacting
+            // A run that only measures would clear the obstacle.
+            case .ledger: !isCompacting && !situation.isBlocked
+            }
+        }
+        return mayAdvance && !steps.isEmpty ? .run(steps) : .rest
+    }
+}

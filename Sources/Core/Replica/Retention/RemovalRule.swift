@@ -1,0 +1,110 @@
+package import Consumers
+package import Messaging
+
+/// Why a message is stored. The raw values are saved in the usage file.
+package enum Standing: UInt8, CaseIterable, Sendable {
+    /// A `keep` consumer has not handled the message.
+    case unhandled = 0
+    /// All `keep` consumers that match the message have handled it, or `removeHandled` covers it and no consumer
+    /// needs it.
+    case handled = 1
+    /// No `keep` consumer matches the message.
+    case unclaimed = 2
+    /// The message was deleted, has expired, or has passed `maxAge` or `removeHandled`. It only awaits compaction.
+    case finished = 3
+    /// The message is not due yet.
+    case scheduled = 4
+    /// The message would be removed as handled, but a consumer without `keep` has not handled it.
+    case held = 5
+    /// No queue's filter matches the message, and `removeHandled` would remove it but for a quota with `untilHandled`.
+    case rejected = 6
+
+    /// Whether the message takes none of its rule's size limit, and stays only while the others leave space for it.
+    var yieldsSpace: Bool { self == .held || self == .rejected }
+}
+
+/// What keeps one message, and until when. Times are in milliseconds since 1970.
+package struct RemovalTerms: Sendable {
+    package fileprivate(set) var rule: RetentionRule?
+    package fileprivate(set) var standing = Standing.unclaimed
+    /// The `keep` consumers that have not handled the message.
+    package fileprivate(set) var awaiting: [ExactText] = []
+    /// The longest `removeHandled` that covers the message; nil if there is none, or if a rule overrides it.
+    package fileprivate(set) var cleanupAge: Duration?
+    /// From when the message may be removed as handled, unless it is held. Zero means at once, whatever the clock says.
+    package fileprivate(set) var releasedAt: UInt64?
+    /// From when the rule's `maxAge` removes the message.
+    package fileprivate(set) var tooOldAt: UInt64?
+
+    package var followsPolicy: Bool { rule == nil && cleanupAge == nil }
+}
+
+/// Decides what consumers and retention rules mean for a message. Deletion and expiry override the result.
+///
+/// The decision needs no clock and no log, so it also works for a state that is only planned. `RetentionJudge` compares
+/// it with the time and the size limits to remove messages, and the `UsageLedger` sums it.
+package final class RemovalRule: Sendable {
+    let rules: RetentionRules
+    let keeping: KeepingConsumers
+    private let hasClaims: Bool
+
+    package init(_ consumers: ConsumerState, _ rules: RetentionRules) {
+        self.rules = rules
+        keeping = KeepingConsumers(consumers)
+        hasClaims = consumers.hasKeepingConsumer || consumers.hasCleanup
+    }
+
+    package func terms(of id: UInt64, _ envelope: Envelope, stamp: HybridTimestamp) -> RemovalTerms {
+        var terms = RemovalTerms()
+        terms.rule = rules.rule(for: envelope.recipient)
+        if hasClaims { addClaims(on: id, envelope, stamp: stamp, to: &terms) }
+        // A `keep` consumer protects its unhandled messages from `maxAge`.
+        if terms.standing != .unhandled, let age = terms.rule?.activeMaxAge {
+            terms.tooOldAt = stamp.timestamp.millisecondsSinceEpoch + age + 1
+        }
+        return terms
+    }
+
+    private func addClaims(on id: UInt64, _ envelope: Envelope, stamp: HybridTimestamp, to terms: inout RemovalTerms) {
+        let cleanupAge = keeping.removalAge(of: id, envelope, stamp: stamp)
+        // Unlike `== nil`, this does not copy the rule for each message.
+        if case .none = terms.rule { terms.cleanupAge = cleanupAge }
+        terms.awaiting = keeping.awaiting(id, envelope)
+        guard terms.awaiting.isEmpty else {
+            terms.standing = .unhandled
+            return
+        }
+        guard terms.cleanupAge != nil || keeping.receive(envelope) else {
+            if cleanupAge != nil, terms.rule?.isQueueQuota == true { terms.standing = .rejected }
+            return
+        }
+        terms.standing = .handled
+        guard let age = terms.rule?.removesHandled == true ? Duration.zero : terms.cleanupAge else { return }
+        terms.releasedAt = age == .zero ? 0 : stamp.timestamp.millisecondsSinceEpoch + UInt64(age / .milliseconds(1))
+        if !keeping.othersAwaiting(id, envelope).isEmpty { terms.standing = .held }
+    }
+}
+
+/// What the standings and deadlines of a recipient's messages take from its rule. If this changes, the ledger must
+/// count them again.
+struct RuleEffect: Equatable {
+    private let maxAge: UInt64?
+    private let mayHold: Bool
+    private let overridesCleanup: Bool
+    let mayReject: Bool
+
+    init(on recipient: ExactText, rules: RetentionRules, _ states: [ConsumerState]) {
+        let rule = rules.rule(for: recipient.text)
+        maxAge = rule?.activeMaxAge
+        mayHold = rule?.removesHandled == true && states.contains(where: \.hasConsumerWithoutKeep)
+        overridesCleanup = rule != nil && states.contains { $0.hasCleanup(for: recipient) }
+        mayReject = overridesCleanup && rule?.isQueueQuota == true
+    }
+}
+
+extension RetentionRule {
+    var removesHandled: Bool { untilHandled && !isPaused }
+    var activeMaxAge: UInt64? { isPaused ? nil : limits.maxAge }
+    /// Whether the rule is a quota on open jobs.
+    var isQueueQuota: Bool { isQuota && untilHandled }
+}

@@ -1,0 +1,162 @@
+import Consumers
+import Messaging
+import Raft
+import SimulatedDisk
+import Storage
+import XCTest
+
+@testable import Replica
+
+/// The usage ledger with more recipients than tallies, and the cost of keeping it.
+extension CompactionTests {
+    var search: (any RecipientSearch)? { hasSearch ? ScanningSearch(replica.directory.log) : nil }
+
+    func propose(_ drafts: [Draft], key: IdempotencyKey? = nil) {
+        let payloads = Command.unstampedPayloads(of: drafts, key: key)
+        replica.turn(.write(.init(payloads: payloads, key: key, copies: 1, holdUntil: replica.now + holdTime) { _ in }))
+    }
+
+    private func fillInboxes(_ count: Int, prefix: String = "user.") throws {
+        propose((0..<count).map { Draft(sender: "alice", recipient: "\(prefix)\($0)", content: "hello") })
+        try run(for: 4)
+    }
+
+    private func assertLedgerIsExact(line: UInt = #line) throws {
+        try run(for: 6)
+        XCTAssertTrue(try ledger.recount.isIdle, line: line)
+        XCTAssertNil(try ledger.differenceFromScan(of: replica.directory.log), line: line)
+    }
+
+    func testResultsDisplaceNoRecipientFromTheReport() throws {
+        try start(format: .latest) { $0.talliesMax = 100 }
+        try fillInboxes(150, prefix: "emails.results.")
+        try send(to: "audit")
+        try assertLedgerIsExact()
+        XCTAssertEqual(try ledger.tallies.count, 4)
+        XCTAssertEqual(replica.core.cleaning.usage?.recipients.first?.name, "audit")
+        XCTAssertEqual(replica.core.cleaning.usage?.total.messages, 151)
+    }
+
+    func testPolicyRefusesTheSendersOfANewQueueAmongManyRecipients() throws {
+        for isPrefix in [false, true] {
+            try start(format: .latest) { $0.talliesMax = 2 }
+            try fillInboxes(5)
+            try createQueue("jobs") {
+                $0.sender = "alice"
+                if isPrefix { $0.recipientPrefix = "job" } else { $0.recipient = "jobs" }
+            }
+            try send(40, to: "jobs")
+            try run(for: 4)
+            var options = RetentionOptions()
+            options.refusesWhenFull = true
+            try change(.policy(RetentionPolicy(maxBytes: 20_000), options))
+            try assertLedgerIsExact()
+            try assertRefuses("jobs", .share)
+        }
+    }
+
+    func testInboxesUnderAnAgeLimitShareATallyAndLeaveNothingBehind() throws {
+        try start(format: .latest) { $0.talliesMax = 2 }
+        try setRule("user.") { ($0.isPrefix, $0.limits.maxAge) = (true, 20_000) }
+        try fillInboxes(100)
+        XCTAssertEqual(try ledger.tallies.count, 3)
+        try run(for: 60, step: 10)
+        XCTAssertEqual(try stored(), [])
+        XCTAssertEqual(try ledger.tallies.count + ledger.deadlines.count, 0)
+    }
+
+    func testNewQueueAndUnchangedRuleNeedNoRecount() throws {
+        try start(format: .latest) { $0.talliesMax = 2 }
+        try setRule("user.") { $0.isPrefix = true }
+        try fillInboxes(10)
+        let earlier = try ledger
+        try setRule("user.") { $0.isPrefix = true }
+        XCTAssertTrue(try advanced(earlier).recount.isIdle)
+        hasSearch = true
+        try createQueue("user.7")
+        try setQuota("user.8", 1)
+        let later = try advanced(earlier)
+        XCTAssertTrue(later.recount.isIdle)
+        XCTAssertEqual(later.tallies["user.7"]?[.unhandled].messages, 1)
+        XCTAssertEqual(later.tallies["user.8"]?[.unclaimed].messages, 1)
+        try assertLedgerIsExact()
+    }
+
+    func testRecountOfAPoolLeavesOtherQuotasInForce() throws {
+        try start(format: .latest) { $0.talliesMax = 2 }
+        try setQuota("jobs", 2)
+        try send(2, to: "jobs")
+        try fillInboxes(10)
+        let earlier = try ledger
+        try setRule("user.") { ($0.isPrefix, $0.limits.maxMessages) = (true, 5) }
+        let later = try advanced(earlier)
+        XCTAssertTrue(later.recount.covers("user.7"))
+        XCTAssertFalse(later.recount.covers("jobs"))
+        XCTAssertEqual(later.tallies["jobs"]?[.unclaimed].messages, 2)
+        try assertLedgerIsExact()
+    }
+
+    func testScheduledMessageLeavesThePoolWithItsRecipient() throws {
+        try start(format: .latest) { $0.talliesMax = 0 }
+        hasSearch = true
+        let later = (Draft(sender: "alice", recipient: "jobs", content: ""), Expiry.after(.seconds(3600)))
+        try perform(.schedule([later, later]))
+        try run(for: 4)
+        try setQuota("jobs", 1)
+        try assertLedgerIsExact()
+        XCTAssertEqual(replica.core.cleaning.overbookedRecipients, ["jobs"])
+    }
+
+    func testMessagesThatAQueueRejectsTakeNoneOfItsQuota() throws {
+        try createQueue("jobs") { ($0.recipient, $0.sender) = ("jobs", "bob") }
+        try update("jobs") { $0.removeHandled = .zero }
+        try setQuota("jobs", 3)
+        try send(3, to: "jobs")
+        try run(for: 40, step: 10)
+        XCTAssertEqual(try stored().count, 3, "they stay while there is space")
+
+        let job = Draft(sender: "bob", recipient: "jobs", content: "job")
+        propose([job])
+        for _ in 0..<60 { try assertAccepts("jobs") }
+        try run(for: 40, step: 10)
+        XCTAssertLessThan(try stored().count, 8, "they don't fill the disk")
+        propose([job, job])
+        try assertLedgerIsExact()
+        try assertRefuses("jobs", .unhandled(3))
+        XCTAssertEqual(try lease(5, from: "jobs").count, 3)
+    }
+
+    func testLargeLedgerIsSavedAgainAfterATrim() throws {
+        try start(format: .latest) { $0.readBytes = 4000 }
+        try send(60, to: "chat")
+        try fillInboxes(200)
+        try setRule("chat") { $0.limits.maxAge = 1000 }
+        try run(for: 30)
+        XCTAssertGreaterThan(replica.directory.log.summary.base.index.rawValue, 10)
+        XCTAssertTrue(try ledgerAfterRestart().recount.isIdle)
+    }
+
+    func testSampleSkipsTheContentOfLargeMessages() throws {
+        for isCarried in [false, true] {
+            try start(format: .latest, segmentBytes: 1 << 20)
+            var draft = Draft(sender: "alice", recipient: "audit", content: String(repeating: "x", count: 200_000))
+            draft.expires = .after(.seconds(3600))
+            propose([draft], key: IdempotencyKey("key"))
+            try send(to: "chat")
+            try perform(.deleteMessage(stored("chat")[0].id))
+            if isCarried { try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 86_400_000))) }
+            try run(for: 8)
+            XCTAssertEqual(broker.directory.messageCount, isCarried ? 1 : 0)
+            // Reading the content would now fail.
+            for name in try replica.disk.list("log") where try (replica.disk.size("log/" + name) ?? 0) > 200_000 {
+                replica.disk.spoil(100_000..<101_000, of: "log/" + name)
+            }
+            func liveBytes(at time: Timestamp?) throws -> Int {
+                let judge = RetentionJudge(replica.core.applier.state, now: time, cutoffs: Cutoffs(), tuning: .init())
+                return try GarbageEstimate(replica.directory.log, judge: judge, sampleCount: 32).liveBytes
+            }
+            XCTAssertGreaterThan(try liveBytes(at: nil), 180_000)
+            XCTAssertEqual(try liveBytes(at: .latest), 0)
+        }
+    }
+}
