@@ -26,7 +26,7 @@ SHARED_ROWS = (
     "policy",
 )
 # Each of these fills a pair of its own.
-SEPARATE_ROWS = ("inboxes", "large", "poll", "delete", "queues")
+SEPARATE_ROWS = ("results", "recipients", "inboxes", "large", "poll", "delete", "queues")
 ROWS = SHARED_ROWS + SEPARATE_ROWS
 
 MESSAGES_PER_MEGABYTE = 5500
@@ -115,6 +115,52 @@ def create_queues(node: MeteredNode, count: int, with_lease: bool = False) -> No
             client.call("POST", f"/consumers/queue{number}/lease?wait=10s", {"for": "1h"})
 
     data.in_parallel(node.url, count, create)
+
+
+def run_jobs_with_results(node: MeteredNode, batches: int = 100) -> Cost:
+    """The cost of a job that is sent, leased and acknowledged in batches of 10, and whose result is read."""
+
+    def work() -> None:
+        for _ in range(batches):
+            client.call("POST", "/messages", [{"sender": "a", "recipient": "jobs", "content": data.CONTENT}] * 10)
+            jobs = client.call("POST", "/consumers/jobs/lease?wait=20s", {"max": 10})["deliveries"]
+            names = [f"jobs.results.{job['message']['id']}" for job in jobs]
+            results = [{"sender": "jobs", "recipient": name, "content": "sent", "expires": "1d"} for name in names]
+            client.call("POST", "/consumers/jobs/ack", {"leases": [job["lease"] for job in jobs], "send": results})
+            for name in names:
+                if len(client.call("GET", f"/messages?recipient={name}")["messages"]) != 1:
+                    raise Failure(f"{name} does not have exactly one result")
+
+    with data.Client(node.url) as client:
+        return node.cost(work) / (10 * batches)
+
+
+def add_queue(node: MeteredNode) -> Cost:
+    """The cost of a new queue, until the usage lists its first job."""
+
+    def is_listed() -> bool:
+        return any(row["recipient"] == "new" for row in node.call("GET", "/retention/usage?limit=5")["recipients"])
+
+    def create() -> None:
+        node.call("PUT", "/consumers/new", {"recipient": "new", "keep": True})
+        send(node, "new", "x" * 1000)
+        node.wait(is_listed, pause=0.2)
+        settle([node])
+
+    return node.cost(create)
+
+
+def megabytes_until_refusal(node: MeteredNode) -> int:
+    """Fills the queue of `add_queue` under a policy that gives it 40 MiB."""
+    node.call("PUT", "/retention", {"maxBytes": 80 << 20, "whenFull": "refuse"})
+    for megabytes in range(300):
+        try:
+            send(node, "new", "x" * 1_000_000)
+        except Failure as failure:
+            if "/problems/recipient-full" not in str(failure):
+                raise
+            return megabytes
+    raise Failure("the policy's limit has refused no sender")
 
 
 class Growth:
@@ -269,6 +315,33 @@ class Growth:
         return node.cost(count)
 
     # The rows with nodes of their own.
+
+    def results(self) -> Iterator[str]:
+        with pair(self.megabytes * 10_000) as nodes:
+            for node in nodes:
+                data.create_queue(node.url, keep=True, removeHandled="0s")
+                data.store(
+                    node.url, node.size, lambda id: f'"sender":"a","recipient":"jobs.results.{id}","expires":"1d"'
+                )
+            settle(nodes)
+            name = f"results (N is {nodes[0].size:,})"
+            rounds = [[run_jobs_with_results(node) for node in nodes] for _ in range(5)]
+            medians = [sorted(costs, key=lambda cost: cost.cpu_seconds)[2] for costs in zip(*rounds, strict=True)]
+            yield from lines(f"{name}, a job", medians)
+            yield line(f"{name}: memory, MB", [node.memory() / 1e6 for node in nodes])
+            settle(nodes)
+            yield from lines(f"{name}, a new queue", [add_queue(node) for node in nodes])
+            yield line(f"{name}: MB until it refuses senders", [megabytes_until_refusal(node) for node in nodes])
+
+    def recipients(self) -> Iterator[str]:
+        for limit, value in (("maxAge", "1d"), ("maxMessages", 1000)):
+            with pair(self.megabytes * 5000) as nodes:
+                call_each(nodes, "PUT", "/retention/rules/inboxes", {"recipientPrefix": "user", limit: value})
+                for node in nodes:
+                    data.store(node.url, node.size, lambda number: f'"sender":"a","recipient":"user{number}"')
+                settle(nodes)
+                name = f"inboxes with {limit} (N is {nodes[0].size:,}): memory, MB"
+                yield line(name, [node.memory() / 1e6 for node in nodes])
 
     def inboxes(self) -> Iterator[str]:
         with pair(self.messages // 10) as nodes:
