@@ -32,7 +32,8 @@ def test_workers_alone_drain_a_full_account(sandbox, report):
     queue = Tandem(gateway.url).queue("jobs")
     queue.create(remove_handled=0, attempts=2, backoff=[0.1], dead_to="failed")
     handles = fill(queue)
-    assert f'tandem_consumer_backlog_messages{{consumer="jobs"}} {len(handles)}\n' in gateway.get("/metrics").text
+    backlog = f'tandem_consumer_backlog_messages{{consumer="jobs"}} {len(handles)}\n'
+    wait_until("the backlog metric", lambda: backlog in gateway.get("/metrics").text)
     assert "storage" not in str(gateway.status()["warnings"])
     handled = []
 
@@ -89,7 +90,8 @@ def test_the_readme_runs_unchanged_and_its_queue_has_dead_letters(sandbox):
     _, gateway = start(sandbox)
     programs = dict(re.findall(r"(?s)```python\n# (\w+)\.py\n(.*?)```", (ROOT / "README.md").read_text()))
     python = ["env", f"TANDEM_URL={gateway.url}", sys.executable]
-    sandbox.start(*python, sandbox.write("worker.py", programs["worker"]))
+    sandbox.write("tasks.py", programs["tasks"])
+    sandbox.start(*python, "-m", "tandem_client", "work", "tasks")
     assert sandbox.run(*python, sandbox.write("app.py", programs["app"])) == "sent to a@example.com"
 
     client = Tandem(gateway.url)
