@@ -25,6 +25,8 @@ LEASES_MAX = 1000
 # A shorter lease could not be extended in time.
 LEASE_MIN = 1.0
 _EXTENSION_TIMEOUT_MIN = 2.0
+# How long after a delivery an ack waits for those jobs. A second request would take longer.
+_GATHER_SECONDS = 0.002
 
 
 def worker_name() -> str:
@@ -68,6 +70,9 @@ class Consumer:
         self._wants_jobs = wants_jobs
         self._unsent_acks: list[Run] = []
         self._combined_ack: asyncio.Task[None] | None = None
+        self._gather_until = 0.0
+        self._awaited_acks = 0
+        self._has_gathered = asyncio.Event()
         self._acks_can_lease = True
         self._acks_can_send = True
 
@@ -114,6 +119,9 @@ class Consumer:
         deliveries = response.get("deliveries", []) if isinstance(response, dict) else []
         for delivery in deliveries:
             self._accept(delivery)
+        if deliveries:
+            self._awaited_acks = len(deliveries)
+            self._gather_until = time.monotonic() + _GATHER_SECONDS
         return len(deliveries)
 
     def _track(self, request: Coroutine[Any, Any, int]) -> asyncio.Task[int]:
@@ -158,6 +166,9 @@ class Consumer:
                 self._combined_ack = asyncio.ensure_future(self._ack_unsent(self._combined_ack))
             batch = self._unsent_acks
             batch.append(run)
+            self._awaited_acks -= 1
+            if self._awaited_acks == 0:
+                self._has_gathered.set()
             try:
                 return await asyncio.shield(self._combined_ack)
             except TandemError as error:
@@ -167,9 +178,14 @@ class Consumer:
         await self._track(self._ack_and_lease([run]))
 
     async def _ack_unsent(self, previous: asyncio.Task[None] | None) -> None:
-        """One combined ack is in flight at a time, so no timer is needed."""
+        """One combined ack is in flight at a time. Without a short wait, brief jobs would stay split between two."""
         if previous and not previous.done():
             await asyncio.wait([previous])
+        if self._awaited_acks > 0 and (left := self._gather_until - time.monotonic()) > 0:
+            self._has_gathered.clear()
+            timer = asyncio.get_running_loop().call_later(left, self._has_gathered.set)
+            await self._has_gathered.wait()
+            timer.cancel()
         runs, self._unsent_acks = self._unsent_acks, []
         await self._track(self._ack_and_lease(runs))
 
