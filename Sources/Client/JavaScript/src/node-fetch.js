@@ -4,16 +4,31 @@ import https from "node:https";
 
 /** Clients share their connections, because some applications create a client for each request. */
 const byCA = new Map();
+const fetchAtImport = globalThis.fetch;
 
 /**
  * The part of `fetch` that the client uses, on connections of its own. The built-in one has no option for a CA, and
  * shares its proxy settings and connection limits with the application.
  * @param {string} [ca] The only trusted certificates, as PEM.
- * @returns {import("./cluster.js").Platform["fetch"]}
+ * @returns {NonNullable<import("./cluster.js").Platform["fetch"]>}
  */
 export function directFetch(ca) {
   if (!byCA.has(ca)) byCA.set(ca, pooledFetch(ca));
   return byCA.get(ca);
+}
+
+/**
+ * Uses the global `fetch` while the application has mocked it or given it a proxy. Otherwise, a test's jobs would
+ * reach the real cluster.
+ * @param {string} url
+ * @param {RequestInit} init
+ * @returns {Promise<Response>}
+ */
+export function defaultFetch(url, init) {
+  const dispatcher = Reflect.get(globalThis, Symbol.for("undici.globalDispatcher.1"));
+  const hasOwnDispatcher = dispatcher !== undefined && dispatcher.constructor.name !== "Agent";
+  const isReplaced = globalThis.fetch !== fetchAtImport || fetchAtImport.name !== "fetch";
+  return (isReplaced || hasOwnDispatcher ? fetch : directFetch())(url, init);
 }
 
 /**

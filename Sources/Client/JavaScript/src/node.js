@@ -6,7 +6,7 @@ import { hostname } from "node:os";
 import { env, pid, versions } from "node:process";
 import { clientOptions, Tandem as Client } from "./client.js";
 import { checkToken } from "./credentials.js";
-import { directFetch } from "./node-fetch.js";
+import { defaultFetch, directFetch } from "./node-fetch.js";
 import { Standby } from "./node-standby.js";
 import { check } from "./values.js";
 
@@ -24,7 +24,7 @@ export class Tandem extends Client {
     const platform = { crypto: webcrypto, workerName, captureContext };
     if (!prefersBuiltIn && !given.fetch) {
       const certificates = ca === undefined ? undefined : readCA(ca);
-      platform.fetch = directFetch(certificates);
+      platform.fetch = certificates === undefined ? defaultFetch : directFetch(certificates);
       platform.standby = (worker) => new Standby(worker, certificates);
     }
     super({ ...given, url, token, ca }, platform);

@@ -63,6 +63,21 @@ test("a send outlasts the responses of a restarting proxy", bounded, async (t) =
   assert.deepEqual(await collect(tandem.messages({ recipient })), ["once"]);
 });
 
+test("a replaced global fetch sends the requests", bounded, async () => {
+  const [client, builtIn] = [new Tandem(), globalThis.fetch];
+  let calls = 0;
+  globalThis.fetch = (target, init) => {
+    calls += 1;
+    return builtIn(target, init);
+  };
+  try {
+    await client.request("GET", "/status");
+  } finally {
+    globalThis.fetch = builtIn;
+  }
+  assert.ok(calls > 0);
+});
+
 test("the option fetch sends the requests", bounded, async () => {
   const url = `http://${await closedAddress()}`;
   const client = new Tandem({ url, fetch: (target, init) => fetch(target.replace(url, env.TANDEM_URL), init) });
