@@ -125,6 +125,7 @@ final class BoundaryTests: XCTestCase {
     private static func isWall(_ file: SourceTree.File) -> Bool {
         switch file.target {
         case "HTTPServer": file.name.hasPrefix("MHD")
+        case "YAML": file.name == "YAMLWriter.swift"
         case "HTTPClient": file.name.hasPrefix("Curl")
         case "JetStream": file.name == "NATSConnection.swift"
         case "Security": file.name.hasPrefix("TLS")
