@@ -57,7 +57,7 @@ final class AppliedEntriesTests: XCTestCase {
         tuning.appliedPerTurnMax = 1
         var replica = try ReplicaOnPaper(["a"], format: .third, tuning: tuning, hasMessage: true)
         replica.core.campaign()
-        replica.turn()
+        replica.turn(.diskWork(.keys(KeyTable())))
         try replica.writeAll()
         let termStart = try XCTUnwrap(replica.core.node.leadingSince)
         XCTAssertGreaterThanOrEqual(replica.core.node.status.commit, termStart)
