@@ -4427,7 +4427,9 @@ components:
             day of the week `5L` (last Friday) or `FRI#2` (second Friday).
           examples: [30 2 * * MON-FRI]
         timeZone: { type: [string, 'null'], description: The IANA time zone of `cron`. The default is `UTC`. }
-        every: { $ref: '#/components/schemas/Duration', description: An interval from `1s` to `365d`. }
+        every:
+          anyOf: [{ $ref: '#/components/schemas/Duration' }, { type: 'null' }]
+          description: An interval from `1s` to `365d`.
         paused: { type: [boolean, 'null'], description: Skips the planned times. }
         message:
           $ref: '#/components/schemas/Draft'
