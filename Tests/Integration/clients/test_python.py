@@ -48,7 +48,9 @@ def test_sends_and_a_subscription_continue_through_a_failover(sandbox):
     assert list(itertools.islice(subscription, 3)) == sent[1:]
 
 
-def test_a_subscription_reports_a_gap(client):
+def test_a_subscription_reports_a_gap(sandbox):
+    # Among the live messages of the shared node, compaction need not remove a few surplus ones.
+    client = Tandem(sandbox.cluster(1)[0].url)
     first, *_, last = client.send_batch([{"sender": "alice", "recipient": "gap", "content": "x"}] * 4)
     client.request("PUT", "/retention/rules/gap", {"recipient": "gap", "maxMessages": 1})
     wait_until("the removal", lambda: list(client.messages(recipient="gap")) == [last])

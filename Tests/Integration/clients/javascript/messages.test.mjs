@@ -63,19 +63,14 @@ test("a send outlasts the responses of a restarting proxy", bounded, async (t) =
   assert.deepEqual(await collect(tandem.messages({ recipient })), ["once"]);
 });
 
-test("a replaced global fetch sends the requests", bounded, async () => {
-  const [client, builtIn] = [new Tandem(), globalThis.fetch];
-  let calls = 0;
-  globalThis.fetch = (target, init) => {
-    calls += 1;
-    return builtIn(target, init);
-  };
-  try {
-    await client.request("GET", "/status");
-  } finally {
-    globalThis.fetch = builtIn;
-  }
-  assert.ok(calls > 0);
+test("a mock of the global fetch gets the requests", bounded, async (t) => {
+  const client = new Tandem();
+  const builtIn = globalThis.fetch;
+  const spy = t.mock.fn(builtIn);
+  globalThis.fetch = spy;
+  t.after(() => Object.assign(globalThis, { fetch: builtIn }));
+  await client.request("GET", "/status");
+  assert.ok(spy.mock.callCount() > 0);
 });
 
 test("the option fetch sends the requests", bounded, async () => {
