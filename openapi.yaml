@@ -1395,6 +1395,7 @@ paths:
         - $ref: '#/components/parameters/consumerName'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/copies'
+        - $ref: '#/components/parameters/Tandem-Worker'
       requestBody:
         required: false
         content:
@@ -1453,6 +1454,7 @@ paths:
         - $ref: '#/components/parameters/copies'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/Prefer'
+        - $ref: '#/components/parameters/Tandem-Worker'
       requestBody:
         required: true
         content:
@@ -1599,7 +1601,7 @@ paths:
       security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Extend leases.
       description: |
-        The new duration starts now. The leases keep their values.
+        The new duration starts now. The leases keep their values. The consumer's `timeout` can end them before `until`.
 
         ```
         curl -i http://127.0.0.1:12345/consumers/jobs/extend -d '{"leases":["3-019ab1f3c2580000"]}'
@@ -1665,6 +1667,56 @@ paths:
             example: { after: 0 }
       responses:
         '204': { $ref: '#/components/responses/Done' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchConsumer' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+  /consumers/{name}/cancel:
+    post:
+      operationId: cancelJobs
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Cancel running jobs.
+      description: |
+        Jobs that are leased or wait for a retry become dead letters, and their leases are lost. Other IDs are skipped.
+        Requires data format 6.
+
+        ```
+        curl -i http://127.0.0.1:12345/consumers/jobs/cancel -d '{"ids":[3]}'
+        ```
+      parameters:
+        - $ref: '#/components/parameters/consumerName'
+        - $ref: '#/components/parameters/copies'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/CancelRequest' }
+            example: { ids: [3] }
+      responses:
+        '200':
+          description: The number of jobs that were cancelled.
+          headers: *consumerHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/RedriveResult' }
         '307': { $ref: '#/components/responses/ToPrimary' }
         '400': { $ref: '#/components/responses/BadRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
@@ -1796,6 +1848,9 @@ paths:
       summary: Get the state of one message in a consumer, or wait until it is finished.
       description: |
         The result is linearizable. A wait needs no primary, so it continues through a failover.
+
+        The ID that the sender got also finds a scheduled job, and one that has returned from `deadTo`. The response has
+        the ID of the job's current message.
 
         ```
         curl -s 'http://127.0.0.1:12345/consumers/jobs/messages/1'
@@ -3270,6 +3325,11 @@ components:
     basic: { type: http, scheme: basic, description: The password is the token. The user name is ignored. }
 
   parameters:
+    Tandem-Worker:
+      name: Tandem-Worker
+      in: header
+      description: Names the worker that gets the leases, such as by its host and process ID.
+      schema: { type: string, maxLength: 64, pattern: '^[ -~]*$' }
     access_token:
       name: access_token
       in: query
@@ -3782,7 +3842,7 @@ components:
         scheduled:
           type: integer
           format: int64
-          description: The ID that the message had while it was scheduled. Omitted if it was sent without `deliver`.
+          description: The ID that the sender got, if the message was scheduled or has returned from `deadTo`.
         recurring: { $ref: '#/components/schemas/Occurrence' }
         dead: { $ref: '#/components/schemas/DeadLetter' }
         timestamp:
@@ -3812,6 +3872,7 @@ components:
         recipient: { $ref: '#/components/schemas/Party' }
         attempts: { type: integer, minimum: 0 }
         reason: { type: string, description: Why the last attempt failed. }
+        scheduled: { type: integer, format: int64, description: The `scheduled` of the original message. }
     EmbeddedMessage:
       type: object
       description: A `Message` whose JSON content is the value itself, as in deliveries and with `content=json`.
@@ -3916,6 +3977,9 @@ components:
         delay:
           $ref: '#/components/schemas/Duration'
           description: Lease a message only this long after it was stored, up to 12 hours.
+        timeout:
+          $ref: '#/components/schemas/Duration'
+          description: An attempt fails after this time, from `1s` to `365d`. Requires data format 6.
         collapse:
           type: boolean
           description: >-
@@ -4002,6 +4066,7 @@ components:
         ordered: { type: [boolean, 'null'] }
         maxBatchPerGroup: { type: [integer, 'null'], minimum: 2, maximum: 1000 }
         delay: *durationOrNull
+        timeout: *durationOrNull
         collapse: { type: [boolean, 'null'] }
         rate: &rateOrNull { anyOf: [{ $ref: '#/components/schemas/Rate' }, { type: 'null' }] }
         ratePerGroup: *rateOrNull
@@ -4068,6 +4133,7 @@ components:
         ordered: { type: boolean }
         maxBatchPerGroup: { type: integer, minimum: 2, maximum: 1000 }
         delay: { $ref: '#/components/schemas/Duration' }
+        timeout: { $ref: '#/components/schemas/Duration' }
         collapse: { type: boolean }
         rate: { $ref: '#/components/schemas/Rate' }
         ratePerGroup: { $ref: '#/components/schemas/Rate' }
@@ -4111,8 +4177,8 @@ components:
       type: object
       description: |
         The messages that left the consumer without an ack. Only in responses to `GET`, for a consumer that has `keep`
-        or a total above 0. A consumer without `keep` counts only `dropped` and `collapsed`. Counting starts once every
-        node supports it.
+        or a total above 0. A consumer without `keep` counts only `dropped`, `collapsed` and the moves. Counting starts
+        once every node supports it. `moved` and `movedLost` appear after the first move.
       required: [expired, expiredDead, deleted, dropped, discarded, skipped, collapsed]
       properties:
         expired: { type: integer, format: int64, minimum: 0, description: Reached their own expiry. }
@@ -4122,6 +4188,12 @@ components:
         discarded: { type: integer, format: int64, minimum: 0, description: Dead letters that a client discarded. }
         skipped: { type: integer, format: int64, minimum: 0, description: 'Passed by a seek, a purge or a new filter.' }
         collapsed: { type: integer, format: int64, minimum: 0, description: Replaced by a later message of the group. }
+        moved: { type: integer, format: int64, minimum: 0, description: Moved to `deadTo` or by a move task. }
+        movedLost:
+          type: integer
+          format: int64
+          minimum: 0
+          description: Those among `moved` whose copy in `deadTo` expired or was removed before any consumer handled it.
     ConsumerList:
       type: object
       required: [consumers, next, more]
@@ -4282,6 +4354,16 @@ components:
         delay: { $ref: '#/components/schemas/Duration', description: Replaces the backoff. Up to `365d`. }
         reason: { type: string, description: Beyond 256 bytes only its beginning and its end are stored. }
         dead: { type: boolean, description: Do not retry. }
+        detail:
+          type: string
+          description: Such as a traceback. It is cut to 8 KiB like `reason`, and dropped if it can't be stored.
+    CancelRequest:
+      type: object
+      additionalProperties: false
+      required: [ids]
+      properties:
+        ids: { type: array, minItems: 1, maxItems: 1000, items: { type: integer, format: int64, minimum: 0 } }
+        reason: { type: string, description: Follows `cancelled` in the reason of the dead letters. }
     ReleaseRequest:
       type: object
       additionalProperties: false
@@ -4346,6 +4428,8 @@ components:
           type: [string, 'null']
           description: Why the last attempt failed. Only the latest 1,000 dead letters are sure to keep it.
         deadSince: { type: string, format: date-time, description: When a dead letter failed. Kept as long as `reason`. }
+        started: { type: string, format: date-time, description: When the latest attempt began. }
+        worker: { type: string, description: The `Tandem-Worker` of the latest attempt. }
         message: { $ref: '#/components/schemas/EmbeddedMessage' }
     Job:
       type: object
@@ -4358,17 +4442,30 @@ components:
             `moved` means that a copy went to `deadTo`. A consumer remembers its last 1,000 moves, and finds an older
             one if its copy is among the first 8,000 stored messages of `deadTo` after this ID.
 
-            `done` means that the consumer has no further work: the message was acknowledged, or it left in one of the
-            ways that `totals` counts. Any ID that retention has removed is `done`, unless it is `moved`.
+            `done` means that the consumer has no further work: `outcome` tells why.
           x-extensible-enum: [unread, leased, waiting, dead, moved, done]
         attempt: { type: integer, format: int64, minimum: 0 }
         until: { type: [string, 'null'], format: date-time, description: The end of the lease or the backoff. }
         reason:
           type: [string, 'null']
           description: >-
-            Why the last attempt failed. With `done`, it is `message expired` or `message deleted` while the consumer
-            has not yet passed such a message.
+            Why the last attempt failed. With `done`, it names a known exit without an ack, such as `message expired`.
         deadSince: { type: string, format: date-time }
+        started: { type: string, format: date-time, description: When the latest attempt began. }
+        worker: { type: string, description: The `Tandem-Worker` of the latest attempt. }
+        detail: { type: string, description: The detail of an open job's last failure. }
+        outcome:
+          type: string
+          description: |
+            How a `done` or `moved` job ended. Only `acked` means success. It is `unknown` if the consumer has no
+            evidence, for example because the message is no longer stored.
+          x-extensible-enum: [acked, expired, deleted, dropped, discarded, skipped, collapsed, moved, unknown]
+        waitsFor:
+          type: string
+          description: Why an `unread` job has not started.
+          x-extensible-enum: [due, pause, delay, group, maxLeased, blocked, rate, worker, turn]
+        blockedBy: { type: integer, format: int64, minimum: 1, description: The open job that holds up the group. }
+        due: { type: string, format: date-time, description: When a scheduled job enters the queue. }
         message:
           $ref: '#/components/schemas/EmbeddedMessage'
           description: Omitted once the message has expired, or was deleted or removed.

@@ -231,7 +231,7 @@ groups:
           description: Find the consumers in `tandem status`. Add workers or disk space, set keep, or raise the limit.
           runbook_url: docs/operate/alerts.md#tandemunhandledmessagesremoved
 
-      # These two avoid increase(), which would mistake a node that replays its log for a reset of the counter.
+      # These three avoid increase(), which would mistake a node that replays its log for a reset of the counter.
       - alert: TandemQueueDropping
         expr: |
           max by (job, consumer) (tandem_consumer_unacknowledged_total{reason="dropped"})
@@ -251,6 +251,16 @@ groups:
           summary: "{{ $value }} dead letters of {{ $labels.consumer }} have expired"
           description: Send those jobs again. Redrive sooner, or send jobs with a later expiry.
           runbook_url: docs/operate/alerts.md#tandemdeadlettersexpired
+
+      - alert: TandemMovedDeadLettersLost
+        expr: |
+          max by (job, consumer) (tandem_consumer_moved_lost_total)
+          - min_over_time(max by (job, consumer) (tandem_consumer_moved_lost_total)[1h:1m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} moved dead letters of {{ $labels.consumer }} are lost"
+          description: Send those jobs again. Create a queue for the recipient in deadTo, or redrive sooner.
+          runbook_url: docs/operate/alerts.md#tandemmoveddeadletterslost
 
       - alert: TandemDeadLetters
         expr: max by (job, consumer) (tandem_consumer_messages{state="dead"}) > 0

@@ -42,6 +42,10 @@ public struct TandemError: Error, Hashable, Sendable {
     /// The server's error response, if there was one.
     public let problem: ProblemDetails?
     var isTLSFailure = false
+    /// Whether the cause is an error response without problem details.
+    var lacksProblem = false
+    /// Whether the request or the response exceeds a size limit.
+    var isTooLarge = false
 
     /// Whether the cause is the token or a certificate.
     package var isAccessFailure: Bool { isTLSFailure || [401, 403].contains(problem?.status) }

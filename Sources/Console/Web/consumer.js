@@ -7,11 +7,11 @@ import { badge } from "./widgets.js"
 
 /**
  * @typedef {{recipient?: string, recipientPrefix?: string, recipients?: string[], match?: Record<string, string[]>,
- *   sender?: string, lease: string, attempts: number, backoff: string[], maxLeased: number,
+ *   sender?: string, lease: string, timeout?: string, attempts: number, backoff: string[], maxLeased: number,
  *   maxLeasedPerGroup?: number, ordered: boolean, keep: boolean, paused: boolean, deadTo?: string,
  *   removeHandled?: string | null, push?: {url: string}, labels?: Record<string, string>}} Settings
  * @typedef {{expired: number, expiredDead: number, deleted: number, dropped: number, discarded: number,
- *   skipped: number, collapsed: number}} Departures
+ *   skipped: number, collapsed: number, moved?: number, movedLost?: number}} Departures
  * @typedef {Settings & {name: string, after: number, unread: number, backlog: number, backlogAgeSeconds: number,
  *   unreadIsLowerBound?: boolean, totals?: Departures, attention: string[],
  *   leased: number, waiting: number, dead: number, gap: boolean}} Consumer
@@ -86,8 +86,11 @@ export function concerns({ consumer, attention }) {
     dead: ["bad", "Dead letters", `${plural(dead, "job")} no longer retried.`, "Fix the cause, and then redrive."],
     dropped: ["bad", "Jobs dropped", "A limit or a filling disk removed unhandled jobs in the last 24 hours.",
       consumer.keep ? "Raise the limit, or make it refuse senders." : "Edit the queue to keep unhandled jobs."],
-    expired: ["bad", "Dead letters expired", "A dead letter expired in the last 24 hours.",
-      "Redrive sooner, or send jobs with a longer expiry."],
+    expired: consumer.totals?.movedLost
+      ? ["bad", "Dead letters lost", "A dead letter expired or was removed in the last 24 hours.",
+        "Create a queue for the recipient of dead letters, and redrive sooner."]
+      : ["bad", "Dead letters expired", "A dead letter expired in the last 24 hours.",
+        "Redrive sooner, or send jobs with a longer expiry."],
     gap: ["bad", "Messages lost", "Retention may have removed unhandled messages.", "Raise the size limit."],
     growing: ["warn", "Growing", wait, speedUp],
     stalled: ["warn", "Stalled", wait, speedUp],

@@ -7,8 +7,9 @@ import { PREVIEW } from "./message.js"
 /**
  * @typedef {import("./message.js").Message} Message
  * @typedef {{message: Message, attempt?: number, until?: string | null, deadSince?: string,
- *   reason?: string | null}} Job
- * @typedef {Partial<Job> & {id: number, state: State | "done"}} FoundJob
+ *   reason?: string | null, started?: string, worker?: string}} Job
+ * @typedef {Partial<Job> & {id: number, state: State | "done", outcome?: string, detail?: string,
+ *   waitsFor?: string, blockedBy?: number, due?: string}} FoundJob
  * @typedef {"unread" | "leased" | "waiting" | "dead" | "moved"} State
  * @typedef {{group?: string, reason?: string}} Search
  * @typedef {{view: import("./live.js").LiveView, consumer: import("./consumer.js").Consumer, state: State,

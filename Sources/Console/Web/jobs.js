@@ -14,6 +14,7 @@ import { badge, button, confirmAndPerform, empty, perform, when } from "./widget
  * @typedef {import("./job-search.js").Job} Job
  * @typedef {import("./job-search.js").List} List
  * @typedef {import("./job-search.js").State} State
+ * @typedef {[import("./widgets.js").Tone, string, string]} Verdict
  */
 
 const STATES = {
@@ -24,14 +25,39 @@ const STATES = {
   moved: { tab: "Moved", none: "No moved dead letters", meaning: "Dead letters that were sent elsewhere appear here." },
 }
 
-/** @type {Record<State | "done", [import("./widgets.js").Tone, string, string]>} */
+/** @type {Record<State | "done", Verdict>} */
 const VERDICTS = {
   unread: ["neutral", "Unread", "No worker has leased it yet."],
   leased: ["accent", "Leased", "A worker is processing it."],
   waiting: ["warn", "Waiting", "It awaits another attempt."],
   dead: ["bad", "Dead", "It is no longer retried."],
   moved: ["bad", "Moved", "It failed its last attempt, and was sent to the recipient of dead letters."],
-  done: ["good", "Done", "It was acknowledged, or it left the queue in another way."],
+  done: ["neutral", "Outcome unknown", "It has left the queue, which has no record of how."],
+}
+
+/** @type {Record<string, Verdict | undefined>} */
+const OUTCOMES = {
+  acked: ["good", "Done", "It was acknowledged."],
+  expired: ["bad", "Expired", "It expired without an ack."],
+  deleted: ["warn", "Deleted", "It was deleted without an ack."],
+  dropped: ["bad", "Dropped", "A limit or a filling disk removed it without an ack."],
+  discarded: ["warn", "Discarded", "It was discarded as a dead letter."],
+  skipped: ["warn", "Skipped", "A purge or a seek passed it without an ack."],
+  collapsed: ["neutral", "Replaced", "A later job of its group replaced it."],
+  moved: ["neutral", "Moved", "A move task sent it to another queue."],
+}
+
+/** @type {Record<string, string | undefined>} */
+const OBSTACLES = {
+  due: "It is scheduled.",
+  pause: "It waits because the queue is paused.",
+  delay: "It waits for the queue's delay.",
+  group: "It waits for another job of its group.",
+  maxLeased: "It waits because the queue is at its lease limit.",
+  blocked: "It waits because too many jobs are open.",
+  rate: "It waits for the queue's rate limit.",
+  worker: "It waits for a worker. No job is running.",
+  turn: "It waits for the workers to finish other jobs.",
 }
 
 /** A queue remembers the reasons of at least this many dead letters. */
@@ -90,16 +116,20 @@ async function loadList(list, failures) {
 async function loadOne(list, text, failures) {
   const job = await findJob(list, text)
   if (typeof job === "string") return { bulk: [], content: [empty("No such job", job)] }
-  const { id, state, message, reason } = job
-  const [tone, label, meaning] = VERDICTS[state]
+  const { id, state, message, reason, detail, due, blockedBy, outcome = "", waitsFor = "" } = job
+  const [tone, label, usualMeaning] = (state === "done" && OUTCOMES[outcome]) || VERDICTS[state]
+  const meaning = OBSTACLES[waitsFor] ?? usualMeaning
   const others = { state, reason: reason ?? "", job: undefined, group: undefined, after: undefined }
   const verdict = h("p", "row verdict", h("strong", "", `Job #${id}`), badge(tone, label), h("span", "muted", meaning),
+    due && when(due, "Due "),
+    !!blockedBy && list.view.link({ job: `${blockedBy}` }, { class: "end" }, `Show job #${blockedBy}`),
     reason && state !== "done" && list.view.link(others, { class: "end" }, "All with this reason"))
   // The commands for moved dead letters need the ID of the copy, which only their list has.
   const isOpen = state !== "done" && state !== "moved"
   const row = message && jobRow({ ...list, state: isOpen ? state : "unread" }, { ...job, message }, failures)
-  const lastReason = !isOpen && reason && h("code", "verdict reason", reason)
-  return { bulk: [], content: [verdict, h("ol", "attempts", row), lastReason] }
+  const lastReason = state === "moved" && reason && h("code", "verdict reason", reason)
+  const trace = detail && h("div", "verdict", h("pre", { tabindex: "0", "aria-label": "Failure detail" }, detail))
+  return { bulk: [], content: [verdict, h("ol", "attempts", row), lastReason, trace] }
 }
 
 /** @param {State} state */
@@ -149,28 +179,45 @@ function bulkCommands(list) {
 }
 
 /** @param {List} list @param {number} id */
+function confirmCancel({ view, consumer }, id) {
+  confirmAndPerform({
+    title: `Cancel job #${id}?`,
+    detail: "It becomes a dead letter, which you can redrive. Its worker stops it when it next extends the lease.",
+    verb: "Stop the job",
+    tone: "bad",
+  }, view.refreshing(async () => {
+    const result = await json(`${consumerPath(consumer.name)}/cancel`, { body: JSON.stringify({ ids: [id] }) })
+    return result.count ? `Job #${id} cancelled.` : `Job #${id} had already ended.`
+  }))
+}
+
+/** @param {List} list @param {number} id */
 function commands(list, id) {
-  if (!mayChange(list.consumer) || list.state === "leased") return []
+  if (!mayChange(list.consumer)) return []
+  const cancel = button("Cancel job", () => confirmCancel(list, id), "small danger")
+  if (list.state === "leased") return [cancel]
   const retry = () => perform(redrive(list, { ids: [id] }))
-  if (list.state === "waiting") return [button("Retry now", retry)]
+  if (list.state === "waiting") return [cancel, button("Retry now", retry)]
   return [button("Discard", () => confirmDiscard(list, `dead letter #${id}`, [id]), "small quiet"),
     button("Redrive", retry)]
 }
 
 /** @param {List} list @param {Job} job @param {Failure[]} failures */
-function jobRow(list, { message, attempt, until, deadSince, reason }, failures) {
+function jobRow(list, { message, attempt, until, deadSince, reason, started, worker }, failures) {
   const { view, consumer, state } = list
   const row = messageRow(message, { afterDelete: () => view.refresh() })
   if (state === "unread") return h("li", { "data-key": `${message.id}` }, row)
   const limit = consumer.attempts ? ` of ${count(consumer.attempts)}` : ""
   const moment = deadSince ? when(deadSince, "failed ")
-    : until && when(until, state === "leased" ? "lease ends " : "next attempt due ")
+    : state === "leased" ? started && when(started, "started ") : until && when(until, "next attempt due ")
+  const link = !view.query.job && state !== "moved" && view.link({ job: `${message.id}` }, {}, "Details")
   const earlier = failures.filter(({ id }) => id === message.id).reverse()
   return h("li", { "data-key": `${message.id}` }, row,
     h("ol", { class: "history optional", "aria-label": "Failed attempts" }, ...earlier.map(failureRow)),
     h("div", "attempt",
       h("div", "", reason && h("code", "reason", reason),
-        h("small", "", attempt ? `Attempt ${attempt}${limit}` : "Queued", moment && ", ", moment)),
+        h("small", "", attempt ? `Attempt ${attempt}${limit}` : "Queued", worker && ` on ${worker}`, moment && ", ",
+          moment, link && " · ", link)),
       h("div", "row", ...commands(list, message.id))))
 }
 

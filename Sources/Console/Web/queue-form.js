@@ -25,6 +25,7 @@ const KEEP = { name: "keep", label: "Keep unhandled jobs, whatever their age", k
 /** @type {Setting[]} */
 const DELIVERY = [
   { name: "lease", label: "Lease", hint: "30s" },
+  { name: "timeout", label: "Timeout of an attempt", hint: "No limit" },
   { name: "attempts", label: "Attempts (0 for no limit)", hint: "10", kind: "number" },
   { name: "backoff", label: "Backoff", hint: "1s, 10s, 1m, 10m, 1h", kind: "list" },
   { name: "deadTo", label: "Send dead letters to", hint: "Keep them in the queue" },

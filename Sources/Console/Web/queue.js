@@ -110,7 +110,7 @@ function workerStatus({ consumer: { push, leased, backlog }, workers: { waiting,
 /** @param {Consumer} consumer */
 function departures({ totals }) {
   if (!totals) return false
-  const { expired, expiredDead, deleted, dropped, discarded, skipped, collapsed } = totals
+  const { expired, expiredDead, deleted, dropped, discarded, skipped, collapsed, moved = 0, movedLost = 0 } = totals
   const rows = Object.entries({
     "Dropped by a limit": dropped,
     "Expired as dead letters": expiredDead,
@@ -119,6 +119,8 @@ function departures({ totals }) {
     Discarded: discarded,
     "Purged or skipped": skipped,
     "Replaced by a later job": collapsed,
+    "Moved elsewhere": moved - movedLost,
+    "Moved, and then lost": movedLost,
   }).filter(([, total]) => total > 0).map(([label, total]) => fact(label, count(total)))
   return card("Left without an ack", "", h("dl", "settings", ...rows.length ? rows : [fact("Jobs", "None")]))
 }
@@ -196,11 +198,12 @@ const SHOWN_ELSEWHERE = new Set(["name", "recipient", "recipientPrefix", "recipi
  * @param {Consumer} consumer
  */
 function settings(consumer) {
-  const { after, gap, lease, attempts, backoff, maxLeased, maxLeasedPerGroup, deadTo, push, labels = {}, ...rest }
-    = consumer
+  const { after, gap, lease, attempts, backoff, maxLeased, maxLeasedPerGroup, deadTo, push, labels = {}, timeout,
+    ...rest } = consumer
   const others = Object.entries(rest).filter(([name]) => !SHOWN_ELSEWHERE.has(name))
   return card("Settings", "", h("dl", "settings",
     fact("Position", after ? `After #${after}` : "Start", gap && "; may have missed messages"), fact("Lease", lease),
+    timeout && fact("Timeout", timeout),
     fact("Attempts", attempts ? count(attempts) : "Unlimited"), fact("Backoff", backoff.join(", ") || "None"),
     fact("Lease limit", count(maxLeased), !!maxLeasedPerGroup && `, or ${count(maxLeasedPerGroup)} per group`),
     deadTo && fact("Dead letters go to", deadTo), push && fact("Webhook", push.url),

@@ -12,6 +12,8 @@ public struct DeadLetter: Hashable, Codable, Sendable {
     public let attempts: Int
     /// Why the last attempt failed, if that is known.
     public let reason: String?
+    /// The `scheduled` of the original message.
+    public package(set) var scheduled: UInt64?
 
     package init(consumer: String, id: UInt64, recipient: String, attempts: Int, reason: String?) {
         self.consumer = consumer
@@ -54,6 +56,10 @@ extension DeadLetter {
         if let reason {
             json.append(jsonKey: "reason")
             json.append(json: reason)
+        }
+        if let scheduled {
+            json.append(jsonKey: "scheduled")
+            json.append(decimal: scheduled)
         }
         json.append("}")
     }

@@ -25,7 +25,7 @@ public struct Message: Hashable, Codable, Identifiable, Sendable {
     public var group: String? { extras.fields.group }
     /// From 0 to 9; consumers deliver higher priorities first. Nil if the sender set none, which counts as 4.
     public var priority: Int? { extras.fields.priority }
-    /// The id that the message had while it was scheduled, or nil if it was sent for immediate delivery.
+    /// The id that the sender got, if the message was scheduled or has returned from `deadTo`. Otherwise nil.
     public var scheduled: UInt64? { extras.fields.scheduled }
     /// The name and the planned time, if a recurring message stored this one.
     public var recurring: Occurrence? { extras.fields.recurring }

@@ -13,7 +13,7 @@ package struct MessageExtras: Equatable, Sendable {
         package var group: String?
         /// Consumers deliver higher priorities first. Nil means `LaneKey.usualPriority`.
         package var priority: Int?
-        /// The id of the schedule that held the draft until it was due.
+        /// See `Message.scheduled`.
         package var scheduled: UInt64?
         /// When the draft should become a message; nil means immediately. The payload does not include it.
         package var deliver: Expiry?
@@ -103,6 +103,8 @@ extension MessageExtras {
         case priority = 7
         /// Encoded by `Occurrence`. Written since the fourth format.
         case recurring = 8
+        /// `DeadLetter.scheduled`, in 8 bytes. It follows `dead`. Written since the sixth format.
+        case deadScheduled = 9
 
         static let ofThirdFormat: ClosedRange<UInt8> = json.rawValue...scheduled.rawValue
         /// The tags of the fourth format that a client can set.
@@ -123,6 +125,7 @@ extension MessageExtras {
         }
         if let id = fields.scheduled { Command.markScheduled(&payload, as: id) }
         if let dead = fields.dead { payload.appendExtension(.dead) { $0 += dead.encoded } }
+        if let id = fields.dead?.scheduled { payload.appendExtension(.deadScheduled) { $0.append(littleEndian: id) } }
         if let group = fields.group { payload.appendExtension(.group) { $0.append(group, lengthBytes: 2) } }
         if let priority = fields.priority { payload.appendExtension(.priority) { $0.append(UInt8(priority)) } }
         if let occurrence = fields.recurring { Command.mark(&payload, as: occurrence) }
@@ -137,6 +140,7 @@ extension MessageExtras {
         case .scheduled: fields.scheduled = try reader.number(bytes: 8)
         case .recurring: fields.recurring = try Occurrence(decoding: &reader)
         case .dead: fields.dead = try DeadLetter(decoding: &reader)
+        case .deadScheduled: fields.dead?.scheduled = try reader.number(bytes: 8)
         case .group: fields.group = try reader.text(lengthBytes: 2)
         case .priority: fields.priority = Int(try reader.number(bytes: 1))
         }

@@ -28,6 +28,8 @@ extension HTTPField.Name {
     package static let webhookID = name("webhook-id")
     package static let webhookSignature = name("webhook-signature")
     package static let webhookTimestamp = name("webhook-timestamp")
+    /// The name of the worker that asks for leases.
+    package static let worker = name("Tandem-Worker")
     /// The operation of a request that a protocol adapter has normalized.
     package static let adapterOperation = name("Tandem-Operation")
     /// The origin that the client addressed, in a request that a protocol adapter has normalized.

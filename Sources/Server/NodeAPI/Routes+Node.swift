@@ -107,6 +107,7 @@ extension Routes {
 
     private static func consumers(_ node: NodeContext) -> [Route] {
         let (consumers, work) = (ConsumerHandler(node: node), WorkHandler(node: node))
+        let jobs = JobHandler(node: node)
         return [
             Route(.delete, "/messages/{id}", needs: .send, query: ["copies"], ClientHandler(node: node).delete),
 
@@ -128,7 +129,7 @@ extension Routes {
                 needs: .receive,
                 query: ["wait", "preview"],
                 mayLast: ["wait"],
-                JobHandler(node: node).show
+                jobs.show
             ),
             Route(.get, "/consumers/{name}/groups", needs: .receive, query: ["limit"], consumers.listGroups),
             Route(
@@ -143,6 +144,7 @@ extension Routes {
             Route(.post, "/consumers/{name}/nack", needs: .receive, query: ["copies"], work.changeLeases(.nack)),
             Route(.post, "/consumers/{name}/release", needs: .receive, query: ["copies"], work.changeLeases(.release)),
             Route(.post, "/consumers/{name}/extend", needs: .receive, query: ["copies"], work.changeLeases(.extend)),
+            Route(.post, "/consumers/{name}/cancel", needs: .receive, query: ["copies"], jobs.cancel),
             Route(.post, "/consumers/{name}/seek", needs: .receive, query: ["copies"], work.seek),
             Route(
                 .post,

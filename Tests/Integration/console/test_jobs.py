@@ -2,9 +2,10 @@
 
 import http.client
 import re
+import socket
 
 from browsing import MARKUP, call, confirm, fail, lease, press, previews, sign_in
-from harness import TIMEOUT, wait_until
+from harness import TANDEM, TIMEOUT, wait_until
 from playwright.sync_api import expect
 
 JOBS = "/consumers/jobs"
@@ -200,3 +201,37 @@ def test_form_sets_only_what_the_token_permits(page, secret):
         settings = node.get(f"/consumers/{name.replace('/', '%2F')}").json()
         assert (settings["keep"], settings.get("removeHandled")) == (keep, remove_handled)
         press(page, "Sign out")
+
+
+def test_hung_job_that_blocks_its_group_is_found_and_cancelled_and_a_traceback_is_read(page, node, sandbox):
+    call(node, "PUT", JOBS, recipient="jobs", removeHandled="1d", ordered=True, attempts=1, lease="6s")
+    hung, broken, _, _, blocked = send(node, 5)
+    handler = (
+        "import sys, time\n"
+        "job = sys.stdin.read()\n"
+        "if job == 'job 0': time.sleep(3600)\n"
+        f"if job == 'job 1': raise ValueError({MARKUP!r})\n"
+    )
+    sandbox.write("handler.py", handler)
+    command = [TANDEM, "work", "jobs", "--jobs", "2", "--", "python3", "handler.py"]
+    worker = sandbox.start(*command, env={"TANDEM_URL": node.url})
+    page.goto(f"{node.url}/#consumers?name=jobs&job={blocked}")
+    jobs = region(page, "Jobs")
+    expect(jobs).to_contain_text("It waits for another job of its group.")
+    page.screenshot(path=sandbox.directory / "blocked.png", full_page=True)
+
+    press(page, f"Show job #{hung}", "link")
+    expect(jobs).to_contain_text(f" on {socket.gethostname()[:50]}")
+    expect(jobs).to_contain_text(re.compile(rf":{worker.pid}, started \d+ s ago"))
+    page.screenshot(path=sandbox.directory / "running.png", full_page=True)
+    confirm(page, "Cancel job", "Stop the job")
+    expect(jobs).to_contain_text(f"Job #{hung}Dead")
+    page.get_by_label("Job ID").fill(f"{blocked}")
+    expect(jobs).to_contain_text("It was acknowledged.")
+
+    page.get_by_label("Job ID").fill(f"{broken}")
+    expect(page.get_by_label("Failure detail")).to_contain_text("Traceback (most recent call last):")
+    expect(page.get_by_label("Failure detail")).to_contain_text(f"ValueError: {MARKUP}")
+    page.screenshot(path=sandbox.directory / "traceback.png", full_page=True)
+    confirm(page, "Discard")
+    expect(jobs).to_contain_text(f"Job #{broken}Discarded")

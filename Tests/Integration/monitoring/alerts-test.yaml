@@ -371,6 +371,18 @@ tests:
         exp_samples:
           - { labels: '{job="tandem",consumer="jobs",severity="warning"}', value: 1 }
 
+  - name: TandemMovedDeadLettersLost
+    interval: 1m
+    input_series:
+      - { series: 'tandem_consumer_moved_lost_total{job="tandem",instance="a",consumer="jobs"}', values: 0x4 7x90 }
+      - { series: 'tandem_consumer_moved_lost_total{job="tandem",instance="a",consumer="old"}', values: 3x90 }
+    alert_rule_test: [{ alertname: TandemMovedDeadLettersLost, eval_time: 70m, exp_alerts: [] }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="TandemMovedDeadLettersLost",alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{job="tandem",consumer="jobs",severity="warning"}', value: 1 }
+
   - name: TandemDeadLetters
     interval: 1m
     input_series:

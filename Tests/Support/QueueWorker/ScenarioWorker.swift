@@ -9,6 +9,10 @@ enum ScenarioWorker {
         let value: String?
     }
 
+    private struct Echo: Decodable {
+        let number: UInt64
+    }
+
     private struct Broken: Error {
         let text: String
     }
@@ -41,6 +45,10 @@ enum ScenarioWorker {
         case "fail": throw TandemConsumer.Failure("hopeless \(script.name)", dead: true)
         case "retry": throw TandemConsumer.Failure("later \(script.name)", delay: .milliseconds(200))
         case "hold": try await hold(script.name)
+        case "quit": try? await hold(script.name)
+        case "hang": await withUnsafeContinuation { (_: UnsafeContinuation<Void, Never>) in }
+        case "odd": throw CancellationError()
+        case "echo": say("number \(try message.decodeContent(as: Echo.self).number)")
         default: break
         }
         guard message.attributes["tandem-result"] != nil else { return [] }

@@ -80,7 +80,17 @@ final class JobTests: APITestCase {
         }
         let states = try await [text("/consumers/jobs/messages/1"), text("/consumers/jobs/messages/2")]
         XCTAssertTrue(states[0].hasPrefix(#"{"id":1,"state":"moved","attempt":3,"reason":"no""#), states[0])
-        XCTAssertTrue(states[1].hasPrefix(#"{"id":2,"state":"done","message""#), states[1])
+        XCTAssertTrue(states[1].hasPrefix(#"{"id":2,"state":"done","outcome":"unknown""#), states[1])
+    }
+
+    func testReturnedJobIsFoundAmongTheUnreadOnceItsLinkIsForgotten() async throws {
+        store(count: 1500) { id, draft in draft.scheduled = id == 1400 ? 1 : nil }
+        replica.update { state in
+            state.consumers.apply(.ackThrough("jobs", 1))
+            state.consumers.apply(.moved("jobs", [1]))
+        }
+        let job = try await text("/consumers/jobs/messages/1")
+        XCTAssertTrue(job.hasPrefix(#"{"id":1400,"state":"unread""#), job)
     }
 
     func testPackedDeadLettersAreSearchedByGroupInBoundedPages() async throws {

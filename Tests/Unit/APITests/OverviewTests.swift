@@ -63,7 +63,7 @@ final class OverviewTests: APITestCase {
         let stamp = HybridTimestamp(rawValue: UInt64(attempt))
         let end = time(seconds)
         let message = OpenMessage(id: id, state: .leased, attempt: attempt, stamp: stamp, since: end, until: end)
-        replica.update { $0.status.metrics.leaseTimeouts.add(message, of: "jobs") }
+        replica.update { $0.status.metrics.leaseTimeouts.add(message, of: "jobs", reason: "lease expired") }
     }
 
     private func post(_ action: String, _ body: String, result: ConsumerResult = .done) async throws {

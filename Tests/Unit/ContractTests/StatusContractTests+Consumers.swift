@@ -98,7 +98,7 @@ extension StatusContractTests {
         case "setHook": return ["200": false, "201": true].mapValues { succeed(.hook(Self.hook, isNew: $0)) }
         case "reject", "release": return ["204": succeed(.done), "409": lost]
         case "extend": return ["200": succeed(.extended(until: Self.time)), "409": lost]
-        case "redrive", "cancelMatchingScheduled": return ["200": succeed(.count(1))]
+        case "redrive", "cancelJobs", "cancelMatchingScheduled": return ["200": succeed(.count(1))]
         default: return ["204": succeed(.done)]
         }
     }

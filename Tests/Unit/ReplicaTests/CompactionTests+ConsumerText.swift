@@ -50,8 +50,8 @@ extension CompactionTests {
 
     func testErasureRemovesTheGroupAndReasonOfExpiredJobsThatAreLeasedOrUnread() throws {
         let leases = try leaseFirstOfTwoJobs(expires: .after(.seconds(10))).leases
-        try perform(.consumer("q", .nack(leases, delay: .zero, reason: "secret reason")))
-        try perform(.consumer("q", .lease(max: 1)))
+        try perform(.consumer("q", .nack(leases, delay: .zero, reason: "secret reason", detail: "secret detail")))
+        try perform(.consumer("q", .lease(max: 1, worker: "secret host")))
         try assertErased(within: 68)
     }
 

@@ -265,6 +265,35 @@ final class WorkerTests: TandemClientTestCase {
         XCTAssertEqual(events.all, [])
     }
 
+    func testNackOmitsItsDetailAfterAnOldClusterRejectsIt() async throws {
+        let worker = try startWorker { request, count in
+            switch (request, count) {
+            case ("lease", 1): Self.delivery("L1")
+            case ("nack L1", 1): .problem(422, "invalid-field", members: #","field":"detail""#)
+            default: nil
+            }
+        } handler: { _ in
+            throw TandemConsumer.Failure("failed", detail: "trace")
+        }
+        let outcomes = try await stop(worker, after: "nack L1")
+        XCTAssertEqual(outcomes, ["nack L1", "nack L1"])
+    }
+
+    func testHandlerThatIgnoresItsCancellationLosesItsSlot() async throws {
+        let worker = try startWorker(slots: 1) { request, count in
+            switch (request, count) {
+            case ("lease", 1): Self.deliveries(["L1": 1])
+            case ("extend L1", _): .problem(409, "lease-lost")
+            case ("lease", 2): Self.deliveries(["L2": 2])
+            default: nil
+            }
+        } handler: { [requests] delivery in
+            if delivery.lease == "L1" { await requests.event("ack L2") }
+        }
+        let outcomes = try await stop(worker, after: "ack L2")
+        XCTAssertEqual(outcomes, ["ack L2"])
+    }
+
     func testReleaseBecomesANackIfTheClusterIsTooOld() async throws {
         let worker = try startWorker { request, count in
             switch (request, count) {

@@ -25,6 +25,8 @@ struct Call: Hashable, Sendable {
     var isIdempotent = false
     /// Whether a `PUT` must fail if the resource exists.
     var onlyCreates = false
+    /// Whether the call leases messages.
+    var namesWorker = false
     /// How long the node may hold the request as a long poll, in addition to the timeouts.
     var wait = Duration.zero
     private var hasQuery = false
@@ -64,6 +66,7 @@ struct Call: Hashable, Sendable {
         if isDownload { headers[.accept] = TandemClient.download.mediaType }
         if let lastEvent, let name = HTTPField.Name("Last-Event-ID") { headers[name] = lastEvent }
         if !body.isEmpty { headers[.contentType] = "application/json" }
+        if namesWorker, let name = WorkerName.header { headers[name] = WorkerName.ofThisProcess }
         if onlyCreates { headers[.ifNoneMatch] = "*" }
         if let token { headers[.authorization] = "Bearer \(token)" }
         if let idempotencyKey, let name = HTTPField.Name("Idempotency-Key") { headers[name] = idempotencyKey }

@@ -16,6 +16,8 @@ extension TandemError {
         let hint = 400..<500 ~= status ? "; check that the URL points to Tandem" : ""
         let text = problem.map { "\($0.title): \($0.detail ?? "")" } ?? "status \(status)\(hint)"
         self.init(Self.code(status, problem, call), "\(call.method.rawValue) \(url): \(text)", problem: problem)
+        lacksProblem = problem == nil
+        isTooLarge = status == 413
     }
 
     private static func code(_ status: Int, _ problem: ProblemDetails?, _ call: Call) -> Code {
@@ -46,6 +48,7 @@ extension TandemError {
             }
         self.init(code, failure.message)
         isTLSFailure = failure.tlsFailure != nil
+        isTooLarge = failure.code == .responseTooLarge
     }
 }
 

@@ -16,14 +16,14 @@ extension TandemConsumer {
             case dead
             /// It became a dead letter, and was sent to `deadTo`.
             case moved
-            /// The consumer no longer needs it: it was acknowledged, or it left in a way that `Totals` counts.
+            /// The consumer no longer needs it. `outcome` tells whether it succeeded.
             case done
 
             /// Whether the message gets no further attempt without a redrive or a seek.
             public var isFinal: Bool { [.dead, .moved, .done].contains(self) }
         }
 
-        /// The message's id.
+        /// The id of the job's current message, which can be later than the id that its sender got.
         public let id: UInt64
         /// The current state.
         public let state: State
@@ -33,6 +33,21 @@ extension TandemConsumer {
         public let until: Timestamp?
         /// Why the last attempt failed, if it is known.
         public let reason: String?
+        /// The detail of that failure, such as a backtrace.
+        public let detail: String?
+        /// How a finished job ended: `acked`, the name of one of the `Totals`, or `unknown`. Nodes up to version 0.4.0
+        /// return nil.
+        public let outcome: String?
+        /// When the latest attempt of an open job began.
+        public let started: Timestamp?
+        /// The worker of that attempt, if it gave its name.
+        public let worker: String?
+        /// What an unread job waits for, such as `pause`, `group` or `worker`. Later versions may add causes.
+        public let waitsFor: String?
+        /// The job that holds up this one's group.
+        public let blockedBy: UInt64?
+        /// When a scheduled job enters the queue.
+        public let due: Timestamp?
         /// The message, if it is still stored.
         public let message: Message?
     }
@@ -88,6 +103,22 @@ extension TandemConsumer {
         call.query("group", search.group)
         call.query("reason", search.reason)
         return client.items(call)
+    }
+
+    /// Turns jobs that run or wait for a retry into dead letters. Their workers stop them at the next extension.
+    /// It requires a cluster newer than version 0.4.0.
+    ///
+    /// - Returns: The number of jobs that were cancelled.
+    @discardableResult
+    public func cancel(ids: [UInt64], reason: String? = nil) async throws(TandemError) -> Int {
+        struct Body: Encodable {
+            var ids: [UInt64]
+            var reason: String?
+        }
+        struct Response: Decodable { let count: Int }
+        if ids.isEmpty { return 0 }
+        let call = try write(.post, "/cancel", Body(ids: ids, reason: reason), isIdempotent: false)
+        return try await (client.result(of: call) as Response).count
     }
 
     /// Retries the dead letters with these ids, or all of them. With `discard`, marks them as handled instead.

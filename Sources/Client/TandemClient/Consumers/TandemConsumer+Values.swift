@@ -38,6 +38,7 @@ extension TandemConsumer {
         /// Makes the cluster deliver the messages to a URL.
         public var push: Push?
         private var leaseText: String?
+        private var timeoutText: String?
         private var backoffTexts: [String]?
         private var delayText: String?
         private var removeHandledText: String?
@@ -75,6 +76,12 @@ extension TandemConsumer {
             set { leaseText = newValue?.shortForm }
         }
 
+        /// How long one attempt may take before it fails. It requires a cluster newer than version 0.4.0.
+        public var timeout: Duration? {
+            get { timeoutText.flatMap(Duration.init(shortForm:)) }
+            set { timeoutText = newValue?.shortForm }
+        }
+
         /// The delays before successive retries; the last delay repeats. The default grows from a second to an hour.
         public var backoff: [Duration]? {
             get { backoffTexts?.compactMap(Duration.init(shortForm:)) }
@@ -109,6 +116,7 @@ extension TandemConsumer {
             case delayText = "delay"
             case removeHandledText = "removeHandled"
             case leaseText = "lease"
+            case timeoutText = "timeout"
             case backoffTexts = "backoff"
         }
     }
@@ -172,6 +180,10 @@ extension TandemConsumer {
         public let skipped: UInt64
         /// The messages that a later one of their group replaced.
         public let collapsed: UInt64
+        /// The messages that went to `deadTo`, or that a move task moved. Nil until there is one.
+        public let moved: UInt64?
+        /// The part of `moved` that expired or was removed in `deadTo` before any consumer handled it.
+        public let movedLost: UInt64?
     }
 
     /// A consumer's settings, position and counts.
@@ -274,6 +286,10 @@ extension TandemConsumer {
         public let until: Timestamp?
         /// Why the last attempt failed.
         public let reason: String?
+        /// When the latest attempt began.
+        public let started: Timestamp?
+        /// The worker of the latest attempt, if it gave its name.
+        public let worker: String?
         /// The message.
         public let message: Message
     }

@@ -32,10 +32,20 @@ extension TandemConsumer {
         public let delay: Duration?
         /// Makes the message a dead letter immediately.
         public let dead: Bool
+        /// A longer text for the job's page, such as a backtrace.
+        public let detail: String?
+
+        package static let detailBytesMax = 8192
 
         /// Creates a failure.
         public init(_ reason: String, delay: Duration? = nil, dead: Bool = false) {
+            self.init(reason, detail: nil, delay: delay, dead: dead)
+        }
+
+        /// Creates a failure with up to 8 KiB of detail.
+        public init(_ reason: String, detail: String?, delay: Duration? = nil, dead: Bool = false) {
             description = reason
+            self.detail = detail
             self.delay = delay
             self.dead = dead
         }
@@ -61,6 +71,9 @@ extension TandemConsumer {
     /// cancels it if the lease is lost. If the worker stops before the handler finishes, it releases the message, and
     /// the attempt does not count. A handler can run more than once for the same message. On an ordered consumer,
     /// the messages of one group are handled one after another.
+    ///
+    /// A cancelled handler's job is never acknowledged. If that handler does not end within 7 seconds, the worker
+    /// continues without it, for up to `concurrency` such handlers.
     ///
     /// - Throws: If leasing fails permanently, for example because the consumer was removed or the token revoked.
     public func work(

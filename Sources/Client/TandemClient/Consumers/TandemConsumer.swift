@@ -172,6 +172,7 @@ public struct TandemConsumer: Sendable {
     ) async throws(TandemError) -> [Delivery] {
         // Retry this like a read. If a response is lost, the leases that it granted simply expire.
         var call = Call(.post, path + "/lease", isWrite: false)
+        call.namesWorker = true
         call.body = try TandemClient.encode(Body(max: max, for: duration?.shortForm))
         call.query(wait: wait)
         return try await client.listing(call).items
@@ -231,11 +232,29 @@ public struct TandemConsumer: Sendable {
         delay: Duration? = nil,
         dead: Bool = false
     ) async throws(TandemError) {
+        try await nack(deliveries, reason: reason, detail: nil, delay: delay, dead: dead)
+    }
+
+    /// Also stores up to 8 KiB of `detail`, such as a backtrace, if the cluster can.
+    public func nack(
+        _ deliveries: [Delivery],
+        reason: String? = nil,
+        detail: String?,
+        delay: Duration? = nil,
+        dead: Bool = false
+    ) async throws(TandemError) {
         guard !deliveries.isEmpty else { return }
         // Truncate the reason, because version 0.2.0 rejects a longer one.
         let reason = reason?.truncatedInTheMiddle(toBytes: 256)
-        let body = Body(leases: deliveries.map(\.lease), delay: delay?.shortForm, reason: reason, dead: dead)
-        _ = try await client.perform(write(.post, "/nack", body))
+        var body = Body(leases: deliveries.map(\.lease), delay: delay?.shortForm, reason: reason, dead: dead)
+        body.detail = detail?.truncatedInTheMiddle(toBytes: Failure.detailBytesMax)
+        do throws(TandemError) {
+            _ = try await client.perform(write(.post, "/nack", body))
+        } catch {
+            // Versions up to 0.4.0 reject the field.
+            guard detail != nil, error.problem?.field == "detail" || error.isTooLarge else { throw error }
+            try await nack(deliveries, reason: reason, delay: delay, dead: dead)
+        }
     }
 
     /// Renews leases from now, by default for the `lease` setting. Returns their new end.
@@ -259,6 +278,7 @@ extension TandemConsumer {
         var delay: String?
         var reason: String?
         var dead: Bool?
+        var detail: String?
         var next: Next?
     }
 
@@ -318,6 +338,7 @@ extension TandemConsumer {
         let next = Next(max: max, for: duration?.shortForm)
         let body = Body(leases: deliveries.map(\.lease), send: results.isEmpty ? nil : results, next: next)
         var call = try write(.post, "/ack", body)
+        call.namesWorker = true
         if !results.isEmpty { call.useKey(key) }
         return try await client.listing(call).items
     }

@@ -10,48 +10,8 @@ actor Worker {
     typealias Release = TandemConsumer.Release
     typealias Handler = @Sendable (Delivery) async throws -> [OutgoingMessage]
 
-    /// One run of the handler, from the lease until its outcome is reported.
-    private final class Job {
-        enum State {
-            case running
-            /// The handler returned, and the ack is not confirmed yet.
-            case succeeded
-            /// The handler is cancelled because the grace period ended.
-            case interrupted
-            /// The handler is cancelled because the lease can't be extended.
-            case leaseLost
-            /// The handler threw, or the ack has completed.
-            case ended
-        }
-
-        /// The latest lease of the message.
-        var delivery: Delivery
-        var state = State.running
-        /// The tasks are unstructured so that they can finish after the caller is cancelled.
-        let handler: Task<[OutgoingMessage], any Error>
-        var supervisor: Task<Void, Never>?
-
-        init(_ delivery: Delivery, handler: Task<[OutgoingMessage], any Error>) {
-            self.delivery = delivery
-            self.handler = handler
-        }
-
-        /// Whether the job still needs its lease. If not, another delivery of the message is a retry.
-        var needsLease: Bool { state == .running || state == .succeeded }
-
-        func cancel(as reason: State) {
-            guard state == .running else { return }
-            state = reason
-            handler.cancel()
-        }
-    }
-
-    private enum Outcome {
-        case ack([OutgoingMessage])
-        case nack(Failure)
-        case release(Release)
-    }
-
+    private typealias Job = WorkerJob
+    private typealias Outcome = WorkerJob.Outcome
     private typealias Request = Task<Result<Int, TandemError>, Never>
 
     private let consumer: TandemConsumer
@@ -74,6 +34,10 @@ actor Worker {
     /// When the cluster last rejected `next`, because a node runs version 0.2.0.
     private var nextRejectedAt: ContinuousClock.Instant?
     private let freedSlots = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+    /// Nil until the worker has reached the cluster.
+    private var renewal: Task<Void, Never>?
+    /// The cancelled handlers that still run, but have lost their slots.
+    private var abandonedCount = 0
     private var isStopping = false
     private var isGracePeriodOver = false
 
@@ -118,6 +82,7 @@ actor Worker {
         while let supervisor = jobs.values.first?.supervisor { await supervisor.value }
         responseTimer.cancel()
         graceTimer.cancel()
+        renewal?.cancel()
         if let failure { throw failure }
     }
 
@@ -130,7 +95,9 @@ actor Worker {
                 try await leaseUntilDone()
                 break
             } catch {
-                guard error.code == .unavailable else { return error.code == .cancelled ? nil : error }
+                // At the start, a foreign response more likely means that the URL is wrong.
+                let isOutage = error.code == .unavailable || (error.mayBeFromProxy && renewal != nil)
+                guard isOutage else { return error.code == .cancelled ? nil : error }
                 options.onError(error, nil)
                 try? await Task.sleep(for: CallPlan.lastPause)
             }
@@ -140,7 +107,12 @@ actor Worker {
 
     private func leaseUntilDone() async throws(TandemError) {
         let settings = try await consumer.status().settings
-        duration = max(settings.lease ?? .zero, Self.leaseMin)
+        let wanted = max(settings.lease ?? .zero, Self.leaseMin)
+        if renewal == nil || wanted != duration {
+            duration = wanted
+            renewal?.cancel()
+            renewal = Task { await renewLeases(for: wanted) }
+        }
         leasesSingly = settings.maxBatchPerGroup != nil
         var wait = Duration.zero
         while !Task.isCancelled {
@@ -161,17 +133,16 @@ actor Worker {
     }
 
     private func lease(max: Int, wait: Duration) async -> Result<Int, TandemError> {
-        let duration = duration
         do throws(TandemError) {
             let deliveries = try await consumer.lease(max: max, for: duration, wait: wait)
-            for delivery in deliveries { accept(delivery, leasedFor: duration) }
+            for delivery in deliveries { accept(delivery) }
             return .success(deliveries.count)
         } catch {
             return .failure(error)
         }
     }
 
-    private func accept(_ delivery: Delivery, leasedFor duration: Duration) {
+    private func accept(_ delivery: Delivery) {
         let id = delivery.message.id
         // Adopt the new lease. After an outage, the cluster may deliver a message that this worker is still handling.
         if let job = jobs[id], job.needsLease {
@@ -179,17 +150,14 @@ actor Worker {
             return
         }
         let previous = jobs[id]?.supervisor
-        let task = Task {
+        let job = Job(delivery) { [self, handler] in
             await previous?.value
-            guard !isStopping else { throw Release("the worker stopped before the job started") }
-            return try await handle(delivery)
+            guard await !isStopping else { throw Release("the worker stopped before the job started") }
+            return try await handler(delivery)
         }
-        let job = Job(delivery, handler: task)
         jobs[id] = job
         job.supervisor = Task {
-            let renewal = Task { await renew(job, for: duration) }
             await report(outcome(of: job), of: job)
-            renewal.cancel()
             if jobs[id] === job { jobs[id] = nil }
             freedSlots.continuation.yield()
         }
@@ -197,32 +165,55 @@ actor Worker {
 
     // MARK: Running jobs
 
-    @concurrent
-    private nonisolated func handle(_ delivery: Delivery) async throws -> [OutgoingMessage] {
-        try await handler(delivery)
-    }
-
-    /// Extends the lease, through outages, for as long as the job needs it.
-    private func renew(_ job: Job, for duration: Duration) async {
-        var pause = duration / 3
-        while (try? await Task.sleep(for: pause)) != nil, job.needsLease || job.state == .interrupted {
-            let delivery = job.delivery
-            do throws(TandemError) {
-                try await consumer.extend([delivery], for: duration)
-                pause = duration / 3
-            } catch {
-                pause = min(pause, CallPlan.lastPause)
-                if error.isLeaseLost, await hasNewLease(job, after: delivery) { continue }
-                // Once the handler has ended, `report` handles errors instead.
-                guard job.state == .running else { continue }
-                guard error.code == .rejected || error.isLeaseLost else {
-                    options.onError(error.explained("can't extend the lease yet; the job continues"), delivery)
-                    continue
+    /// Extends all leases together, through outages.
+    private func renewLeases(for duration: Duration) async {
+        var pause = Duration.zero
+        while (try? await Task.sleep(for: pause)) != nil {
+            pause = duration / 3
+            var remaining = jobs.values.filter { $0.needsLease || $0.state == .interrupted }.map(\.delivery)
+            while !remaining.isEmpty, !Task.isCancelled {
+                var batch = Array(remaining.prefix(Self.leasesMax))
+                do throws(TandemError) {
+                    try await consumer.extend(batch, for: duration)
+                } catch {
+                    // An extension is atomic, so the leases that are not lost need another request.
+                    let lost = Set(error.problem?.leases ?? [])
+                    if batch.contains(where: { lost.contains($0.lease) }) {
+                        batch.removeAll { !lost.contains($0.lease) }
+                    }
+                    if !error.isLeaseLost { pause = min(pause, CallPlan.lastPause) }
+                    for delivery in batch { Task { await handleFailedExtension(of: delivery, error) } }
                 }
-                options.onError(error.explained("stopping the job, because its lease can't be extended"), delivery)
-                job.cancel(as: .leaseLost)
+                let settled = Set(batch.map(\.lease))
+                remaining.removeAll { settled.contains($0.lease) }
             }
         }
+    }
+
+    private func handleFailedExtension(of delivery: Delivery, _ error: TandemError) async {
+        guard let job = jobs[delivery.message.id] else { return }
+        if error.isLeaseLost, await hasNewLease(job, after: delivery) { return }
+        // Once the handler has ended, `report` handles errors instead.
+        guard job.state == .running else { return }
+        guard error.isLeaseLost || (error.code == .rejected && !error.isTemporary) else {
+            return options.onError(error.explained("can't extend the lease yet; the job continues"), delivery)
+        }
+        options.onError(error.explained("stopping the job, because its lease can't be extended"), delivery)
+        job.cancel(as: .leaseLost)
+    }
+
+    /// Waits for the handler, unless it ignores its cancellation. Too many such handlers keep their slots.
+    private func results(of job: Job) async throws -> [OutgoingMessage] {
+        for await _ in job.overruns where abandonedCount < options.concurrency || isStopping {
+            abandonedCount += 1
+            Task { [handler = job.handler] in
+                _ = await handler.result
+                abandonedCount -= 1
+            }
+            options.onError(TandemError(.cancelled, "abandoning a handler that ignores its cancellation"), job.delivery)
+            throw CancellationError()
+        }
+        return try await job.handler.value
     }
 
     /// Whether this worker itself leased the message again. The new lease may arrive after the old one is rejected.
@@ -237,7 +228,7 @@ actor Worker {
     /// Waits for the handler. Returns nil if there is no lease left to end.
     private func outcome(of job: Job) async -> Outcome? {
         do {
-            let results = try await job.handler.value
+            let results = try await results(of: job)
             job.state = .succeeded
             return .ack(results)
         } catch {
@@ -246,7 +237,7 @@ actor Worker {
             job.state = .ended
             options.onError(cause, job.delivery)
             if let release = cause as? Release { return .release(release) }
-            return .nack(cause as? Failure ?? Failure("\(cause)"))
+            return .nack(cause as? Failure ?? Failure("\(cause)", detail: String(reflecting: cause)))
         }
     }
 
@@ -255,6 +246,8 @@ actor Worker {
     /// Retries through an outage until the grace period ends, so that a finished job does not run again.
     private func report(_ first: Outcome?, of job: Job) async {
         var next = first
+        // A failed job must not hold its slot until a full disk has space, because other jobs may free that space.
+        let patienceEnd = ContinuousClock.now + duration + Self.lastResponseTimeout
         while let outcome = next {
             let delivery = job.delivery
             do throws(TandemError) {
@@ -264,13 +257,14 @@ actor Worker {
                 next = job.delivery.lease == delivery.lease ? nil : .release(Release("the job had ended"))
             } catch {
                 if error.isLeaseLost, await hasNewLease(job, after: delivery) { continue }
-                if error.isTemporary, !isGracePeriodOver {
+                let blocksFullQueue = error.problem?.status == 507 && !outcome.isAck && .now > patienceEnd
+                if error.isTemporary, !isGracePeriodOver, !blocksFullQueue {
                     options.onError(error.explained("can't report the job's result yet; retrying"), delivery)
                     try? await Task.sleep(for: CallPlan.lastPause)
                     continue
                 }
                 job.state = .ended
-                let (explanation, replacement) = Self.replace(outcome, after: error)
+                let (explanation, replacement) = outcome.fallback(after: error)
                 options.onError(error.explained(explanation), delivery)
                 next = replacement
             }
@@ -283,7 +277,13 @@ actor Worker {
         case .ack(let results) where results.isEmpty && !leasesSingly: try await acknowledgeWithOthers(delivery)
         case .ack(let results): try await acknowledge([delivery], sending: results).get()
         case .nack(let failure):
-            try await consumer.nack([delivery], reason: failure.description, delay: failure.delay, dead: failure.dead)
+            try await consumer.nack(
+                [delivery],
+                reason: failure.description,
+                detail: failure.detail,
+                delay: failure.delay,
+                dead: failure.dead
+            )
         case .release(let release):
             try await consumer.release([delivery], delay: release.delay)
         }
@@ -322,7 +322,6 @@ actor Worker {
     {
         // Use the lease as the idempotency key, so that a retried ack succeeds instead of reporting a lost lease.
         let key = deliveries[0].lease
-        let duration = duration
         let isClusterOld = nextRejectedAt.map { .now < $0 + Self.upgradeCheckInterval } ?? false
         do throws(TandemError) {
             guard !isStopping, !isClusterOld else {
@@ -331,42 +330,12 @@ actor Worker {
             }
             let count = deliveries.count
             let next = try await consumer.ackAndLease(deliveries, sending: results, key: key, max: count, for: duration)
-            for delivery in next { accept(delivery, leasedFor: duration) }
+            for delivery in next { accept(delivery) }
             return .success(next.count)
         } catch {
             guard error.problem?.field == "next" else { return .failure(error) }
             nextRejectedAt = .now
             return await acknowledgeAndLease(deliveries, sending: results)
         }
-    }
-
-    /// Chooses a fallback for ending a lease, after its outcome could not be reported.
-    private static func replace(_ outcome: Outcome, after error: TandemError) -> (explanation: String, Outcome?) {
-        switch outcome {
-        case .ack where error.code == .rejected && !error.isLeaseLost:
-            ("the job failed, because the cluster rejected its result", .nack(Failure("\(error)")))
-        case .release(let release) where error.needsNewerCluster:
-            (
-                "the attempt counts, because the cluster must be upgraded before it can release a lease",
-                .nack(Failure(release.description, delay: release.delay ?? .zero))
-            )
-        default: ("can't report the job's result, so the job may run again", nil)
-        }
-    }
-}
-
-extension TandemError {
-    fileprivate var isLeaseLost: Bool { problem?.name == "lease-lost" }
-
-    fileprivate var isTemporary: Bool { !isLeaseLost && (code == .unavailable || code == .outcomeUnknown) }
-
-    /// Whether the cluster lacks the route. A newer node reports `not-supported-yet` if its primary runs 0.2.0.
-    fileprivate var needsNewerCluster: Bool { ["no-such-path", "not-supported-yet"].contains(problem?.name) }
-
-    /// Prefixes the error with what it means for the job. For a lost lease, it lists the possible causes instead of
-    /// the server's message.
-    fileprivate func explained(_ consequence: String) -> TandemError {
-        let lostLease = "the lease ran out, the message was deleted or expired, or the consumer was moved"
-        return TandemError(code, "\(consequence): \(isLeaseLost ? lostLease : message)", problem: problem)
     }
 }

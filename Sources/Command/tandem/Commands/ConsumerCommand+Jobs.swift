@@ -26,7 +26,8 @@ extension ConsumerCommand {
 
     struct Job: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Print the state of one message: unread, leased, waiting, dead, moved or done."
+            abstract: "Print the state of one message: unread, leased, waiting, dead, moved or done.",
+            discussion: "A finished job has succeeded only if its outcome is acked."
         )
 
         @OptionGroup var target: Target
@@ -56,7 +57,61 @@ extension ConsumerCommand {
                 "reason": job.reason, "sent": job.message?.timestamp, "from": job.message?.sender,
                 "to": job.message?.recipient, "group": job.message?.group, "content": job.message?.content,
             ]
-            return table(of: rows)
+            let progress: Rows = [
+                "outcome": job.outcome, "started": job.started, "worker": job.worker, "waits": job.waitsFor,
+                "blocker": job.blockedBy, "due": job.due,
+            ]
+            let detail = (job.detail ?? "").split(whereSeparator: \.isNewline).map { "  " + PlainText.line(String($0)) }
+            return ([table(of: rows, progress)] + (detail.isEmpty ? [] : ["detail"] + detail)).joined(separator: "\n")
+        }
+    }
+
+    struct Running: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Print the running jobs, their workers and starts.")
+
+        @OptionGroup var target: Target
+
+        @Flag(help: "Print JSON, one object per line.")
+        var json = false
+
+        func run() async throws {
+            try await target.withConsumer { consumer in
+                var rows = [["ID", "STARTED", "ATTEMPT", "WORKER", "GROUP"]]
+                for try await job in consumer.openMessages(.leased) {
+                    if json { try StandardOutput.print(try JSONLine.text(of: job)) }
+                    let names = [job.worker, job.message.group].map { PlainText.line($0 ?? "-") }
+                    rows.append(["\(job.message.id)", job.started?.description ?? "-", "\(job.attempt)"] + names)
+                }
+                if !json { try StandardOutput.print(StatusTable.aligned(rows)) }
+            }
+        }
+    }
+
+    struct Cancel: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Turn jobs that run or wait for a retry into dead letters, and print their number.",
+            discussion: "A worker stops the job when it next extends the lease."
+        )
+
+        @OptionGroup var target: Target
+
+        @Argument(help: "The jobs to cancel.")
+        var ids: [UInt64]
+
+        @Option("Why, for the list of dead letters.", valueName: "text")
+        var reason: String?
+
+        func run() async throws {
+            try await target.withConsumer { consumer in
+                let count = try await consumer.cancel(ids: ids, reason: reason)
+                try StandardOutput.print("\(count)")
+                guard count < Swift.Set(ids).count else { return }
+                let advice = "Check with tandem queue job. To remove an unread job, use tandem delete."
+                throw CommandFailure(
+                    status: .refused,
+                    message: "a job is not running or waiting for a retry. \(advice)"
+                )
+            }
         }
     }
 

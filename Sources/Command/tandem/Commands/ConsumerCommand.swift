@@ -9,6 +9,7 @@ struct ConsumerCommand: AsyncParsableCommand {
         abstract: "Manage work queues, mailboxes and webhooks.",
         subcommands: [
             List.self, Create.self, Set.self, Show.self, Remove.self, Seek.self, Job.self, Dead.self, Redrive.self,
+            Running.self, Cancel.self,
         ],
         defaultSubcommand: List.self,
         aliases: ["queue"]
@@ -68,7 +69,7 @@ struct ConsumerCommand: AsyncParsableCommand {
         let counts: KeyValuePairs<String, UInt64> = [
             "expired": totals.expired, "expiredDead": totals.expiredDead, "deleted": totals.deleted,
             "dropped": totals.dropped, "discarded": totals.discarded, "skipped": totals.skipped,
-            "collapsed": totals.collapsed,
+            "collapsed": totals.collapsed, "moved": totals.moved ?? 0, "movedLost": totals.movedLost ?? 0,
         ]
         let words = counts.filter { $0.value > 0 }.map { "\($0.key)=\($0.value)" }
         return words.isEmpty ? nil : words.joined(separator: ",")

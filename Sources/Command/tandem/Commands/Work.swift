@@ -14,7 +14,8 @@ struct Work: AsyncParsableCommand {
 
             The command runs without a shell, and reads the content from standard input. Exit status 0 acknowledges \
             the message; any other status retries it after the consumer's backoff, and stores the end of standard \
-            error as the reason. The lease is extended while the command runs. \
+            error as the reason. The lease is extended while the command runs. The command is terminated after \
+            the queue's --job-timeout, or by tandem queue cancel. \
             It inherits the worker's environment, including any token, and also gets \
             \(JobProcess.variables.joined(separator: ", ")).
             """
@@ -91,7 +92,10 @@ struct Work: AsyncParsableCommand {
             if exit.isByStopSignal, !stop.isRequested { try await Task.sleep(for: .seconds(1)) }
             // A command that asks for no retry has judged its message, even if the worker is stopping.
             let isDead = exit.code.map(deadStatus.contains) ?? false
-            guard stop.isRequested, !isDead else { throw TandemConsumer.Failure(exit.reason, dead: isDead) }
+            let detail = exit.errors.isEmpty ? nil : exit.errors
+            guard stop.isRequested, !isDead else {
+                throw TandemConsumer.Failure(exit.reason, detail: detail, dead: isDead)
+            }
             throw TandemConsumer.Release("the command ended while the worker was stopping (\(exit))")
         }
     }

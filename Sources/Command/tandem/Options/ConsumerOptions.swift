@@ -48,6 +48,9 @@ struct ConsumerOptions: ParsableArguments {
     @Option("With --ordered, how many messages of a group one lease may take.", valueName: "count")
     var maxBatchPerGroup: Int?
 
+    @Option("Fail an attempt that takes longer than this; 0s means no limit.")
+    var jobTimeout: Duration?
+
     @Option("Lease a message only this long after it was stored; 0s means at once.")
     var delay: Duration?
 
@@ -109,6 +112,7 @@ struct ConsumerOptions: ParsableArguments {
         let hasPush = arguments.contains { $0 == "--push" || $0.hasPrefix("--push=") }
         let always = [
             "to", "to-prefix", "match", "from", "delay", "label", "rate", "remove-handled", "collapse", "push",
+            "job-timeout",
         ]
         return Set(always + (hasPush ? [] : ["push-secret", "push-header", "push-body", "push-rate"]))
     }
@@ -176,6 +180,7 @@ struct ConsumerOptions: ParsableArguments {
         // A batch of one is the default, which the API writes as null.
         if let size = maxBatchPerGroup { settings.maxBatchPerGroup = (0...1).contains(size) ? nil : size }
         if let delay { settings.delay = delay == .zero ? nil : delay }
+        if let jobTimeout { settings.timeout = jobTimeout == .zero ? nil : jobTimeout }
         if let collapse { settings.collapse = collapse }
         if let rate { settings.rate = rate == "off" ? nil : rate }
         if let ratePerGroup { settings.ratePerGroup = ratePerGroup == "off" ? nil : ratePerGroup }
@@ -201,6 +206,7 @@ struct ConsumerOptions: ParsableArguments {
             "backoff": backoff.isEmpty ? "0s" : backoff,
             "max-leased": settings.maxLeased, "max-leased-per-group": settings.maxLeasedPerGroup,
             "ordered": settings.ordered, "max-batch-per-group": settings.maxBatchPerGroup,
+            "job-timeout": settings.timeout?.text,
             "delay": settings.delay?.text, "collapse": settings.collapse ? true : nil, "rate": settings.rate,
             "rate-per-group": settings.ratePerGroup, "label": labels.isEmpty ? nil : labels, "keep": settings.keep,
             "remove-handled": settings.removeHandled?.text, "paused": settings.paused, "dead-to": settings.deadTo,

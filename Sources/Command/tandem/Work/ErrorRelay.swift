@@ -2,6 +2,7 @@ import CSystem
 import CommandSupport
 import Glibc
 import Synchronization
+import TandemClient
 import Threads
 
 /// Copies a command's standard error to that of the worker, and remembers its end.
@@ -14,8 +15,7 @@ final class ErrorRelay: Sendable {
         var tail: [UInt8] = []
     }
 
-    /// More than a reason can hold, because trailing white space is dropped.
-    private static let tailBytes: Int = 1024
+    private static let tailBytes: Int = TandemConsumer.Failure.detailBytesMax
     /// The capacity of a pipe, so that one read empties it.
     private static let bufferBytes: Int = 64 << 10
 

@@ -14,7 +14,7 @@ struct JobProcess {
         /// The status that `waitpid` returned.
         fileprivate let status: Int32
         /// The end of the command's standard error.
-        fileprivate let errors: String
+        let errors: String
 
         /// The size of a reason that the cluster stores without cutting it.
         private static let reasonBytesMax: Int = 256

@@ -41,7 +41,7 @@ final class ConsumerAdmin: DispatcherPart {
     private func changeFilter(of consumer: Consumer, to filter: MessageFilter) -> UInt64? {
         // The consumer has passed the earlier messages of new recipients without receiving them, so its cleanup must
         // not cover those. The former filter keeps covering the earlier messages of the old recipients.
-        let passed = max(context.frontier(of: consumer), context.unreadAfter(consumer))
+        let passed = context.state.lastPassed(by: consumer)
         let hasNewRecipients = filter.recipientsOnly != consumer.settings.filter.recipientsOnly
         endFilter(of: consumer, through: passed, cleanup: hasNewRecipients ? consumer.cleanup : nil)
         if let queue = queues[consumer.name] {
@@ -80,6 +80,9 @@ final class ConsumerAdmin: DispatcherPart {
         if !context.writesFifthFormat, let setting = settings.settingOfFifthFormat {
             throw .invalid(field: setting, rule: "requires data format 5; upgrade every node")
         }
+        if !context.writesSixthFormat, settings.timeout != nil {
+            throw .invalid(field: "timeout", rule: "requires data format 6; upgrade every node")
+        }
         if !context.writesFourthFormat, let setting = settings.settingOfFourthFormat {
             throw .invalid(field: setting, rule: "requires data format 4; upgrade every node")
         }
@@ -104,6 +107,7 @@ final class ConsumerAdmin: DispatcherPart {
             queues.wake(queues[consumer.name])
             tracker.noticeDeadLetters(of: consumer)
             context.write(.define(consumer))
+            if settings.isMonitored { context.beginHistory(of: consumer.name) }
             if let previous, settings.dropsText(of: previous) { context.requestErasure() }
         }
         let blocking = { (settings: ConsumerSettings) in (settings.ordered, settings.groupLimit, settings.delay) }
@@ -140,6 +144,7 @@ final class ConsumerAdmin: DispatcherPart {
         // Later open messages become unread again.
         if id > 0 { passed.skipped += UInt64(context.state.open[name]?.ids(in: 1...id).count ?? 0) }
         context.count(passed, for: name)
+        context.beginHistory(of: name)
         reset(name, by: .seek(name, after: id))
     }
 
@@ -158,6 +163,7 @@ final class ConsumerAdmin: DispatcherPart {
         let id = from == nil && context.log.hasRetentionPolicy ? max(through, removed) : through
         guard from == nil || from == consumer.after else { throw .positionDiffers(after: consumer.after) }
         if through > consumer.after {
+            if consumer.settings.keep { context.beginHistory(of: name) }
             context.count(Departures(expired: expired), for: name)
             // The caller's count includes those that the lanes have passed.
             _ = queues[name]?.lanes.takeExpired(through: through)

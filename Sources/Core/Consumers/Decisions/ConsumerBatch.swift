@@ -20,6 +20,8 @@ struct PendingBatch {
     /// Each schedule is stored in a separate record.
     private var schedules: [(schedule: Schedule, isLogged: Bool, key: StoredKey?)] = []
     private var body: [UInt8] = []
+    /// Each detail is stored in a separate record, so that compaction can carry it alone.
+    private(set) var details: [ConsumerChange] = []
     private var payloadBytes = 0
     private var senders: [(call: UInt64, messages: Range<Int>)] = []
     private var schedulers: [(call: UInt64, schedules: Range<Int>)] = []
@@ -36,9 +38,16 @@ struct PendingBatch {
     var byteCount: Int { payloadBytes + body.count }
     var messageCount: Int { messages.count }
     var isEmpty: Bool { byteCount == 0 && replies.isEmpty }
-    var isFull: Bool { byteCount >= Self.fullBytes || messages.count + schedules.count >= ConsumerLimits.batchMax }
+    var isFull: Bool {
+        byteCount >= Self.fullBytes || messages.count + schedules.count + details.count >= ConsumerLimits.batchMax
+    }
 
     mutating func add(_ change: ConsumerChange) { ConsumerRecord.append(change, to: &body) }
+
+    mutating func add(detail: String, for ids: [UInt64], of name: ExactText) {
+        details.append(.history(.detail(name, ids, detail)))
+        payloadBytes += detail.utf8.count + 8 * ids.count + name.text.utf8.count
+    }
 
     mutating func send(_ payloads: [[UInt8]], for call: UInt64? = nil) {
         if let call { senders.append((call, messages.count..<messages.count + payloads.count)) }
@@ -59,7 +68,7 @@ struct PendingBatch {
         schedules.reduce(0) { $0 + (isLogged ? ScheduleTable.loggedBytes : $1.encodedSize) }
     }
 
-    /// Assigns log indexes from `first`: messages, then one record per schedule, then one for all other changes.
+    /// Assigns log indexes from `first`: messages, schedules, one record for all other changes, and then details.
     func finish(
         at first: UInt64,
         stamp: () -> HybridTimestamp,
@@ -73,6 +82,7 @@ struct PendingBatch {
             payloads.append(RecordPayload.unstamped(record.body, key: key))
         }
         if !body.isEmpty { payloads.append(RecordPayload.unstamped(body)) }
+        for detail in details { payloads.append(RecordPayload.unstamped(ConsumerRecord([detail]).body)) }
         let stamps = payloads.indices.map { _ in stamp() }
         for offset in payloads.indices { Command.stamp(&payloads[offset], with: stamps[offset]) }
         for (call, range) in senders {

@@ -97,6 +97,11 @@ package final class ConsumerDispatcher {
         set { context.writesFifthFormat = newValue }
     }
 
+    package var writesSixthFormat: Bool {
+        get { context.writesSixthFormat }
+        set { context.writesSixthFormat = newValue }
+    }
+
     /// The state after all decisions so far.
     package var state: ConsumerState { context.state }
     package var pendingBytes: Int { context.batch.byteCount }
@@ -164,7 +169,7 @@ package final class ConsumerDispatcher {
 
     /// Periodic maintenance. The server goes last, because it drops the queues that no other part has used.
     package func sweep() {
-        let parts = [scheduler, recurring, hooks, formers, mover, deduplicator, holds, positions, server]
+        let parts = [scheduler, recurring, hooks, formers, mover, deduplicator, holds, positions, deadLetters, server]
         for part in parts { part.sweep() }
     }
 
@@ -177,6 +182,8 @@ package final class ConsumerDispatcher {
             scheduler.add($0, isLogged: $1, number: $2)
         }
         context.lastIndex += UInt64(finished.payloads.count)
+        let firstDetail = context.lastIndex + 1 - UInt64(pending.details.count)
+        for (detail, index) in zip(pending.details, firstDetail...) { context.state.apply(detail, at: index) }
         return finished
     }
 
@@ -323,8 +330,9 @@ package final class ConsumerDispatcher {
             // Seek to the last log index, which includes scheduled messages that are delivered but not yet applied.
             admin.seek(name, after: context.lastIndex, unread: unread)
             scheduler.unschedule(numbers)
-        case .lease(let max, let duration, let wait):
-            server.enqueue(call, for: consumer, max: max, duration: duration, mayWait: wait > .zero)
+        case .lease(let max, let duration, let wait, let worker):
+            context.beginHistory(of: name)
+            server.enqueue(call, for: consumer, max: max, duration: duration, mayWait: wait > .zero, worker: worker)
             return nil
         case .ack(let held, let payloads):
             // A repeated ack succeeds, unless it carries messages to send, which would be stored twice.
@@ -341,8 +349,9 @@ package final class ConsumerDispatcher {
             _ = try perform(ack, on: consumer, key: nil, call)
             scheduler.schedule(schedules, key: key, for: call)
             return nil
-        case .nack(let held, let delay, let reason, let dead):
-            try leases.nack(held, of: consumer, reason: reason, delay: delay, isDead: dead)
+        case .nack(let held, let delay, let reason, let dead, let detail):
+            try leases.nack(held, of: consumer, reason: reason, detail: detail, delay: delay, isDead: dead)
+        case .cancel(let ids, let reason): return .count(leases.cancel(ids, of: consumer, reason: reason))
         case .release(let held, let delay, let reason):
             leases.release(try leases.holders(of: held, consumer), of: name, reason: reason, delay: delay)
         case .extend(let held, let duration): return try leases.extend(held, of: consumer, by: duration)

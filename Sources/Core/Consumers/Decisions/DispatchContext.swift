@@ -27,6 +27,7 @@ final class DispatchContext {
     var erasure = ErasureWatch()
     var writesFourthFormat = false
     var writesFifthFormat = false
+    var writesSixthFormat = false
 
     init(_ state: ConsumerState, environment: ConsumerDispatcher.Environment) {
         self.state = state
@@ -45,6 +46,33 @@ final class DispatchContext {
     func count(_ departures: Departures, for name: ExactText) {
         guard writesFifthFormat, !departures.isEmpty, state.keeping[name] != nil else { return }
         write(.count(name, departures.occurring(at: now)))
+    }
+
+    /// The id that the batch's next message will get.
+    var nextMessageID: UInt64 { lastIndex + 1 + UInt64(batch.messageCount) }
+
+    /// Writes a change of the history, if the format has one.
+    func remember(_ change: HistoryChange) { if writesSixthFormat { write(.history(change)) } }
+
+    /// Starts to record the outcomes of a consumer's messages, if there is space.
+    func beginHistory(of name: ExactText) {
+        guard writesSixthFormat, state.history.exits.lists[name] == nil else { return }
+        guard state.monitored[name] != nil || state.history.exits.acceptsAnyConsumer else { return }
+        guard state.hasSpaceForHistory, let consumer = self[name] else { return }
+        remember(.begin(name, unknownThrough: state.lastPassed(by: consumer), lastIndex: lastIndex))
+    }
+
+    /// Every message that leaves without an ack and stays readable must be reported here. Otherwise it appears as
+    /// acknowledged. Seeks and moves to `deadTo` are recorded by their own changes.
+    func recordExit(of ids: [UInt64], from name: ExactText, as outcome: JobOutcome) {
+        guard !ids.isEmpty else { return }
+        beginHistory(of: name)
+        if state.history.exits.lists[name] != nil { remember(.exit(name, ids, outcome)) }
+    }
+
+    /// Adds to the totals of moves, which don't require `keep`.
+    func countMoves(_ departures: Departures, for name: ExactText) {
+        if writesSixthFormat, !departures.isEmpty { write(.count(name, departures.occurring(at: now))) }
     }
 
     /// Makes the cleaner begin an erasure that covers this batch. The cleaner does so for every `unschedule`, also in

@@ -11,7 +11,7 @@ struct ErasureWatch {
     private(set) var isRunning = false
     /// Whether an erasure has begun or ended since the last check of the cursors began.
     var needsCheck = false
-    /// The messages from before the running erasure whose group or reason is in its state or in a later record. Nil if
+    /// The messages from before the running erasure whose text is in its state or in a later record. Nil if
     /// they are unknown or too many.
     private var changed: IDSet?
 
@@ -29,14 +29,15 @@ struct ErasureWatch {
         isRunning = runs
     }
 
-    mutating func recordChanges(of messages: [OpenMessage]) {
+    mutating func recordChanges(of messages: [OpenMessage], hasDetails: Bool) {
         for message in messages where message.id < (index ?? 0) {
-            if message.reason != nil || !message.lane.group.text.isEmpty { changed?.insert(message.id) }
+            let hasText = message.reason != nil || message.worker != nil || !message.lane.group.text.isEmpty
+            if hasText || hasDetails { changed?.insert(message.id) }
         }
         if (changed?.count ?? 0) > Self.changedMax { changed = nil }
     }
 
-    /// Whether the running erasure may leave the group or reason of a message that this carry removes.
+    /// Whether the running erasure may leave the group, reason, detail or worker of a message that this carry removes.
     func leavesText(of removal: Removal) -> Bool {
         guard isRunning else { return false }
         guard let changed else { return true }

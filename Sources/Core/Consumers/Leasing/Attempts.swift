@@ -22,19 +22,25 @@ final class Attempts: DispatcherPart {
     /// The message's state after its lease times out; nil if the message itself has expired.
     ///
     /// - Parameter wasCutOff: whether the member between the worker and this primary had an outage of its own.
-    func timedOut(_ message: OpenMessage, of consumer: Consumer, wasCutOff: Bool) -> OpenMessage? {
+    func timedOut(_ leased: OpenMessage, of consumer: Consumer, wasCutOff: Bool) -> OpenMessage? {
+        var message = leased
         let timeLost = outages.timeLost(since: message.since)
         if let timeLost, let end = outages.end, message.until.adding(timeLost) > now {
             // Extend the lease by the time lost. Restart it at the outage's end, so that the time is added only once.
             return message.entering(.leased, at: end, until: message.until.adding(timeLost))
         }
         guard !context.hasExpired(message.expires) else { return nil }
+        var reason = Self.timeoutReason
+        if let timeout = consumer.settings.timeout, message.until >= message.timeLimit(under: timeout) {
+            reason = "timed out after \(timeout.shortForm)"
+            message.revokeLease()
+        }
         // Don't count the attempt: the lease's response may have been lost in the outage, so that no handler ran.
         guard timeLost == nil, !wasCutOff else {
             return uncounted(message, reason: Self.interruptedReason, delay: .zero)
         }
-        timeouts.add(message, of: consumer.name)
-        return failed(message, of: consumer, reason: Self.timeoutReason)
+        timeouts.add(leased, of: consumer.name, reason: reason)
+        return failed(message, of: consumer, reason: reason)
     }
 
     /// The message's state after a nack; nil if the nack changes nothing.
@@ -112,6 +118,8 @@ extension OpenMessage {
         var message = self
         message.state = state
         message.since = now
+        // The clock may have been set back.
+        if let storedStart, storedStart > now { message.storedStart = now }
         message.until = until
         return message
     }

@@ -61,6 +61,7 @@ final class Collapser: DispatcherPart {
     func record(_ collapsed: [UInt64], of name: ExactText) {
         guard !collapsed.isEmpty else { return }
         context.write(.close(name, collapsed, isAck: false))
+        context.recordExit(of: collapsed, from: name, as: .collapsed)
         context.write(.count(name, Departures(collapsed: UInt64(collapsed.count))))
     }
 

@@ -10,6 +10,7 @@ final class DeliveryQueue {
         var horizon: UInt64
         /// The request takes no message after this id.
         var lastID: UInt64 = .max
+        var worker: String?
     }
 
     let name: ExactText

@@ -98,6 +98,7 @@ final class LanePositions: DispatcherPart {
         guard !ids.isEmpty else { return }
         // The ledger's time may lag. It notices the expiry of the others itself, once it has a trusted time.
         context.write(.close(queue.name, Array(ids.prefix(Self.closedExpiredMax)), isAck: false))
+        context.recordExit(of: ids.suffix(ExitList.countMax), from: queue.name, as: .expired)
         context.count(Departures(expired: UInt64(ids.count)), for: queue.name)
     }
 

@@ -8,6 +8,7 @@ package struct LeaseTimeouts: Hashable, Sendable {
         package let lease: Lease
         package let attempt: Int
         package let time: Timestamp
+        package let reason: String
     }
 
     /// Bounds the memory, and the cost of a copy.
@@ -17,10 +18,12 @@ package struct LeaseTimeouts: Hashable, Sendable {
 
     package init() {}
 
-    mutating func add(_ message: OpenMessage, of name: ExactText) {
+    mutating func add(_ message: OpenMessage, of name: ExactText, reason: String) {
         if latest.count == Self.countMax { latest.removeFirst(Self.countMax / 2) }
         let lease = Lease(id: message.id, stamp: message.stamp)
-        latest.append(Timeout(consumer: name, lease: lease, attempt: message.attempt, time: message.until))
+        latest.append(
+            Timeout(consumer: name, lease: lease, attempt: message.attempt, time: message.until, reason: reason)
+        )
     }
 
     /// The timeouts that followed `last`, oldest first; all of them if the list no longer has it.

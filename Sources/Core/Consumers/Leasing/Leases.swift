@@ -1,3 +1,4 @@
+import Coding
 import Messaging
 
 /// Grants leases, and decides the requests of the workers that hold them.
@@ -13,11 +14,15 @@ final class Leases: DispatcherPart {
         super.init(tracker.context)
     }
 
-    func lease(_ messages: [Message], to consumer: Consumer, for duration: Duration?) -> [LeasedMessage] {
+    func lease(_ messages: [Message], to consumer: Consumer, for duration: Duration?, worker: String? = nil)
+        -> [LeasedMessage]
+    {
         let name = consumer.name
         let frontier = context.frontier(of: consumer)
         let stamp = context.environment.stamp()
         let until = now.adding(duration ?? consumer.settings.lease)
+        let worker = context.writesSixthFormat ? worker : nil
+        let limit = consumer.settings.timeout.map(now.adding)
         let opened = messages.map { message in
             let previous = message.id > frontier ? nil : context.state.open[name]?[message.id]
             return OpenMessage(
@@ -26,10 +31,12 @@ final class Leases: DispatcherPart {
                 attempt: (previous?.attempt ?? 0) + 1,
                 stamp: stamp,
                 since: now,
-                until: until,
+                until: min(until, limit ?? .latest),
                 expires: message.expires,
                 reason: previous?.reason,
-                lane: message.lane
+                lane: message.lane,
+                storedStart: worker == nil && limit == nil ? nil : now,
+                worker: worker
             )
         }
         tracker.update(opened, of: name)
@@ -46,13 +53,36 @@ final class Leases: DispatcherPart {
         tracker.close(messages.map(\.id), of: consumer.name, isAck: true)
     }
 
-    func nack(_ leases: [Lease], of consumer: Consumer, reason: String?, delay: Duration?, isDead: Bool)
+    func nack(
+        _ leases: [Lease],
+        of consumer: Consumer,
+        reason: String?,
+        detail: String?,
+        delay: Duration?,
+        isDead: Bool
+    )
         throws(ConsumerError)
     {
         let messages = try holders(of: leases, consumer).compactMap {
             attempts.rejected($0, of: consumer, reason: reason, delay: delay, isDead: isDead)
         }
         tracker.update(messages, of: consumer.name)
+        guard let detail, !detail.isEmpty, !messages.isEmpty, context.writesSixthFormat else { return }
+        let text = detail.truncatedInTheMiddle(toBytes: ConsumerLimits.detailBytesMax)
+        guard context.hasSpace(for: text.utf8.count), context.state.hasSpaceForHistory else { return }
+        context.batch.add(detail: text, for: messages.map(\.id), of: consumer.name)
+    }
+
+    /// Returns how many of the messages were leased or waiting.
+    func cancel(_ ids: [UInt64], of consumer: Consumer, reason: String?) -> Int {
+        let text = ["cancelled", reason ?? ""].filter { !$0.isEmpty }.joined(separator: ": ")
+        let cancelled = Set(ids).sorted().compactMap { id -> OpenMessage? in
+            guard var message = context.state.open[consumer.name]?[id] else { return nil }
+            message.revokeLease()
+            return attempts.rejected(message, of: consumer, reason: text, delay: nil, isDead: true)
+        }
+        tracker.update(cancelled, of: consumer.name)
+        return cancelled.count
     }
 
     /// Returns those of the messages that are leased to their queue, without counting an attempt.
@@ -68,7 +98,9 @@ final class Leases: DispatcherPart {
         // A worker can renew a timed-out lease only while the consumer and the group are below their limits.
         var slots = consumer.settings.maxLeased - consumer.counts.leased
         var resumed: [ExactText: Int] = [:]
+        let timeout = consumer.settings.timeout
         let messages = try holders(of: leases, consumer) { message in
+            guard now < message.timeLimit(under: timeout) else { return false }
             guard attempts.isResumable(message), consumer.settings.maxBatchPerGroup == nil else {
                 return message.state == .leased
             }
@@ -77,8 +109,11 @@ final class Leases: DispatcherPart {
             slots -= 1
             return slots >= 0 && !selector.isBlocked(group, of: consumer, before: 0, planned: resumed[group] ?? 0)
         }
-        let extended = messages.map { attempts.counted($0).entering(.leased, at: now, until: until) }
+        let extended = messages.map {
+            attempts.counted($0).entering(.leased, at: now, until: min($0.timeLimit(under: timeout), until))
+        }
         tracker.update(extended, of: consumer.name)
+        // The response ignores the timeout. Otherwise a worker would extend ever more often as the end approaches.
         return .extended(until: until)
     }
 
@@ -93,9 +128,6 @@ final class Leases: DispatcherPart {
         where isUsable: (OpenMessage) -> Bool = { _ in true }
     ) throws(ConsumerError) -> [OpenMessage] {
         let open = context.state.open[consumer.name]
-        let lastRemoved = context.log.contents.lastRemoved(matching: consumer.settings.filter)
-        let removed = max(context.log.emptyThrough, lastRemoved)
-        let closedThrough = closedThrough ?? min(context.frontier(of: consumer), removed)
         var messages: [OpenMessage] = []
         var lost: [Lease] = []
         var seen: Set<Lease> = []
@@ -103,11 +135,22 @@ final class Leases: DispatcherPart {
             if let message = open?[lease.id] {
                 let isValid = message.stamp == lease.stamp && isUsable(message)
                 if isValid { messages.append(message) } else { lost.append(lease) }
-            } else if lease.id > closedThrough || context.state.moved[consumer.name]?.contains(lease.id) == true {
-                lost.append(lease)
+                continue
             }
+            let isSkipped = closedThrough.map { lease.id <= $0 } ?? wasRemovedByRetention(lease.id, from: consumer)
+            if !isSkipped || context.state.moved[consumer.name]?.contains(lease.id) == true { lost.append(lease) }
         }
         guard lost.isEmpty else { throw .leaseLost(lost) }
         return messages
+    }
+
+    private func wasRemovedByRetention(_ id: UInt64, from consumer: Consumer) -> Bool {
+        let lastRemoved = context.log.contents.lastRemoved(matching: consumer.settings.filter)
+        guard id <= min(context.frontier(of: consumer), max(context.log.emptyThrough, lastRemoved)) else {
+            return false
+        }
+        // The message may have been closed in another way before its removal, and that lease stays ended.
+        guard let exits = context.state.history.exits.lists[consumer.name] else { return true }
+        return exits[id] == .dropped || exits[id] == .expired
     }
 }

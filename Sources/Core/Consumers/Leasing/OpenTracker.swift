@@ -32,6 +32,7 @@ final class OpenTracker: DispatcherPart {
         let states = ids.compactMap { context.state.open[name]?[$0]?.state }
         let dead = states.count { $0 == .dead }
         context.count(Departures(expired: UInt64(states.count), expiredDead: UInt64(dead)), for: name)
+        context.recordExit(of: ids, from: name, as: .expired)
         close(ids, of: name)
     }
 
@@ -64,7 +65,10 @@ final class OpenTracker: DispatcherPart {
         let messages = ids.compactMap { open?[$0] }
         index.remove(messages, of: name)
         forwarded.remove(messages)
-        if context.erasure.isRunning { context.erasure.recordChanges(of: messages) }
+        if context.erasure.isRunning {
+            let hasDetails = context.state.history.details.byConsumer[name] != nil
+            context.erasure.recordChanges(of: messages, hasDetails: hasDetails)
+        }
         for message in messages { queue?.lanes.unblock(message.lane.group) }
         for id in ids { queue?.unload(id) }
         queues.wake(queue)

@@ -35,11 +35,13 @@ final class QueueServer: DispatcherPart {
     }
 
     /// Makes a lease request wait in its consumer's queue.
-    func enqueue(_ call: UInt64, for consumer: Consumer, max: Int, duration: Duration?, mayWait: Bool) {
+    func enqueue(_ call: UInt64, for consumer: Consumer, max: Int, duration: Duration?, mayWait: Bool, worker: String?)
+    {
         let queue = context.activate(consumer)
         queue.hasWorkers = true
         if !consumer.isWatched, context.writesFifthFormat { context.write(.noteWorkers(consumer.name)) }
-        queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: context.log.lastMessage))
+        let horizon = context.log.lastMessage
+        queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: horizon, worker: worker))
         queue.prefetch = min(queue.prefetch + 2 * max, 2 * ConsumerLimits.batchMax)
         queue.collapses = consumer.settings.collapse
         queue.groupBatch = queue.collapses ? Collapser.lanePrefetch : min(max, consumer.settings.maxBatchPerGroup ?? 1)
@@ -88,7 +90,7 @@ final class QueueServer: DispatcherPart {
                 break
             }
             queue.waiters.remove(call)
-            let leased = leases.lease(plan.messages, to: consumer, for: waiter.duration)
+            let leased = leases.lease(plan.messages, to: consumer, for: waiter.duration, worker: waiter.worker)
             positions.savePosition(of: &consumer, queue, leased: plan.lastNew)
             context.batch.replies.append((call, .success(.leased(leased))))
         }

@@ -50,6 +50,24 @@ package struct OpenMessage: Hashable, Sendable {
     package var reason: String?
     /// A packed message has lost its lane, which is known again once the message is read.
     package var lane: LaneKey = .plain
+    /// When the latest attempt began. To keep plain leases small, it is stored only with a worker or a timeout.
+    var storedStart: Timestamp?
+    /// The name that the latest attempt's worker gave.
+    package var worker: String?
+
+    package var started: Timestamp? { storedStart ?? (stamp == .zero ? nil : stamp.timestamp) }
+
+    /// When the consumer's `timeout` ends the latest attempt.
+    func timeLimit(under timeout: Duration?) -> Timestamp {
+        guard let timeout, let started else { return .latest }
+        return started.adding(timeout)
+    }
+
+    /// Makes the latest lease invalid, even for a late ack.
+    mutating func revokeLease() {
+        storedStart = started
+        stamp = .zero
+    }
 }
 
 /// Identifies one delivery of a message. Clients treat its text as opaque.

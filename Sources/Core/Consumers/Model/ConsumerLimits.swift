@@ -8,6 +8,8 @@ package enum ConsumerLimits {
     package static let delayMax = Draft.deliveryDelayMax
     package static let removeHandledMax = Duration.seconds(3650 * 86400)
     package static let reasonBytesMax = 256
+    package static let detailBytesMax = 8192
+    package static let workerBytesMax = 64
     package static let attemptsMax = 1_000_000
     package static let backoffStepsMax = 32
     package static let labelBytesMax = 8192

@@ -57,15 +57,17 @@ package enum ConsumerOperation: Sendable {
     /// Seeks to the latest message, and cancels these scheduled messages. The caller checks that it may cancel them.
     indirect case purge(cancelling: [UInt64], unread: Departures = Departures())
     /// Returns `.leased`, which is empty if no message became available within `wait`.
-    case lease(max: Int, duration: Duration? = nil, wait: Duration = .zero)
+    case lease(max: Int, duration: Duration? = nil, wait: Duration = .zero, worker: String? = nil)
     /// `send` holds payloads from `Command.unstampedPayloads(of:key:)`. If not empty, returns `.sent` or `.repeated`.
     case ack([Lease], send: [[UInt8]] = [])
     /// The caller counts the unread messages that this passes, and that have `expired`.
     case ackThrough(UInt64, from: UInt64? = nil, send: [[UInt8]] = [], expired: UInt64 = 0)
     /// Performs an ack that has no `send`, and schedules these drafts atomically. Returns `.scheduled` or `.repeated`.
     indirect case scheduling([(draft: Draft, deliver: Expiry)], with: ConsumerOperation)
-    /// Reports a failed attempt. A long reason is truncated.
-    case nack([Lease], delay: Duration? = nil, reason: String? = nil, dead: Bool = false)
+    /// Reports a failed attempt. A long reason or detail is truncated.
+    case nack([Lease], delay: Duration? = nil, reason: String? = nil, dead: Bool = false, detail: String? = nil)
+    /// Makes these leased or waiting messages dead, and revokes their leases. Returns `.count`.
+    case cancel(ids: [UInt64], reason: String? = nil)
     /// Returns the messages to the queue without counting an attempt.
     case release([Lease], delay: Duration? = nil, reason: String? = nil)
     /// Returns `.extended`.
@@ -99,7 +101,8 @@ package enum ConsumerOperation: Sendable {
         case .startMove(let definition):
             try Limits.requireName(definition.destination, "destination")
             try Limits.require(definition.rate ?? 1, in: 1...Int(UInt32.max), "rate")
-        case .lease(let max, let duration, _):
+        case .lease(let max, let duration, _, let worker):
+            try Limits.require(worker?.utf8.count ?? 1, in: 1...Limits.workerBytesMax, "worker", of: "bytes")
             try Limits.require(max, in: batch, "max")
             try Limits.require(duration, atMost: Limits.leaseMax, "for")
         case .ack(let leases, _): try Limits.require(leases.count, in: batch, "leases", of: "items")
@@ -110,12 +113,13 @@ package enum ConsumerOperation: Sendable {
             guard storesMessages || !send.isEmpty else { return }
             guard let from else { throw .invalid(field: "from", rule: "is required with through and send") }
             guard through > from else { throw .invalid(field: "through", rule: "must be greater than from with send") }
-        case .nack(let leases, let delay, _, _), .release(let leases, let delay, _):
+        case .nack(let leases, let delay, _, _, _), .release(let leases, let delay, _):
             try Limits.require(leases.count, in: batch, "leases", of: "items")
             try Limits.require(delay, atMost: Limits.delayMax, "delay")
         case .extend(let leases, let duration):
             try Limits.require(leases.count, in: batch, "leases", of: "items")
             try Limits.require(duration, atMost: Limits.leaseMax, "for")
+        case .cancel(let ids, _): try Limits.require(ids.count, in: batch, "ids", of: "items")
         case .redrive(let ids, _): try Limits.require(ids?.count ?? 1, in: batch, "ids", of: "items")
         }
     }

@@ -32,6 +32,8 @@ package struct ConsumerSettings: Hashable, Sendable {
 
     package var filter = MessageFilter()
     package var lease = Duration.seconds(30)
+    /// How long one attempt may take, however often its lease is extended.
+    package var timeout: Duration?
     /// The number of failed deliveries after which a message is dead; 0 means no limit.
     package var attempts = 10
     /// The delay after each failed attempt. The last one repeats.
@@ -167,6 +169,7 @@ extension ConsumerSettings {
         .init("sender", tag: 3, .name(\.sender)),
         .init("match", tag: 16, .match),
         .init("lease", tag: 4, .duration(\.lease, .zero...ConsumerLimits.leaseMax)),
+        .init("timeout", tag: 36, .optionalDuration(\.timeout, .seconds(1)...ConsumerLimits.delayMax)),
         .init("attempts", tag: 5, .number(\.attempts, 0...ConsumerLimits.attemptsMax)),
         .init(
             "backoff",

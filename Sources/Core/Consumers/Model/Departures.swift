@@ -1,7 +1,8 @@
 import Coding
 package import Messaging
 
-/// How many messages have left a consumer without an ack. Without `keep`, only `dropped` and `collapsed` are counted.
+/// How many messages have left a consumer without an ack. Without `keep`, only `dropped`, `collapsed` and the
+/// moves are counted.
 package struct Departures: Hashable, Sendable {
     /// An unread message is counted once the consumer passes it, or compaction removes it.
     package var expired: UInt64
@@ -15,6 +16,10 @@ package struct Departures: Hashable, Sendable {
     package var skipped: UInt64
     /// Replaced by a later message of the same group.
     package var collapsed: UInt64
+    /// Sent to `deadTo`, or away by a move task. It requires format 6.
+    package var moved: UInt64
+    /// The part of `moved` whose copy in `deadTo` expired or was removed before any consumer handled it.
+    package var movedLost: UInt64
     package var lastDropped: Timestamp?
     package var lastDeadExpired: Timestamp?
 
@@ -25,7 +30,9 @@ package struct Departures: Hashable, Sendable {
         dropped: UInt64 = 0,
         discarded: UInt64 = 0,
         skipped: UInt64 = 0,
-        collapsed: UInt64 = 0
+        collapsed: UInt64 = 0,
+        moved: UInt64 = 0,
+        movedLost: UInt64 = 0
     ) {
         self.expired = expired
         self.expiredDead = expiredDead
@@ -34,18 +41,25 @@ package struct Departures: Hashable, Sendable {
         self.discarded = discarded
         self.skipped = skipped
         self.collapsed = collapsed
+        self.moved = moved
+        self.movedLost = movedLost
     }
 
     package var isEmpty: Bool { self == Departures() }
 
     /// The order is part of the format.
     fileprivate static let counts: [any WritableKeyPath<Departures, UInt64> & Sendable] = [
-        \.expired, \.expiredDead, \.deleted, \.dropped, \.discarded, \.skipped, \.collapsed,
+        \.expired, \.expiredDead, \.deleted, \.dropped, \.discarded, \.skipped, \.collapsed, \.moved, \.movedLost,
     ]
     fileprivate static let times: [any WritableKeyPath<Departures, Timestamp?> & Sendable] = [
         \.lastDropped, \.lastDeadExpired,
     ]
-    static let encodedSizeMax = 2 + 8 * counts.count + 6 * times.count
+    /// The counts of format 6 have the bits after those of the times.
+    fileprivate static let countBits = [0, 1, 2, 3, 4, 5, 6, 9, 10]
+    fileprivate static let timeBits = [7, 8]
+
+    /// Without the counts of format 6, it must equal the size in version 0.4.0, because the state's limits use it.
+    var encodedSizeMax: Int { moved == 0 && movedLost == 0 ? 70 : 86 }
 
     mutating func add(_ other: Departures) {
         for count in Self.counts { self[keyPath: count] &+= other[keyPath: count] }
@@ -58,7 +72,7 @@ package struct Departures: Hashable, Sendable {
     func occurring(at time: Timestamp) -> Departures {
         var dated = self
         if dropped > 0 { dated.lastDropped = time }
-        if expiredDead > 0 { dated.lastDeadExpired = time }
+        if expiredDead > 0 || movedLost > 0 { dated.lastDeadExpired = time }
         return dated
     }
 }
@@ -69,12 +83,12 @@ extension [UInt8] {
         let mask = count
         func set(bit: Int) { self[mask + bit / 8] |= 1 << (bit % 8) }
         self += [0, 0]
-        for (bit, count) in Departures.counts.enumerated() where departures[keyPath: count] > 0 {
+        for (bit, count) in zip(Departures.countBits, Departures.counts) where departures[keyPath: count] > 0 {
             set(bit: bit)
             append(littleEndian: departures[keyPath: count])
         }
-        for (bit, time) in Departures.times.enumerated() where departures[keyPath: time] != nil {
-            set(bit: Departures.counts.count + bit)
+        for (bit, time) in zip(Departures.timeBits, Departures.times) where departures[keyPath: time] != nil {
+            set(bit: bit)
             append(time: departures[keyPath: time])
         }
     }
@@ -84,10 +98,10 @@ extension ByteReader {
     mutating func departures() throws(ByteCodingError) -> Departures {
         let mask = try number(bytes: 2)
         var departures = Departures()
-        for (bit, count) in Departures.counts.enumerated() where mask & (1 << bit) != 0 {
+        for (bit, count) in zip(Departures.countBits, Departures.counts) where mask & (1 << bit) != 0 {
             departures[keyPath: count] = try number(bytes: 8)
         }
-        for (bit, property) in Departures.times.enumerated() where mask & (1 << (Departures.counts.count + bit)) != 0 {
+        for (bit, property) in zip(Departures.timeBits, Departures.times) where mask & (1 << bit) != 0 {
             departures[keyPath: property] = try time()
         }
         return departures

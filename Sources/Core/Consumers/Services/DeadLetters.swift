@@ -16,6 +16,7 @@ final class DeadLetters: DispatcherPart {
     /// With many `keep` consumers, its result may be that of the previous sweep, which only delays a move.
     private var holdSearch = HoldSearch()
     private var hasSearchedInTurn = false
+    private var checksCopies = false
     private(set) var copiedBytes = CopiedBytes()
 
     private let tracker: OpenTracker
@@ -47,10 +48,31 @@ final class DeadLetters: DispatcherPart {
         redrives.append(Redrive(call: call, consumer: name, discard: discard))
     }
 
-    override var hasWork: Bool { !redrives.isEmpty || holdSearch.isRunning }
+    override var hasWork: Bool { !redrives.isEmpty || holdSearch.isRunning || checksCopies }
+
+    override func sweep() { checksCopies = firstLostCopy != nil }
+
+    private var firstLostCopy: MovedCopy? {
+        guard let next = context.state.history.copies.ends.first?.key,
+            let moved = context.state.history.copies.byID[next.id]
+        else { return nil }
+        return context.hasExpired(moved.end) ? moved : nil
+    }
+
+    /// Counts the copies in `deadTo` that have expired, or that retention has removed.
+    private func countLostCopies() {
+        for _ in 0..<Self.stepsPerTurn {
+            guard !context.batch.isFull, let lost = firstLostCopy else { break }
+            context.remember(.forgetCopy(lost.id))
+            // The name of a removed consumer must not return to the log after its erasure.
+            if context[lost.source] != nil { context.countMoves(Departures(movedLost: 1), for: lost.source) }
+        }
+        sweep()
+    }
 
     override func advance() {
         if holdSearch.isRunning { searchHold() }
+        if checksCopies { countLostCopies() }
         guard var next = redrives.popFirst() else { return }
         let ids = deadIDs(of: next.consumer, after: next.after, limit: Self.stepsPerTurn)
         next.count += redrive(ids, of: next.consumer, discard: next.discard)
@@ -73,12 +95,15 @@ final class DeadLetters: DispatcherPart {
                 message.attempt = 0
                 message.stamp = .zero
                 message.reason = nil
+                message.storedStart = nil
+                message.worker = nil
             }
             return message.entering(.waiting, at: now, until: now)
         }
         let packed = retried.map(\.id).filter { context.state.open[name]?.detailed[$0] == nil }
         if discard { tracker.close(retried.map(\.id), of: name) } else { tracker.update(retried, of: name) }
         if discard { context.count(Departures(discarded: UInt64(retried.count)), for: name) }
+        if discard { context.recordExit(of: retried.map(\.id), from: name, as: .discarded) }
         if !discard, !packed.isEmpty { tracker.pack(packed, of: name) }
         return retried.count
     }
@@ -127,7 +152,8 @@ final class DeadLetters: DispatcherPart {
             guard fits || (holdsRetention(id) && context.hasSpace(for: bytes, usingReserve: true)) else { break }
             var copy = Draft(copying: message)
             copy.recipient = recipient.text
-            copy.expires = message.expires.map { .at(max($0, retention.moment(since: restart ?? message.timestamp))) }
+            let expires = message.expires.map { max($0, retention.moment(since: restart ?? message.timestamp)) }
+            copy.expires = expires.map(Expiry.at)
             if context.writesFourthFormat {
                 copy.dead = DeadLetter(
                     consumer: queue.name.text,
@@ -137,6 +163,10 @@ final class DeadLetters: DispatcherPart {
                     reason: open.visibleReason
                 )
             }
+            if context.writesSixthFormat { copy.dead?.scheduled = message.scheduled }
+            let copyID = context.nextMessageID
+            let watched = MovedCopy(id: copyID, source: queue.name, recipient: recipient, end: expires ?? .latest)
+            context.remember(.watchCopy(watched))
             context.batch.send([Command.unstampedPayload(of: copy)])
             moved.append(id)
             copiedBytes.add(bytes, of: queue.name)
@@ -144,6 +174,7 @@ final class DeadLetters: DispatcherPart {
         guard !moved.isEmpty else { return }
         tracker.close(moved, of: queue.name)
         if context.writesFourthFormat { context.write(.moved(queue.name, moved)) }
+        context.countMoves(Departures(moved: UInt64(moved.count)), for: queue.name)
     }
 
     /// Returns moved dead letters to their recipient, atomically deleting each copy. Returns the number deleted.
@@ -167,6 +198,10 @@ final class DeadLetters: DispatcherPart {
             guard !discard, let origin = copy.dead else { continue }
             var draft = Draft(copying: copy)
             draft.recipient = origin.recipient
+            // Workers of every release store a job's result under `scheduled`, where its sender looks for it.
+            let senderID = origin.scheduled ?? origin.id
+            if context.writesSixthFormat { draft.scheduled = senderID }
+            context.remember(.link(context.nextMessageID, job: senderID))
             context.batch.send([Command.unstampedPayload(of: draft)])
         }
         return count

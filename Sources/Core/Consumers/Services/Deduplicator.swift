@@ -14,7 +14,7 @@ final class Deduplicator: DispatcherPart {
             let stored = context.state.sentKeys.byConsumer[name]?.ids[key]
             if let id = stored ?? added.first(where: { $0.key == key })?.id { return id }
             // A batch starts with its messages, and is proposed in the turn of its requests.
-            let id = context.lastIndex + UInt64(1 + context.batch.messageCount + added.count)
+            let id = context.nextMessageID + UInt64(added.count)
             added.append(SentKey(key: key, id: id, since: trustedNow ?? context.latestNow))
             payloads.append(payload)
             return id

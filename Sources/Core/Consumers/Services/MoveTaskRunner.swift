@@ -97,7 +97,10 @@ final class MoveTaskRunner: DispatcherPart {
         let name = consumer.name
         _ = leases.lease(messages, to: consumer, for: nil)
         let others = messages.dropFirst(copies.count).compactMap { context.state.open[name]?[$0.id] }
-        tracker.close(messages.prefix(copies.count).map(\.id), of: name, isAck: true)
+        let moved = messages.prefix(copies.count).map(\.id)
+        tracker.close(moved, of: name, isAck: true)
+        context.recordExit(of: moved, from: name, as: .moved)
+        context.countMoves(Departures(moved: UInt64(moved.count)), for: name)
         leases.release(others, of: name)
     }
 

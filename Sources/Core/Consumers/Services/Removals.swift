@@ -25,7 +25,10 @@ final class Removals: DispatcherPart {
         for name in context.state.consumers(withOpenThrough: removed) {
             while let open = context.state.open[name], (open.firstID ?? .max) <= removed {
                 guard !context.batch.isFull else { return }
-                tracker.close(open.ids(limit: Self.stepsPerTurn).filter { $0 <= removed }, of: name)
+                let ids = open.ids(limit: Self.stepsPerTurn).filter { $0 <= removed }
+                // The applied state has recorded the same with the directive.
+                context.state.recordRemoval(of: ids, from: name, at: .latest)
+                tracker.close(ids, of: name)
             }
             if let consumer = context.state[name] { context.write(.advance(name, to: consumer.after, gap: true)) }
         }
@@ -82,6 +85,7 @@ final class Removals: DispatcherPart {
             context.count(Departures(deleted: 1), for: name)
             _ = queues[name]?.lanes.takeExpired(through: id) { $0 == id }
         }
+        for name in Set(withOpen + (awaiting ?? [])).sorted() { context.recordExit(of: [id], from: name, as: .deleted) }
         context.write(.deleteMessage(id))
         for name in withOpen { tracker.close([id], of: name) }
     }

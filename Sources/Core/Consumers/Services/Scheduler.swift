@@ -106,6 +106,7 @@ final class Scheduler: DispatcherPart {
             Command.markScheduled(&payload, as: next.id)
             lacksSpace = !context.hasSpace(for: payload.count)
             guard !lacksSpace else { break }
+            context.remember(.link(context.nextMessageID, job: next.id))
             context.batch.send([payload])
             unschedule([next.id])
         }

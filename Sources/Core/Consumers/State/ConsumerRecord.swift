@@ -52,6 +52,9 @@ package enum ConsumerChange: Hashable, Sendable {
     /// Replaces the one with the same stamp, if any.
     indirect case addFormerFilter(FormerFilter)
     case removeFormerFilter(HybridTimestamp)
+
+    /// Requires format 6.
+    indirect case history(HistoryChange)
 }
 
 /// A scheduled draft in its stored form.
@@ -118,6 +121,7 @@ package struct ConsumerRecord: Hashable, Sendable {
         case noteWorkers = 51
         case addFormerFilter = 52
         case removeFormerFilter = 53
+        case history = 60
     }
 
     package var changes: [ConsumerChange]
@@ -131,6 +135,12 @@ package struct ConsumerRecord: Hashable, Sendable {
     }
 
     package var body: [UInt8] { changes.reduce(into: []) { Self.append($1, to: &$0) } }
+
+    /// The detail of a nack in the payload of a log record; nil if the record is something else.
+    package static func detail(in payload: [UInt8]) throws -> String? {
+        let change = try ConsumerRecord(body: RecordPayload.body(of: payload)).changes.first
+        return if case .history(.detail(_, _, let text))? = change { text } else { nil }
+    }
 
     private static func change(from reader: inout ByteReader) throws(ByteCodingError) -> ConsumerChange {
         switch try reader.tag(ChangeTag.self) {
@@ -158,6 +168,7 @@ package struct ConsumerRecord: Hashable, Sendable {
         case .noteWorkers: try .noteWorkers(reader.name())
         case .addFormerFilter: try .addFormerFilter(reader.formerFilter())
         case .removeFormerFilter: try .removeFormerFilter(reader.stamp())
+        case .history: try .history(reader.historyChange())
         case .pack: try .pack(reader.name(), reader.ids())
         case .advanceLanes:
             try .advanceLanes(reader.name(), frontier: reader.id(), reader.cursors(), gap: reader.flag())
@@ -165,10 +176,11 @@ package struct ConsumerRecord: Hashable, Sendable {
     }
 
     static func append(_ change: ConsumerChange, to bytes: inout [UInt8]) {
-        func begin(_ tag: ChangeTag, _ name: ExactText? = nil, _ id: UInt64? = nil) {
+        func begin(_ tag: ChangeTag, _ name: ExactText? = nil, _ id: UInt64? = nil, ids: [UInt64]? = nil) {
             bytes.append(tag.rawValue)
             if let name { bytes.append(name: name) }
             if let id { bytes.append(littleEndian: id) }
+            if let ids { bytes.append(ids: ids) }
         }
         switch change {
         case .define(let consumer):
@@ -195,9 +207,7 @@ package struct ConsumerRecord: Hashable, Sendable {
         case .schedule(let schedule, let isLogged):
             begin(isLogged ? .loggedSchedule : .schedule)
             bytes.append(schedule: schedule)
-        case .unschedule(let numbers):
-            begin(.unschedule)
-            bytes.append(ids: numbers)
+        case .unschedule(let numbers): begin(.unschedule, ids: numbers)
         case .deleteMessage(let id): begin(.deleteMessage, nil, id)
         case .recurring(let change):
             begin(.recurring)
@@ -209,9 +219,7 @@ package struct ConsumerRecord: Hashable, Sendable {
         case .releaseHolds(let from, let through):
             begin(.releaseHolds, nil, from)
             bytes.append(littleEndian: through)
-        case .moved(let name, let ids):
-            begin(.moved, name)
-            bytes.append(ids: ids)
+        case .moved(let name, let ids): begin(.moved, name, ids: ids)
         case .rememberKeys(let name, let sent):
             begin(.rememberKeys, name)
             bytes.append(sent: sent)
@@ -227,9 +235,10 @@ package struct ConsumerRecord: Hashable, Sendable {
             begin(.addFormerFilter)
             bytes.append(former: former)
         case .removeFormerFilter(let ended): begin(.removeFormerFilter, nil, ended.rawValue)
-        case .pack(let name, let ids):
-            begin(.pack, name)
-            bytes.append(ids: ids)
+        case .pack(let name, let ids): begin(.pack, name, ids: ids)
+        case .history(let change):
+            begin(.history)
+            bytes.append(history: change)
         }
     }
 }

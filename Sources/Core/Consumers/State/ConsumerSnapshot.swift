@@ -4,6 +4,8 @@ package import Messaging
 package struct LogExtent: Sendable {
     package var applied: UInt64
     var lastMessage: UInt64
+    /// The time of the latest entry.
+    var time: Timestamp
     package var contents: LogContents
     /// Without a policy or a rule, retention removes only expired messages, which no consumer misses.
     var hasRetentionPolicy: Bool
@@ -13,6 +15,7 @@ package struct LogExtent: Sendable {
     package init(_ broker: Broker = Broker()) {
         applied = broker.appliedIndex
         lastMessage = broker.lastID ?? 0
+        time = broker.latestStamp.timestamp
         contents = LogContents(broker)
         hasRetentionPolicy = broker.retention != nil || contents.isCompacted
         keepHoldsLog = broker.keepHoldsLog

@@ -4,6 +4,7 @@ import Messaging
 extension ConsumerState {
     /// The oldest encoding version that can hold this state, so that a cluster in format 3 never writes version 2.
     private var version: UInt8 {
+        guard history.isEmpty else { return 4 }
         guard departures.isEmpty, receivers.formers.isEmpty else { return 3 }
         guard recurring.isEmpty, hooks.isEmpty, lanes.isEmpty else { return 2 }
         guard sentKeys.byConsumer.isEmpty, moveTasks.byConsumer.isEmpty else { return 2 }
@@ -12,7 +13,8 @@ extension ConsumerState {
 
     /// A version byte and five lists: consumers, monitored consumers, open messages, schedules and deleted ids.
     /// Version 2 adds moved messages, packed messages, logged schedules, lanes, recurring messages, hooks, sent keys
-    /// and move tasks. Version 3 adds totals and former filters. Equal states have equal bytes.
+    /// and move tasks. Version 3 adds totals and former filters, and version 4 the history. Equal states have equal
+    /// bytes.
     package var encoded: [UInt8] {
         var bytes: [UInt8] = []
         encode(into: &bytes)
@@ -61,6 +63,7 @@ extension ConsumerState {
             $0.append(departures: $1.value)
         }
         bytes.append(list: receivers.formers) { $0.append(former: $1.value) }
+        if version >= 4 { history.encode(into: &bytes) }
     }
 }
 

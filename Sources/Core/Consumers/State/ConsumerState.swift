@@ -28,6 +28,7 @@ package struct ConsumerState: Sendable {
     package private(set) var hooks = HookTable()
     /// The deleted messages that retention has not removed yet.
     package private(set) var deleted = IDSet()
+    var history = JobHistory()
     private var variableBytes = 0
 
     package init() {}
@@ -47,7 +48,7 @@ package struct ConsumerState: Sendable {
     package var encodedSize: Int {
         61 + table.encodedSizeMax + variableBytes + schedules.encodedSize + 8 * deleted.count
             + recurring.encodedSize + hooks.entryBytes + sentKeys.encodedSize + moveTasks.encodedSize
-            + receivers.encodedSize
+            + receivers.encodedSize + history.encodedSize
     }
 
     subscript(name: ExactText) -> Consumer? { table[name].map(withCounts) }
@@ -114,26 +115,25 @@ package struct ConsumerState: Sendable {
 
     mutating func apply(_ change: ConsumerChange, at index: UInt64) {
         switch change {
-        case .define(let defined):
-            var consumer = table[defined.name] ?? defined
-            consumer.settings = defined.settings
-            consumer.start = defined.start
-            set(consumer.name, consumer)
+        case .define(let defined): define(defined)
         case .remove(let name):
             closeAll(of: name)
             updateLanes(name) { $0 = LaneCursors() }
             set(name, nil)
-            if departures.remove(name) != nil { variableBytes -= Self.departuresBytes(of: name) }
+            setDepartures(nil, of: name)
+            history.exits.set(nil, of: name)
             setMoved([], of: name)
             sentKeys.remove(name)
             moveTasks.remove(name)
         case .seek(let name, let id):
+            recordSeek(of: name, to: id)
             closeAll(of: name)
             updateLanes(name) { $0 = LaneCursors() }
             table.update(name) { after, gap in (after, gap) = (id, false) }
             if keeping[name] != nil { keeping.set(name, 0) }
             setMoved([], of: name)
         case .ackThrough(let name, let id):
+            recordHandled(through: id, by: name)
             close(through: id, of: name)
             if let frontier = lanes[name]?.frontier, frontier <= id { updateLanes(name) { $0 = LaneCursors() } }
             table.update(name) { after, gap in (after, gap) = (max(after, id), false) }
@@ -148,17 +148,22 @@ package struct ConsumerState: Sendable {
         case .releaseHolds(let from, let through): keeping.replace(from, with: through)
         case .open(let name, let messages):
             guard table.contains(name) else { return }
+            recordReasons(of: messages, of: name)
             updateOpen(name, affecting: { _ in messages.map(\.id) }, { for message in messages { $0.set(message) } })
         case .close(let name, let ids, let isAck):
+            if isAck { recordHandled(ids) }
             close(ids, of: name)
             if isAck { table.update(name) { _, gap in gap = false } }
         case .pack(let name, let ids): updateOpen(name, affecting: { _ in ids }, { for id in ids { $0.pack(id) } })
         case .moved(let name, let ids):
             guard table.contains(name) else { return }
+            recordExit(of: ids, from: name, as: .moved)
             setMoved(((moved[name] ?? []) + ids).suffix(ConsumerLimits.rememberedMoves), of: name)
         case .schedule(let schedule, let isLogged): schedules.insert(schedule, number: index, isLogged: isLogged)
         case .unschedule(let numbers): for number in numbers { schedules.remove(number) }
-        case .deleteMessage(let id): deleted.insert(id)
+        case .deleteMessage(let id):
+            recordHandled([id])
+            deleted.insert(id)
         case .rememberKeys(let name, let sent): if table.contains(name) { sentKeys.add(sent, to: name) }
         case .forgetKeys(let name, let id): sentKeys.forget(through: id, of: name)
         case .moveTask(let name, let task): if table.contains(name) { moveTasks.set(task, of: name) }
@@ -172,13 +177,24 @@ package struct ConsumerState: Sendable {
             if consumer != nil { set(name, consumer) }
         case .addFormerFilter(let former): receivers.add(former)
         case .removeFormerFilter(let ended): receivers.removeFormer(ended)
+        case .history(let change): applyHistory(change, at: index)
         }
+    }
+
+    private mutating func define(_ defined: Consumer) {
+        var consumer = table[defined.name] ?? defined
+        if consumer.settings.filter != defined.settings.filter { recordFilterChange(of: consumer) }
+        consumer.settings = defined.settings
+        consumer.start = defined.start
+        set(consumer.name, consumer)
     }
 
     /// Applies a retention directive.
     package mutating func forget(through index: UInt64) {
         deleted.remove(through: index)
+        if index > 0 { history.copies.markRemoved(Removal(Carry(ids: 1...index))) }
         for name in consumers(withOpenThrough: index) {
+            recordRemoval(of: open[name]?.detailedIDs(through: index) ?? [], from: name, at: .latest)
             close(through: index, of: name)
             table.update(name) { _, gap in gap = true }
         }
@@ -188,7 +204,10 @@ package struct ConsumerState: Sendable {
     package mutating func remove(_ removal: Removal) {
         let inRange = deleted.ids(after: removal.ids.lowerBound - 1).prefix { $0 <= removal.ids.upperBound }
         for id in inRange where removal.contains(id) { deleted.remove(id) }
+        history.copies.markRemoved(removal)
         for (name, ids) in openIDs(in: removal) {
+            let timeOfLoss = removal.totals?.dropped[name] == nil ? nil : removal.totals?.time
+            recordRemoval(of: ids, from: name, at: timeOfLoss ?? .latest)
             close(ids, of: name)
             // A `keep` consumer gets a gap only if it is in `losers`. Otherwise its removed messages have expired.
             if keeping[name] == nil { table.update(name) { _, gap in gap = true } }
@@ -198,10 +217,12 @@ package struct ConsumerState: Sendable {
     }
 
     /// Whether compaction must carry this record.
-    package func needsRecord(_ number: UInt64) -> Bool { schedules.logged[number] != nil }
+    package func needsRecord(_ number: UInt64) -> Bool {
+        schedules.logged[number] != nil || history.details.records[number] != nil
+    }
 
     /// Whether compaction must carry any record.
-    package var needsRecords: Bool { !schedules.logged.isEmpty }
+    package var needsRecords: Bool { !schedules.logged.isEmpty || !history.details.isEmpty }
 
     func consumers(withOpenThrough index: UInt64) -> [ExactText] {
         locator.candidates(for: 0...index).filter { (open[$0]?.firstID ?? .max) <= index }
@@ -209,10 +230,6 @@ package struct ConsumerState: Sendable {
 
     func consumers(withOpen id: UInt64) -> [ExactText] {
         locator.candidates(for: id...id).filter { open[$0]?[id] != nil }
-    }
-
-    private static func departuresBytes(of name: ExactText) -> Int {
-        2 + name.text.utf8.count + Departures.encodedSizeMax
     }
 
     private mutating func count(_ added: Departures, for name: ExactText) {
@@ -224,8 +241,10 @@ package struct ConsumerState: Sendable {
         setDepartures(total, of: name)
     }
 
-    private mutating func setDepartures(_ total: Departures, of name: ExactText) {
-        if departures.set(name, total) == nil { variableBytes += Self.departuresBytes(of: name) }
+    private mutating func setDepartures(_ total: Departures?, of name: ExactText) {
+        func size(_ total: Departures?) -> Int { total.map { 2 + name.text.utf8.count + $0.encodedSizeMax } ?? 0 }
+        let previous = if let total { departures.set(name, total) } else { departures.remove(name) }
+        variableBytes += size(total) - size(previous)
     }
 
     private mutating func set(_ name: ExactText, _ consumer: Consumer?) {
@@ -272,6 +291,7 @@ package struct ConsumerState: Sendable {
             let packedBytes = messages.packed.isEmpty ? 0 : 2 + name.text.utf8.count + messages.packed.encodedSize
             return messages.isEmpty ? 0 : 6 + name.text.utf8.count + messages.detailedBytes + packedBytes
         }
+        let mayLoseDetails = history.details.byConsumer[name] == nil ? [] : open[name].map(affected) ?? []
         var growth = 0
         open.update(name, default: OpenMessages()) { messages in
             growth -= size(messages)
@@ -280,6 +300,7 @@ package struct ConsumerState: Sendable {
             return !messages.isEmpty
         }
         variableBytes += growth
+        for id in mayLoseDetails where open[name]?.detailed[id] == nil { history.details.set(nil, for: id, of: name) }
     }
 
     private mutating func updateLanes(_ name: ExactText, _ body: (inout LaneCursors) -> Void) {
@@ -301,7 +322,7 @@ package struct ConsumerState: Sendable {
     package init(decoding bytes: ArraySlice<UInt8>) throws(ByteCodingError) {
         var reader = ByteReader(bytes)
         let version = try reader.number(bytes: 1)
-        guard (1...3).contains(version) else {
+        guard (1...4).contains(version) else {
             throw ByteCodingError("consumer state version \(version) requires a newer release")
         }
         var found = Receivers()
@@ -341,6 +362,7 @@ package struct ConsumerState: Sendable {
             }
             for _ in try reader.items() { receivers.add(try reader.formerFilter()) }
         }
+        if version >= 4 { try history.decode(from: &reader) }
         guard reader.isAtEnd else { throw ByteCodingError("the consumer state has trailing bytes") }
     }
 }

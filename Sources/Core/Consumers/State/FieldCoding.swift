@@ -37,8 +37,13 @@ extension Duration {
 extension OpenMessage {
     /// Set in the state's byte if a lane follows the reason. Written since the fourth format.
     fileprivate static let hasLaneBit: UInt8 = 0x80
+    /// The same if the start and the worker follow. Written since the sixth format.
+    fileprivate static let hasStartBit: UInt8 = 0x40
 
-    var encodedSize: Int { 41 + (reason?.utf8.count ?? 0) + (lane.isPlain ? 0 : lane.encodedSize) }
+    var encodedSize: Int {
+        let startBytes = storedStart == nil ? 0 : 7 + (worker?.utf8.count ?? 0)
+        return 41 + (reason?.utf8.count ?? 0) + (lane.isPlain ? 0 : lane.encodedSize) + startBytes
+    }
 }
 
 extension [UInt8] {
@@ -62,8 +67,9 @@ extension [UInt8] {
 
     mutating func append(open message: OpenMessage) {
         let hasLane = !message.lane.isPlain
+        let startBit = message.storedStart == nil ? 0 : OpenMessage.hasStartBit
         append(littleEndian: message.id)
-        append(message.state.rawValue | (hasLane ? OpenMessage.hasLaneBit : 0))
+        append(message.state.rawValue | (hasLane ? OpenMessage.hasLaneBit : 0) | startBit)
         append(littleEndian: UInt32(clamping: message.attempt))
         append(littleEndian: message.stamp.rawValue)
         append(time: message.since)
@@ -71,6 +77,9 @@ extension [UInt8] {
         append(time: message.expires)
         append(message.reason ?? "", lengthBytes: 2)
         if hasLane { append(lane: message.lane) }
+        guard let start = message.storedStart else { return }
+        append(time: start)
+        append(message.worker ?? "", lengthBytes: 1)
     }
 
     mutating func append(schedule: Schedule) {
@@ -201,7 +210,7 @@ extension ByteReader {
             let (messageID, stateByte) = try (id(), UInt8(number(bytes: 1)))
             var message = try OpenMessage(
                 id: messageID,
-                state: Self.tag(stateByte & ~OpenMessage.hasLaneBit),
+                state: Self.tag(stateByte & ~(OpenMessage.hasLaneBit | OpenMessage.hasStartBit)),
                 attempt: Int(number(bytes: 4)),
                 stamp: stamp(),
                 since: time(),
@@ -211,6 +220,11 @@ extension ByteReader {
             if expires.millisecondsSinceEpoch > 0 { message.expires = expires }
             if reasonBytes > 0 { message.reason = try text(length: Int(reasonBytes)) }
             if stateByte & OpenMessage.hasLaneBit != 0 { message.lane = try lane() }
+            if stateByte & OpenMessage.hasStartBit != 0 {
+                message.storedStart = try time()
+                let worker = try text(lengthBytes: 1)
+                if !worker.isEmpty { message.worker = worker }
+            }
             messages.append(message)
         }
         return messages

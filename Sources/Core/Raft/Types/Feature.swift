@@ -8,6 +8,8 @@ package enum Feature: Hashable, Sendable {
     /// `removeHandled`, `collapse`, rates, changes of filters, and the totals of messages that leave without an ack.
     case safeQueues
     case relativeCronDays, slackAndGitLabHooks
+    /// The workers, timeouts, cancellations, details and outcomes of jobs.
+    case runningJobs
 
     /// The first format that has the feature, and how an error message names it.
     @inline(__always) private var row: (format: Format, name: StaticString) {
@@ -31,6 +33,7 @@ package enum Feature: Hashable, Sendable {
         case .extendedConsumers: (.fourth, "This consumer setting")
         case .relativeCronDays: (.fifth, "A cron expression with L or #")
         case .slackAndGitLabHooks: (.fifth, "A hook for Slack or GitLab")
+        case .runningJobs: (.sixth, "Cancelling a job")
         case .safeQueues: (.fifth, "removeHandled, or a change of a filter")
         }
     }

@@ -60,7 +60,7 @@ package struct ConsumerCall: Sendable {
         completion: @escaping @Sendable (ConsumerOutcome) -> Void
     ) {
         let sizes = request.messageSizes
-        if case .consumer(let name, .lease(_, _, let wait), _) = request { lease = (name, now + wait) }
+        if case .consumer(let name, .lease(_, _, let wait, _), _) = request { lease = (name, now + wait) }
         self.id = id
         self.request = request
         self.key = sizes.isEmpty ? nil : key
@@ -144,6 +144,7 @@ extension ConsumerCall: AdmittedWrite {
             case .hook(_, .slack?, _), .hook(_, .gitlab?, _): .slackAndGitLabHooks
             case .hook: .hooks
             case .consumer(_, .sendOnce, _): .deduplication
+            case .consumer(_, .cancel, _): .runningJobs
             case .consumer(_, .startMove, _): .moveTasks
             default: nil
             }

@@ -126,6 +126,7 @@ final class ConsumerSession: ReplicaComponent {
         while let first = proposed.first, first.index <= observed { proposed.removeFirst() }
         dispatcher.writesFourthFormat = node.membership.format.allows(.extendedConsumers)
         dispatcher.writesFifthFormat = node.membership.format.allows(.safeQueues)
+        dispatcher.writesSixthFormat = node.membership.format.allows(.runningJobs)
         let clock = applier.clock
         dispatcher.setTime(clock.time, trusted: clock.trustedTime, latest: clock.latestTime, isAvailable: isAvailable)
         dispatcher.begin(log: LogExtent(applier.broker), lastIndex: node.lastIndex.rawValue)

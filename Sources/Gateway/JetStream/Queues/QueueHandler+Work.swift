@@ -66,7 +66,7 @@ extension QueueHandler {
 
     private func perform(_ operation: ConsumerOperation, on queue: Queue) async throws(Problem) -> Response {
         switch operation {
-        case .nack(let leases, let delay, let reason, let areDead):
+        case .nack(let leases, let delay, let reason, let areDead, _):
             let deliveries = try broker.deliveries(of: leases, in: queue)
             try await broker.reject(deliveries, of: queue, delay: delay, reason: reason, areDead: areDead)
         case .release(let leases, let delay, _):

@@ -66,9 +66,11 @@ extension MessageHandler {
         let delays: ClosedRange<Duration> = .zero...ConsumerLimits.delayMax
         switch change {
         case .nack:
-            let fields = try fields(of: call, ["leases", "delay", "reason", "dead"], example: Self.leasesExample)
+            let names = ["leases", "delay", "reason", "dead", "detail"]
+            let fields = try fields(of: call, names, example: Self.leasesExample)
             let delay = try fields.duration("delay", in: delays)
-            return try .nack(fields.leases(), delay: delay, reason: fields.string("reason"), dead: fields.flag("dead"))
+            let (reason, detail) = try (fields.string("reason"), fields.string("detail"))
+            return try .nack(fields.leases(), delay: delay, reason: reason, dead: fields.flag("dead"), detail: detail)
         case .release:
             let fields = try fields(of: call, ["leases", "delay"], example: Self.leasesExample)
             let delay = try fields.duration("delay", in: delays)

@@ -20,6 +20,7 @@ enum UnsupportedFeatures {
     private static let consumerActions: [Substring: (feature: String, advice: String?)] = [
         "open": ("Listing open messages", "To see dead letters, read the recipient in deadTo."),
         "redrive": ("A redrive", "Read the recipient in deadTo, and send its messages again."),
+        "cancel": ("Cancelling a job", "Stop its worker."),
         "seek": ("A seek", "Remove the consumer, and create it with after."),
         "groups": ("Listing groups", nil), "activity": ("A consumer's activity", natsTools),
     ]

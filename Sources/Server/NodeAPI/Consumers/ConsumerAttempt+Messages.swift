@@ -23,13 +23,14 @@ extension ConsumerAttempt {
         for duration: Duration?,
         wait: Duration,
         mayDeliverAgain: Bool = false,
+        worker: String? = nil,
         render: @escaping @Sendable ([LeasedMessage]) -> Response
     ) {
         let hangUp = CancellationToken()
         pending.exchange.onHangUp { hangUp.cancel() }
         guard !hangUp.isCancelled else { return }
         let remainingWait = max(.zero, pending.begun + wait - .now)
-        let operation = TypedOperation.lease(max: count, duration: duration, wait: remainingWait)
+        let operation = TypedOperation.lease(max: count, duration: duration, wait: remainingWait, worker: worker)
         perform(.consumer(name, operation, visible: caller.visibleFilters)) { deliveries, copies in
             guard !deliveries.isEmpty else { return respond { render([]).stored(copies: copies) } }
             let attachLeases = tracking(deliveries, of: name)

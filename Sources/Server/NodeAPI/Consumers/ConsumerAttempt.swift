@@ -175,10 +175,22 @@ package struct ConsumerAttempt: Sendable {
             guard let settings, caller.mayConsume(settings.filter) else { return next(change, true) }
             try caller.require(operation, on: settings)
             if case .lease = operation { try requireLease(from: name, settings) }
-            if case .nack(let leases, let delay, _?, let dead) = operation, !hasSpaceForReasons(of: name) {
-                return next(.consumer(name, .nack(leases, delay: delay, dead: dead), visible: visible), true)
-            }
-            next(change, !alsoLeases || (try? requireLease(from: name, settings)) != nil)
+            let permitted = ConsumerRequest.consumer(name, limitingText(of: operation, on: name), visible: visible)
+            next(permitted, !alsoLeases || (try? requireLease(from: name, settings)) != nil)
+        }
+    }
+
+    /// Drops the reason and the detail that exceed the caller's share or allowance.
+    private func limitingText(of operation: ConsumerOperation, on name: ExactText) -> ConsumerOperation {
+        switch operation {
+        case .cancel(let ids, _?) where !hasSpaceForReasons(of: name): return .cancel(ids: ids)
+        case .nack(let leases, let delay, let reason, let dead, let detail) where reason != nil || detail != nil:
+            guard hasSpaceForReasons(of: name) else { return .nack(leases, delay: delay, dead: dead) }
+            guard let detail, let authorizer = node.authorizer else { return operation }
+            let bytes = min(detail.utf8.count, ConsumerLimits.detailBytesMax)
+            let isPaid = (try? authorizer.take(bytes, of: .stored, from: caller)) != nil
+            return isPaid ? operation : .nack(leases, delay: delay, reason: reason, dead: dead)
+        default: return operation
         }
     }
 

@@ -66,21 +66,34 @@ extension [UInt8] {
             "dropped": totals.dropped, "discarded": totals.discarded, "skipped": totals.skipped,
             "collapsed": totals.collapsed,
         ]
-        guard evenIfZero || counts.contains(where: { $0.value > 0 }) else { return }
+        guard evenIfZero || !totals.isEmpty else { return }
         append(jsonKey: "totals")
         appendObject { json in
             for (name, count) in counts { json.add(name, count) }
+            guard totals.moved > 0 || totals.movedLost > 0 else { return }
+            json.add("moved", totals.moved)
+            json.add("movedLost", totals.movedLost)
         }
     }
 
     mutating func add(_ open: OpenMessage, message: Message, previewBytes: Int?) {
+        add(open, sent: message.timestamp)
+        add(message: message, previewBytes: previewBytes)
+    }
+
+    mutating func add(_ open: OpenMessage, sent: Timestamp) {
         add("state", open.state.name)
         add("attempt", open.attempt)
         add("until", orNull: open.state == .dead ? nil : open.until.description)
         add("reason", orNull: open.visibleReason)
         // Older dead letters are stored without their time.
-        let hasTimeOfDeath = open.state == .dead && open.until >= message.timestamp
+        let hasTimeOfDeath = open.state == .dead && open.until >= sent
         add("deadSince", hasTimeOfDeath ? open.until.description : nil)
+        add("started", open.started?.description)
+        add("worker", open.worker)
+    }
+
+    mutating func add(message: Message, previewBytes: Int?) {
         append(jsonKey: "message")
         append(json: message, previewBytes: previewBytes, embeddingJSON: true)
     }

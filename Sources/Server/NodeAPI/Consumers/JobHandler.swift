@@ -3,42 +3,12 @@ import Consumers
 import HTTPAPI
 import HTTPServer
 import HTTPTransport
-import MessageQueries
 import Messaging
 import Node
 import Threads
 
-/// What has become of one message in one consumer.
-private enum Job: Sendable {
-    case unread(Message)
-    case open(OpenMessage, Message)
-    /// The origin is nil if the copy in `deadTo` was not found.
-    case moved(Message?, origin: DeadLetter?)
-    /// The reason is set if the message is known to have left without an ack.
-    case done(Message?, reason: String? = nil)
-
-    var message: Message? {
-        switch self {
-        case .unread(let message), .open(_, let message): message
-        case .moved(let message, _), .done(let message, _): message
-        }
-    }
-
-    /// The message, if workers have yet to finish it.
-    var pendingMessage: Message? {
-        switch self {
-        case .unread(let message): message
-        case .open(let open, let message): open.state == .dead ? nil : message
-        case .moved, .done: nil
-        }
-    }
-}
-
-/// `GET /consumers/{name}/messages/{id}`.
+/// `GET /consumers/{name}/messages/{id}` and `POST /consumers/{name}/cancel`.
 struct JobHandler: RouteHandler {
-    /// How many pages of `deadTo` are searched for the copy of a message.
-    private static let searchedPagesMax: Int = 8
-
     let node: NodeContext
     private let watch: JobWatch
 
@@ -47,109 +17,108 @@ struct JobHandler: RouteHandler {
         watch = JobWatch(replica: node.replica, lifecycle: node.lifecycle)
     }
 
+    func cancel(_ call: RoutedRequest) throws(Problem) {
+        let fields = try messages.fields(of: call, ["ids", "reason"], example: #"{"ids":[7]}"#)
+        let ids = try fields.list("ids", count: 1...ConsumerLimits.batchMax, of: "message ids") { $0.messageID }
+        guard let ids else { throw .invalidField("ids", "is missing; it must be an array of message ids") }
+        let name = try call.consumerName()
+        let reason = try fields.string("reason")
+        try node.serve(call) { step in
+            let current = try await step.snapshotOnPrimary().openIDs(ofJobs: ids, in: name)
+            let operation = TypedOperation.cancel(ids: current, reason: reason)
+            let (count, copies) = try await step.commit(.consumer(name, operation, visible: call.caller.visibleFilters))
+            return .object { $0.add("count", count) }.stored(copies: copies)
+        }
+    }
+
     func show(_ call: RoutedRequest) throws(Problem) {
         let name = try call.consumerName()
         let id = try call.messageID()
         let previewBytes = try call.query.previewBytes
         try node.serve(call) { step in
-            let job = try await waitForJob(id, of: name, step)
+            let (job, finder) = try await waitForJob(id, of: name, step)
+            let obstacle = try await obstacle(to: job, finder)
+            let detail = try await detail(of: job, finder)
             let reservation = try await step.reserve(responseBytes: job.message?.approximateBytes ?? 0)
-            return .object { $0.add(job, id: id, previewBytes: previewBytes) }.holding(reservation)
+            let response = Response.object { json in
+                json.add("id", job.id)
+                json.add(stageOf: job)
+                json.add("detail", detail)
+                json.add("waitsFor", obstacle?.cause.rawValue)
+                if let blocker = obstacle?.blocker { json.add("blockedBy", blocker) }
+                if let message = job.message { json.add(message: message, previewBytes: previewBytes) }
+            }
+            return response.holding(reservation)
         }
     }
 
-    private func waitForJob(_ id: UInt64, of name: ExactText, _ step: ConsumerAttempt) async throws -> Job {
+    private func waitForJob(_ id: UInt64, of name: ExactText, _ step: ConsumerAttempt) async throws
+        -> (FoundJob, JobFinder)
+    {
         let deadline = step.pending.begun + step.wait
         let hangUp = CancellationToken()
         step.pending.exchange.onHangUp { hangUp.cancel() }
-        var isFirstLookup = true
+        var snapshot = try await step.snapshot()
+        var current = id
         while true {
+            let consumer = try step.caller.consumer(name, in: snapshot)
+            let finder = JobFinder(consumer: consumer, snapshot: snapshot, step: step)
+            let job = try await finder.follow(current)
+            guard job.isPending, .now < deadline, !node.lifecycle.isStopping else { return (job, finder) }
+            current = job.id
+            let expiry = job.message?.expires.map {
+                MonotonicInstant.now + min($0.duration(since: step.now), step.wait)
+            }
+            let end = min(deadline, expiry ?? deadline)
+            let lane = job.message?.lane
+            try await watch.wait(after: snapshot.log.applied, until: end, hangUp: hangUp) { [current] later in
+                later[name].map { later.isPending(current, in: lane, for: $0) } ?? false
+            }
             // The state only gets newer after the first read barrier, so later lookups need no primary.
-            let snapshot = try await isFirstLookup ? step.snapshot() : step.staleSnapshot()
-            isFirstLookup = false
-            let job = try await find(id, of: step.caller.consumer(name, in: snapshot), in: snapshot, step)
-            guard let message = job.pendingMessage, .now < deadline, !node.lifecycle.isStopping else { return job }
-            let expiry = message.expires.map { MonotonicInstant.now + min($0.duration(since: step.now), step.wait) }
-            let lane = message.lane
-            try await watch.wait(after: snapshot.log.applied, until: min(deadline, expiry ?? deadline), hangUp: hangUp)
-            {
-                later in
-                later[name].map { later.isPending(id, in: lane, for: $0) } ?? false
-            }
+            snapshot = try await step.staleSnapshot()
         }
     }
 
-    private func find(_ id: UInt64, of consumer: Consumer, in snapshot: ConsumerSnapshot, _ step: ConsumerAttempt)
-        async throws -> Job
-    {
-        let missing = Problem(.noSuchMessage, "The consumer has no message \(id). Check the ID and the filter.")
-        guard id > 0, id <= snapshot.log.applied else { throw missing }
-        guard let (message, isLive) = try await step.storedMessage(id) else {
-            guard !snapshot.isScheduled(id) else {
-                throw Problem(.noSuchMessage, "\(id) is a scheduled message. It gets its ID as a job when it is due.")
-            }
-            // Use a later state, because compaction may just have removed the message.
-            guard try await id <= step.staleSnapshot().log.contents.floor else { throw missing }
-            return try await finished(id, nil, of: consumer, in: snapshot, step)
-        }
-        // An open message stays after a change of the filter.
-        let open = snapshot.openMessage(id, of: consumer.name)
-        guard open != nil || consumer.settings.filter.matches(message) else { throw missing }
-        guard open != nil || snapshot.isUnread(message, by: consumer) else {
-            return try await finished(id, isLive ? message : nil, of: consumer, in: snapshot, step)
-        }
-        guard isLive else {
-            return .done(nil, reason: message.hasExpired(at: step.now) ? "message expired" : "message deleted")
-        }
-        return open.map { .open($0, message) } ?? .unread(message)
+    private func detail(of job: FoundJob, _ finder: JobFinder) async throws -> String? {
+        guard case .open = job.stage, let index = finder.snapshot.detailRecord(of: job.id, in: finder.consumer.name)
+        else { return nil }
+        return try await finder.step.readSchedules { record in try record(index).flatMap(ConsumerRecord.detail) }
     }
 
-    private func finished(
-        _ id: UInt64,
-        _ message: Message?,
-        of consumer: Consumer,
-        in snapshot: ConsumerSnapshot,
-        _ step: ConsumerAttempt
-    ) async throws -> Job {
-        let hasMoved = snapshot.hasMoved(id, from: consumer.name)
-        let origin = hasMoved == false ? nil : try await findOrigin(id, of: consumer, in: snapshot, step)
-        return hasMoved == true || origin != nil ? .moved(message, origin: origin) : .done(message)
-    }
-
-    /// Searches `deadTo` for the copy of a message, which has a greater id.
-    private func findOrigin(_ id: UInt64, of consumer: Consumer, in snapshot: ConsumerSnapshot, _ step: ConsumerAttempt)
-        async throws -> DeadLetter?
-    {
-        guard let recipient = consumer.settings.deadTo else { return nil }
-        var after = id
-        for _ in 0..<Self.searchedPagesMax {
-            let page = try await step.page(of: MessageFilter(recipient: recipient.text), after: after, in: snapshot)
-            if let copy = page.messages.first(where: { $0.dead?.id == id && consumer.hasMoved($0) }) {
-                return copy.dead
-            }
-            guard page.more else { break }
-            after = page.scannedThrough
+    private func obstacle(to job: FoundJob, _ finder: JobFinder) async throws -> JobObstacle? {
+        if case .scheduled = job.stage { return JobObstacle(.due) }
+        guard case .unread = job.stage, let message = job.message else { return nil }
+        let (consumer, step) = (finder.consumer, finder.step)
+        if let obstacle = finder.snapshot.obstacle(to: message, in: consumer, at: step.now) { return obstacle }
+        if consumer.settings.rate != nil || consumer.settings.ratePerGroup != nil {
+            // Only the primary knows whether workers wait. A long poll must not start again there.
+            guard step.wait == .zero else { return nil }
+            try await step.requirePrimary()
+            let waiting = try await awaiting { replica.countWaitingLeases(of: consumer.name, completion: $0) }
+            if waiting > 0 { return JobObstacle(.rate) }
         }
-        return nil
+        return JobObstacle(consumer.counts.leased > 0 || consumer.settings.push != nil ? .turn : .worker)
     }
 }
 
 extension [UInt8] {
-    fileprivate mutating func add(_ job: Job, id: UInt64, previewBytes: Int?) {
-        add("id", id)
-        switch job {
-        case .open(let open, let message): return add(open, message: message, previewBytes: previewBytes)
+    fileprivate mutating func add(stageOf job: FoundJob) {
+        switch job.stage {
+        case .scheduled(let due):
+            add("state", "unread")
+            add("due", due.description)
         case .unread: add("state", "unread")
-        case .moved(_, let origin):
+        case .open(let open): add(open, sent: job.message?.timestamp ?? .latest)
+        case .moved(let origin):
             add("state", "moved")
             if let origin { add("attempt", origin.attempts) }
             add("reason", origin?.reason)
-        case .done(_, let reason):
+            add("outcome", "\(JobOutcome.moved)")
+        case .done(let outcome):
             add("state", "done")
-            add("reason", reason)
+            // Clients up to version 0.4.0 show only the reason.
+            add("reason", outcome == .acked || outcome == .unknown ? nil : "message \(outcome)")
+            add("outcome", "\(outcome)")
         }
-        guard let message = job.message else { return }
-        append(jsonKey: "message")
-        append(json: message, previewBytes: previewBytes, embeddingJSON: true)
     }
 }

@@ -67,8 +67,9 @@ package struct TypedOperation<Value: Sendable>: Sendable {
         }
     }
 
-    static func lease(max: Int, duration: Duration?, wait: Duration) -> Self where Value == [LeasedMessage] {
-        Self(untyped: .lease(max: max, duration: duration, wait: wait)) {
+    static func lease(max: Int, duration: Duration?, wait: Duration, worker: String?) -> Self
+    where Value == [LeasedMessage] {
+        Self(untyped: .lease(max: max, duration: duration, wait: wait, worker: worker)) {
             if case .leased(let deliveries) = $0 { deliveries } else { nil }
         }
     }
@@ -95,6 +96,10 @@ package struct TypedOperation<Value: Sendable>: Sendable {
 
     package static func redrive(ids: [UInt64]?, discard: Bool = false) -> Self where Value == Int {
         Self(untyped: .redrive(ids: ids, discard: discard)) { $0.asCount }
+    }
+
+    static func cancel(ids: [UInt64], reason: String?) -> Self where Value == Int {
+        Self(untyped: .cancel(ids: ids, reason: reason)) { $0.asCount }
     }
 
     static func redriveMoved(_ copies: [Message], discard: Bool, readAt: UInt64) -> Self where Value == Int {

@@ -1,6 +1,7 @@
 import Consumers
 import HTTPAPI
 import HTTPServer
+import HTTPTypes
 import Messaging
 import Node
 import Security
@@ -12,9 +13,10 @@ struct WorkHandler: RouteHandler {
     func lease(_ call: RoutedRequest) throws(Problem) {
         let name = try call.consumerName()
         let (count, duration) = try messages.leaseRequest(in: call)
+        let worker = try call.workerName()
         // Safe to repeat: the leases of a lost response are released or expire, and the messages are delivered again.
         try node.begin(call, isRepeatable: true) { step in
-            step.lease(from: name, max: count, for: duration, wait: step.wait) { deliveries in
+            step.lease(from: name, max: count, for: duration, wait: step.wait, worker: worker) { deliveries in
                 let isHeldBack = deliveries.isEmpty && step.replica.recentConsumers.isHeldBack(name)
                 return .object { json in
                     json.add("deliveries", objects: deliveries) { $0.add($1) }
@@ -43,7 +45,8 @@ struct WorkHandler: RouteHandler {
 
     private func acknowledge(_ ack: AckRequest, in call: RoutedRequest) throws(Problem) {
         let (through, from, leases) = (ack.through, ack.from, ack.leases)
-        let next: ConsumerOperation? = ack.next.map { .lease(max: $0.count, duration: $0.duration) }
+        let worker = ack.next == nil ? nil : try call.workerName()
+        let next: ConsumerOperation? = ack.next.map { .lease(max: $0.count, duration: $0.duration, worker: worker) }
         let operation: Ack = { send, expired in
             through.map { .ackThrough($0, from: from, send: send, expired: expired) } ?? .ack(leases, send: send)
         }
@@ -133,5 +136,17 @@ struct WorkHandler: RouteHandler {
             let copies = try await step.commit(.consumer(name, seek, visible: call.caller.visibleFilters)).copies
             return .noContent.stored(copies: copies)
         }
+    }
+}
+
+extension RoutedRequest {
+    /// The name is in a header, because older nodes and gateways would reject an unknown field.
+    fileprivate func workerName() throws(Problem) -> String? {
+        guard let name = exchange.request.header(.worker), !name.isEmpty else { return nil }
+        let limit = ConsumerLimits.workerBytesMax
+        guard name.utf8.count <= limit, name.utf8.allSatisfy({ (0x20...0x7E).contains($0) }) else {
+            throw .invalidField("Tandem-Worker", "must have at most \(limit) printable ASCII characters")
+        }
+        return name
     }
 }

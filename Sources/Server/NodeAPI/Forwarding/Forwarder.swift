@@ -95,7 +95,7 @@ struct Forwarder: Sendable {
     /// The client's request headers that are forwarded to the primary.
     private static let passedRequestHeaders: [HTTPField.Name] = [
         .accept, .contentType, .idempotencyKey, .ifMatch, .ifNoneMatch, .lastEventID, .prefer,
-        .contentEncoding, .traceparent, .tracestate, .userAgent,
+        .contentEncoding, .traceparent, .tracestate, .userAgent, .worker,
     ]
 
     /// Response headers that are not relayed: hop-by-hop headers (RFC 9110 §7.6.1), and those that this node's server

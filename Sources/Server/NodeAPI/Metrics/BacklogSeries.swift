@@ -45,7 +45,7 @@ struct BacklogSeries: Sendable {
 
 extension MetricsText {
     /// Writes the series of the selected consumers, and the totals of all.
-    init(_ table: BacklogTable, in snapshot: ConsumerSnapshot) {
+    init(_ table: BacklogTable, in snapshot: ConsumerSnapshot, at now: Timestamp) {
         var metrics = MetricsText()
         let backlogs = table.backlogs(of: table.series.names.sorted(), in: snapshot)
         func add(_ name: String, _ help: String, _ value: (Backlog) -> Double) {
@@ -54,6 +54,9 @@ extension MetricsText {
         }
         add("consumer_backlog_messages", "Unread messages and messages that wait for a retry.") { Double($0.count) }
         add("consumer_backlog_age_seconds", "How long the oldest message has been available.") { Double($0.ageSeconds) }
+        add("consumer_oldest_running_seconds", "How long the oldest running attempt has taken.") {
+            now.duration(since: snapshot.earliestStart(in: $0.consumer) ?? now) / .seconds(1)
+        }
         add("consumer_paused", "Whether the consumer is paused.") { $0.consumer.settings.paused ? 1 : 0 }
         add("consumer_position", "The consumer's position.") { Double($0.consumer.after) }
         metrics.begin("consumer_messages", .gauge, "The consumer's open messages.")
@@ -63,12 +66,25 @@ extension MetricsText {
             }
         }
         metrics.addDepartures(of: backlogs.map(\.consumer), in: snapshot)
+        metrics.addMoves(of: backlogs.map(\.consumer), in: snapshot)
         if let totals = table.totals {
             metrics.add("backlog_messages", .gauge, "The backlogs of all consumers.", Double(totals.backlog))
             metrics.add("backlog_consumers", .gauge, "Consumers with a backlog.", Double(totals.consumersWithBacklog))
             metrics.add("dead_messages", .gauge, "The dead letters of all consumers.", Double(totals.dead))
         }
         self = metrics
+    }
+
+    private mutating func addMoves(of consumers: [Consumer], in snapshot: ConsumerSnapshot) {
+        let moving = consumers.filter { $0.settings.deadTo != nil || snapshot.departures(of: $0.name).moved > 0 }
+        func addTotal(_ metric: String, _ help: String, _ count: (Departures) -> UInt64) {
+            begin(metric, .counter, help)
+            for name in moving.map(\.name) {
+                add(metric, ["consumer": name.text], Double(count(snapshot.departures(of: name))))
+            }
+        }
+        addTotal("consumer_moved_total", "Messages that the consumer moved to another recipient.", \.moved)
+        addTotal("consumer_moved_lost_total", "Moved dead letters that expired or were removed unhandled.", \.movedLost)
     }
 
     /// Writes only the stored totals, which never decrease. Unlike in JSON, the reasons don't overlap.

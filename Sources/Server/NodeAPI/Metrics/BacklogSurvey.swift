@@ -112,7 +112,7 @@ final class BacklogSurvey: Sendable {
         }
         let endsRound = measured == nil || isLastPage || deadline <= .now
         if endsRound || isFirstPage {
-            let text = MetricsText(table, in: snapshot)
+            let text = MetricsText(table, in: snapshot, at: replica.time)
             state.withLock { $0.rendered = text }
         }
         if endsRound { endRound(deadline: deadline) }

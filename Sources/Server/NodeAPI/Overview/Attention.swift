@@ -11,7 +11,7 @@ enum Attention: String, CaseIterable, Sendable {
     case blocked
     /// Failed messages wait for a retry, and at least half of the recent attempts failed.
     case failing
-    /// A dead letter has recently expired.
+    /// A dead letter has recently expired, or its copy in `deadTo` was lost.
     case expired
     case dead
     /// Retention may have removed messages that `keep` should protect.

@@ -36,7 +36,7 @@ struct ConsumerHistory: Sendable {
         case .ack(let leases, _):
             counts.acknowledged = leases.count
             for lease in leases where (end(lease) ?? 1) > 1 { overcome(lease.id) }
-        case .nack(let leases, _, let reason, _):
+        case .nack(let leases, _, let reason, _, _):
             counts.rejected = leases.count
             counts.failed = fail(leases, reason: reason, at: now)
         // A webhook that holds its consumer releases its message with a reason.
@@ -52,7 +52,7 @@ struct ConsumerHistory: Sendable {
     /// Returns what the timeout added to the rates.
     mutating func record(_ timeout: LeaseTimeouts.Timeout) -> Rates.Counts {
         guard !hasFailed(timeout.lease) else { return Rates.Counts() }
-        append(Failure(lease: timeout.lease, attempt: timeout.attempt, time: timeout.time, reason: "lease expired"))
+        append(Failure(lease: timeout.lease, attempt: timeout.attempt, time: timeout.time, reason: timeout.reason))
         let counts = Rates.Counts(failed: 1)
         rates.add(counts, at: timeout.time)
         return counts

@@ -30,7 +30,7 @@ struct ConsumerHistory {
         case .cancelScheduled(let number): cancellations.insert(number)
         case .consumer(_, .ack(let leases, _), _): acks.formUnion(leases)
         case .consumer(_, .extend(let leases, _), _): extensions.formUnion(leases)
-        case .consumer(_, .nack(let leases, _, _, let isFinal), _):
+        case .consumer(_, .nack(let leases, _, _, let isFinal, _), _):
             nacks.formUnion(leases)
             if isFinal { finalNacks.formUnion(leases) }
         case .consumer(let name, .redrive(ids: nil, discard: true), _): discardingConsumers.insert(name)

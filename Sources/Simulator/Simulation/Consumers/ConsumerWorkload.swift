@@ -225,7 +225,8 @@ final class ConsumerWorkload {
         switch isDraining ? 0 : random.next(below: 10) {
         case 0, 1: return Attempt(request: .consumer(name, .ack(leases)))
         case 2: return Attempt(request: .consumer(name, .extend(leases)))
-        case 3, 4: return Attempt(request: .consumer(name, .nack(leases, dead: random.hits(permille: 200))))
+        case 3: return Attempt(request: .consumer(name, .nack(leases, dead: random.hits(permille: 200))))
+        case 4: return Attempt(request: .consumer(name, .nack(leases, dead: random.hits(permille: 200), detail: "why")))
         case 5, 6:
             return Attempt(request: .consumer(name, .release(leases, delay: random.pick([nil, .milliseconds(30)]))))
         default:

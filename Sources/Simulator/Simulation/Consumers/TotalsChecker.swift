@@ -4,7 +4,7 @@ import Raft
 import Replica
 
 /// Replays a committed log, and checks that the totals of each `keep` consumer count every message exactly once that
-/// has left it without an ack.
+/// has left it without an ack, and that none of those appears as acknowledged.
 struct TotalsChecker {
     /// The time since a consumer was created, moved by a seek or given another filter.
     private struct Period {
@@ -82,6 +82,11 @@ struct TotalsChecker {
     private mutating func endPeriod(of name: ExactText) {
         guard let period = periods.removeValue(forKey: name) else { return }
         let departed = period.owed.subtracting(pending(for: name))
+        let latest = ConsumerSnapshot(state.consumers, log: LogExtent(state.broker))
+        for id in departed.sorted() where !oracle.isRemoved(id, at: state.broker.appliedIndex) {
+            guard latest.outcome(of: id, live: messages[id], in: name) == .acked else { continue }
+            oracle.violation(.workerMisled, "\(name.text) reports \(id) as acknowledged")
+        }
         let count = counted(for: name) - period.countedBefore
         guard count != departed.count else { return }
         let place = "by entry \(state.broker.appliedIndex), \(name.text)"

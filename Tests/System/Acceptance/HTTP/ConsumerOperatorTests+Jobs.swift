@@ -52,6 +52,61 @@ extension ConsumerOperatorTests {
         }
     }
 
+    func testEveryNodeShowsAndCancelsARunningJob() async throws {
+        try await node.expect(200, "PATCH \(path)", #"{"ordered":true}"#)
+        for node in nodes {
+            let ids = try await sendJobs(["", ""])
+            let name = ["Tandem-Worker": "web-3:4711"]
+            let lease = try await node.expect(200, "POST \(path)/lease", "{}", headers: name).deliveries[0].lease
+            let running = try await node.expect(200, "GET \(path)/messages/\(ids[0])")
+            let next = try await node.expect(200, "GET \(path)/messages/\(ids[1])")
+            XCTAssertEqual("\(running.worker) \(next.waitsFor) \(next.blockedBy)", "web-3:4711 group \(ids[0])")
+            try await node.expect(200, "POST \(path)/cancel", #"{"ids":[\#(ids[0])]}"#)
+            try await node.expect(409, "POST \(path)/ack", #"{"leases":["\#(lease)"]}"#)
+
+            let second = try await node.expect(200, "POST \(path)/lease").deliveries[0].lease
+            let trace = "first" + String(repeating: "é", count: 9000) + "last"
+            try await node.expect(204, "POST \(path)/nack", #"{"leases":["\#(second)"],"detail":"\#(trace)"}"#)
+            let detail = "\(try await node.expect(200, "GET \(path)/messages/\(ids[1])").detail)"
+            XCTAssertTrue(detail.hasPrefix("first") && detail.hasSuffix("last") && detail.utf8.count <= 8192)
+        }
+        for body in ["{}", #"{"ids":[]}"#, #"{"ids":["x"]}"#, #"{"ids":[1],"reason":1}"#] {
+            try await node.expect(422, "POST \(path)/cancel", body)
+        }
+        let longName = ["Tandem-Worker": String(repeating: "x", count: 65)]
+        try await node.expect(422, "POST \(path)/lease", "{}", headers: longName)
+    }
+
+    func testSendersIDFollowsADelayedJobThroughARedrive() async throws {
+        try await node.expect(200, "PATCH \(path)", #"{"deadTo":"\#(party)-dead"}"#)
+        func schedule(after delay: String) async throws -> String {
+            let draft = #"{"sender":"shop","recipient":"\#(party)","content":"job","deliver":"\#(delay)"}"#
+            return "\(try await node.expect(202, "POST /messages", draft).scheduled)"
+        }
+        func assertJob(_ id: String, is expected: String, line: UInt = #line) async throws {
+            let job = try await node.expect(200, "GET \(path)/messages/\(id)")
+            XCTAssertEqual("\(job.state) \(job.waitsFor) \(job.outcome)", expected, line: line)
+        }
+        let late = try await schedule(after: "1h")
+        try await assertJob(late, is: "unread due absent")
+        try await node.expect(204, "DELETE /scheduled/\(late)")
+        try await assertJob(late, is: "done absent deleted")
+
+        let id = try await schedule(after: "300ms")
+        let (reader, target) = (node, "GET \(path)/messages/\(id)?wait=25s")
+        let waiting = Task { "\(try await reader.expect(200, target).reason)" }
+        try await finishJob(failing: "broken")
+        let reason = try await waiting.value
+        XCTAssertEqual(reason, "broken")
+        try await node.expect(200, "GET /messages?recipient=\(party)-dead&wait=20s")
+        try await assertJob(id, is: "moved absent moved")
+        try await node.expect(200, "POST \(path)/redrive", #"{"moved":true}"#)
+        try await assertJob(id, is: "unread worker absent")
+        try await finishJob()
+        let done = try await node.expect(200, target)
+        XCTAssertEqual("\(done.outcome) \(done.message.scheduled)", "acked \(id)")
+    }
+
     func testDeadLettersAreFoundAndRedrivenByGroupAndReason() async throws {
         let ids = try await sendJobs([#","group":"a""#, #","group":"b""#, ""])
         for _ in ids { try await finishJob(failing: "SMTP Timeout") }

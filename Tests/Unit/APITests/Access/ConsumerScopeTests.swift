@@ -18,7 +18,10 @@ final class ConsumerScopeTests: SecuredTestCase {
 
     func testRecipientCanInspectButNotUseItsPushConsumer() throws {
         create("hook") { $0.push = .init(url: "https://hooks.test/private", secrets: ["whsec_x"]) }
-        for (action, body) in ["lease": "", "seek": #"{"after":0}"#, "ack": #"{"through":1}"#, "redrive": ""] {
+        let bodies = [
+            "lease": "", "seek": #"{"after":0}"#, "ack": #"{"through":1}"#, "redrive": "", "cancel": #"{"ids":[1]}"#,
+        ]
+        for (action, body) in bodies {
             XCTAssertEqual(try post("/consumers/hook/\(action)", user("bob"), body).outcome, "scope-missing", action)
         }
         XCTAssertTrue(try get("/consumers/hook", user("bob")).text.contains(#""push":{"url":"https://hooks.test"}"#))

@@ -96,7 +96,7 @@ final class ConsumerShareTests: SecuredTestCase {
         fill("z", mebibytes: 76)
         XCTAssertEqual(try call("a.other", "lease", as: own), #""open""#)
         XCTAssertEqual(try call("a.other", "nack", #"{"leases":["1-1"],"reason":"x"}"#, as: own), "waiting")
-        guard case .consumer(_, .nack(_, _, nil, _), _)? = replica.read(\.consumers.requests).last else {
+        guard case .consumer(_, .nack(_, _, nil, _, _), _)? = replica.read(\.consumers.requests).last else {
             return XCTFail("the reason takes no space")
         }
         XCTAssertEqual(try call("a.other", "ack", #"{"leases":["1-1"]}"#, as: own), "waiting")

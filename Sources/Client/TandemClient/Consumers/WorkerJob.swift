@@ -1,0 +1,99 @@
+/// One run of a handler, from the lease until its outcome is reported. Only its `Worker` uses it.
+final class WorkerJob {
+    enum State {
+        case running
+        /// The handler returned, and the ack is not confirmed yet.
+        case succeeded
+        /// The handler is cancelled because the grace period ended.
+        case interrupted
+        /// The handler is cancelled because the lease can't be extended.
+        case leaseLost
+        /// The handler threw, or the ack has completed.
+        case ended
+    }
+
+    enum Outcome {
+        case ack([OutgoingMessage])
+        case nack(TandemConsumer.Failure)
+        case release(TandemConsumer.Release)
+
+        var isAck: Bool { if case .ack = self { true } else { false } }
+
+        /// Chooses another way to end the lease, after this outcome could not be reported.
+        func fallback(after error: TandemError) -> (explanation: String, Outcome?) {
+            switch self {
+            case .ack where error.code == .rejected && !error.isLeaseLost && !error.isTemporary:
+                ("the job failed, because the cluster rejected its result", .nack(.init("\(error)")))
+            case .release(let release) where error.needsNewerCluster:
+                (
+                    "the attempt counts, because the cluster must be upgraded before it can release a lease",
+                    .nack(.init(release.description, delay: release.delay ?? .zero))
+                )
+            default: ("can't report the job's result, so the job may run again", nil)
+            }
+        }
+    }
+
+    /// How long a cancelled handler may take to end. `tandem work` kills its command sooner.
+    private static let patience = Duration.seconds(7)
+
+    /// The latest lease of the message.
+    var delivery: TandemConsumer.Delivery
+    var state = State.running
+    /// The tasks are unstructured so that they can finish after the caller is cancelled.
+    let handler: Task<[OutgoingMessage], any Error>
+    var supervisor: Task<Void, Never>?
+    /// Finishes when the handler ends. It yields a value before that if the handler ignores its cancellation.
+    let overruns: AsyncStream<Void>
+    private let overrun: AsyncStream<Void>.Continuation
+
+    init(_ delivery: TandemConsumer.Delivery, run: @escaping @Sendable () async throws -> [OutgoingMessage]) {
+        let (stream, continuation) = AsyncStream<Void>.makeStream()
+        self.delivery = delivery
+        overruns = stream
+        overrun = continuation
+        handler = Task {
+            defer { continuation.finish() }
+            let results = try await run()
+            // A handler that returns after its cancellation may not have finished.
+            try Task.checkCancellation()
+            return results
+        }
+    }
+
+    /// Whether the job still needs its lease. If not, another delivery of the message is a retry.
+    var needsLease: Bool { state == .running || state == .succeeded }
+
+    func cancel(as reason: State) {
+        // A job that has lost its lease is cancelled again when the worker stops.
+        guard state == .running || state == .leaseLost else { return }
+        if state == .running { state = reason }
+        handler.cancel()
+        Task { [overrun] in
+            // Nothing cancels this task.
+            try? await Task.sleep(for: WorkerJob.patience)
+            overrun.yield()
+        }
+    }
+}
+
+extension TandemError {
+    var isLeaseLost: Bool { problem?.name == "lease-lost" }
+
+    var isTemporary: Bool { !isLeaseLost && (code == .unavailable || code == .outcomeUnknown || mayBeFromProxy) }
+
+    /// A proxy that restarts can answer with any status. A size limit, however, stays.
+    var mayBeFromProxy: Bool { !isTooLarge && (lacksProblem || code == .invalidResponse) }
+
+    /// Whether the cluster lacks the route. A newer node reports `not-supported-yet` if its primary runs 0.2.0.
+    fileprivate var needsNewerCluster: Bool { ["no-such-path", "not-supported-yet"].contains(problem?.name) }
+
+    /// Prefixes the error with what it means for the job. For a lost lease, it lists the possible causes instead of
+    /// the server's message.
+    func explained(_ consequence: String) -> TandemError {
+        let lostLease =
+            "the lease ran out, the job timed out or was cancelled, the message was deleted or expired, or the "
+            + "consumer was moved"
+        return TandemError(code, "\(consequence): \(isLeaseLost ? lostLease : message)", problem: problem)
+    }
+}

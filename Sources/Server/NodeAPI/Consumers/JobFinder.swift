@@ -1,0 +1,146 @@
+import Consumers
+import HTTPAPI
+import MessageQueries
+import Messaging
+import Node
+import Threads
+
+/// What has become of one job in one consumer.
+struct FoundJob: Sendable {
+    enum Stage: Sendable {
+        case scheduled(due: Timestamp)
+        case unread
+        case open(OpenMessage)
+        /// The origin is nil if the copy in `deadTo` was not found.
+        case moved(origin: DeadLetter?)
+        case done(JobOutcome)
+    }
+
+    let id: UInt64
+    let stage: Stage
+    var message: Message?
+
+    /// Whether workers have yet to finish it.
+    var isPending: Bool {
+        switch stage {
+        case .scheduled, .unread: true
+        case .open(let open): open.state != .dead
+        case .moved, .done: false
+        }
+    }
+
+    /// Whether a later message may continue the job, because a schedule became due or a moved copy was redriven.
+    fileprivate var mayContinue: Bool {
+        switch stage {
+        case .moved(let origin): origin == nil
+        case .done(let outcome): outcome == .unknown && message == nil
+        case .scheduled, .unread, .open: false
+        }
+    }
+}
+
+/// Finds a job by any id that it has had.
+struct JobFinder: Sendable {
+    /// How many pages of `deadTo` are searched for the copy of a message.
+    private static let searchedPagesMax: Int = 8
+    private static let searchTime = Duration.seconds(2)
+
+    let consumer: Consumer
+    let snapshot: ConsumerSnapshot
+    let step: ConsumerAttempt
+
+    func follow(_ id: UInt64) async throws -> FoundJob {
+        var job = try await find(id)
+        guard job.mayContinue else { return job }
+        let senderID = job.message?.scheduled ?? id
+        for next in snapshot.messages(continuing: senderID) where next > job.id && job.mayContinue {
+            job = try await find(next)
+        }
+        guard job.mayContinue, let next = try await searchUnhandled(for: senderID, after: job.id) else { return job }
+        return try await find(next)
+    }
+
+    private func missing(_ id: UInt64) -> Problem {
+        Problem(.noSuchMessage, "The consumer has no message \(id). Check the ID and the filter.")
+    }
+
+    private func find(_ id: UInt64) async throws -> FoundJob {
+        guard id > 0, id <= snapshot.log.applied else { throw missing(id) }
+        guard let (message, isLive) = try await step.storedMessage(id) else { return try await findWithoutMessage(id) }
+        // An open message stays after a change of the filter.
+        let open = snapshot.openMessage(id, of: consumer.name)
+        guard open != nil || consumer.settings.filter.matches(message) else { throw missing(id) }
+        guard open != nil || snapshot.isUnread(message, by: consumer) else {
+            return try await finished(id, isLive ? message : nil)
+        }
+        guard !isLive else { return FoundJob(id: id, stage: open.map { .open($0) } ?? .unread, message: message) }
+        // The worker of an expired message can still acknowledge it.
+        if let open, open.state == .leased { return FoundJob(id: id, stage: .open(open)) }
+        let hasExpired = message.hasExpired(at: step.now) && !snapshot.state.deleted.contains(id)
+        return FoundJob(id: id, stage: .done(hasExpired ? .expired : .deleted))
+    }
+
+    private func findWithoutMessage(_ id: UInt64) async throws -> FoundJob {
+        let schedule = try await step.readSchedules { record in
+            try snapshot.scheduled(number: id, record: record)
+                ?? record(id).flatMap(Schedule.init(record:))?.decoded(number: id)
+        }
+        guard let schedule else {
+            // Use a later state, because compaction may just have removed the message.
+            guard try await id <= step.staleSnapshot().log.contents.floor else { throw missing(id) }
+            // The schedule has ended since the snapshot, which can't tell how.
+            guard !snapshot.isScheduled(id) else { throw Problem(ConsumerError.outdatedRead) }
+            return try await finished(id, nil)
+        }
+        guard consumer.settings.filter.matches(schedule.draft.envelope) else { throw missing(id) }
+        guard !snapshot.isScheduled(id) else { return FoundJob(id: id, stage: .scheduled(due: schedule.due)) }
+        let isCancelled = id > snapshot.linksIncompleteThrough && snapshot.messages(continuing: id).isEmpty
+        return FoundJob(id: id, stage: .done(isCancelled ? .deleted : .unknown))
+    }
+
+    private func finished(_ id: UInt64, _ message: Message?) async throws -> FoundJob {
+        let outcome = snapshot.outcome(of: id, live: message, in: consumer.name)
+        let hasMoved = [.moved, .unknown].contains(outcome) ? snapshot.hasMoved(id, from: consumer.name) : false
+        let origin = hasMoved == false ? nil : try await findOrigin(id)
+        let isMoved = origin != nil || (hasMoved ?? (outcome == .moved))
+        return FoundJob(id: id, stage: isMoved ? .moved(origin: origin) : .done(outcome), message: message)
+    }
+
+    /// Searches `deadTo` for the copy of a message, which has a greater id.
+    private func findOrigin(_ id: UInt64) async throws -> DeadLetter? {
+        guard let recipient = consumer.settings.deadTo else { return nil }
+        var after = id
+        for _ in 0..<Self.searchedPagesMax {
+            let page = try await step.page(of: MessageFilter(recipient: recipient.text), after: after, in: snapshot)
+            if let copy = page.messages.first(where: { $0.dead?.id == id && consumer.hasMoved($0) }) {
+                return copy.dead
+            }
+            guard page.more else { break }
+            after = page.scannedThrough
+        }
+        return nil
+    }
+
+    /// Searches the open and unread messages that are older than the state's links, so that none is reported as done.
+    private func searchUnhandled(for senderID: UInt64, after first: UInt64) async throws -> UInt64? {
+        let last = min(snapshot.linksIncompleteThrough, snapshot.log.applied)
+        let deadline = MonotonicInstant.now + Self.searchTime
+        let position = snapshot.position(of: consumer)
+        var after = first
+        while true {
+            // Skip the handled messages.
+            let nextOpen = snapshot.open(consumer.name, after: after, limit: 1).first?.id ?? .max
+            after = max(after, min(position, nextOpen - 1))
+            guard after < last else { return nil }
+            guard .now < deadline else {
+                // Before format 6, every removed job needs this search, and must not fail beside a long queue.
+                if snapshot.linksIncompleteThrough == .max { return nil }
+                throw Problem(.overloaded, "The queue is too long to find this old job. Retry once it is shorter.")
+            }
+            let page = try await step.page(of: consumer.settings.filter, after: after, in: snapshot)
+            let found = page.messages.first { $0.scheduled == senderID && !snapshot.isHandled($0, by: consumer) }
+            guard found == nil, page.more else { return found?.id }
+            after = page.scannedThrough
+        }
+    }
+}
