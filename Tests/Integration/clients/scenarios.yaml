@@ -267,3 +267,30 @@
   jobs: {a: {do: [block]}}
   steps:
     - outlasts_lease: a
+
+- name: a running job names its worker, and an operator can cancel it
+  only: [python, processes]
+  queue: {lease: 1s}
+  jobs: {a: {do: [quit], result: true}, b: {}}
+  steps:
+    - output: [start a 1]
+    - names_worker: a
+    - cancel: a
+    - output: [start a 1, cancelled a, start b 1]
+    - failures: {a: cancelled}
+
+- name: a failed attempt has its traceback
+  only: [python, processes]
+  queue: {attempts: 1}
+  jobs: {a: {do: [raise]}}
+  steps:
+    - counts: {dead: 1}
+    - details: {a: broken a}
+
+- name: the queue's timeout cancels the handler
+  only: [python]
+  queue: {lease: 1s, timeout: 2s, attempts: 1}
+  jobs: {a: {do: [hold], result: true}, b: {}}
+  steps:
+    - failures: {a: timed out}
+    - output: [start a 1, cancelled a, start b 1]
