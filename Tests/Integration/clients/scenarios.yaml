@@ -228,6 +228,15 @@
     - outlasts_lease: a
     - output: [start a 1, start b 1, start c 1, cancelled b]
 
+- name: an operator's cancel frees the slot of a handler that hangs
+  only: [python]
+  queue: {lease: 1s}
+  jobs: {a: {do: [hang]}, b: {result: true}}
+  steps:
+    - output: [start a 1]
+    - cancel: a
+    - results: {b: null}
+
 - name: a crash fails only its own job
   only: [processes]
   concurrency: 2
@@ -289,7 +298,7 @@
 
 - name: the queue's timeout cancels the handler
   only: [python]
-  queue: {lease: 1s, timeout: 2s, attempts: 1}
+  queue: {lease: 1h, timeout: 2s, attempts: 1}
   jobs: {a: {do: [hold], result: true}, b: {}}
   steps:
     - failures: {a: timed out}

@@ -185,6 +185,22 @@ def test_the_death_of_a_job_is_logged_as_an_error_with_its_traceback(client, cap
     assert logged == [(logging.WARNING, ZeroDivisionError), (logging.ERROR, ZeroDivisionError)]
 
 
+def test_a_worker_learns_of_a_new_limit_on_attempts(client, caplog):
+    queue = client.queue("limited")
+    queue.create(backoff=[])
+    stop = threading.Event()
+
+    def handle(job):
+        client.request("PATCH", "/consumers/limited", {"attempts": 3})
+        if job.attempt == 3:
+            stop.set()
+        raise ValueError
+
+    queue.enqueue(0)
+    queue.work(handle, stop=stop)
+    assert [record.levelname for record in caplog.records] == ["WARNING", "WARNING", "ERROR"]
+
+
 def test_a_long_integer_can_be_listed_and_fails_its_job(plain, client, queue):
     body = f'{{"sender":"a","recipient":"{queue.name}","content":[[{"7" * 4400}]]}}'
     sent = plain.request("POST", "/messages", data=body.encode(), headers={"Content-Type": "application/json"}).json()
@@ -230,6 +246,64 @@ if __name__ == "__main__":
     assert run_program(sandbox, plain, program, queue.name) == (0, "")
     first, second, third, fourth = (job.result() for job in jobs)
     assert first == second != third == fourth
+
+
+def test_a_childs_output_and_log_survive_its_crash(sandbox, plain, queue):
+    program = """
+import logging, os, sys, tandem_client
+os.environ.pop("PYTHONUNBUFFERED", None)
+os.dup2(2, 1)
+
+def handle(job):
+    print("printed")
+    logging.getLogger("shop").info("logged")
+    os._exit(1)
+
+if __name__ == "__main__":
+    logging.basicConfig(level=logging.INFO)
+    tandem_client.Tandem().queue(sys.argv[1]).work(handle, processes=1, until_empty=True)
+"""
+    queue.enqueue(1)
+    status, output = run_program(sandbox, plain, program, queue.name)
+    assert status == 0 and "printed" in output and "logged" in output
+
+
+def test_the_workers_terminal_does_not_suspend_a_handlers_program(sandbox, plain, queue):
+    program = """
+import os, pty, subprocess, sys, tandem_client
+
+def handle(job):
+    # Like ffmpeg, this changes the terminal's settings and reads its input.
+    return subprocess.call("stty -echo <&2 && cat", shell=True)
+
+if __name__ == "__main__":
+    if pty.fork()[0]:
+        os.wait()
+    else:
+        tandem_client.Tandem().queue(sys.argv[1]).work(handle, processes=1, timeout=20, until_empty=True)
+"""
+    job = queue.enqueue(1, result=True)
+    run_program(sandbox, plain, program, queue.name)
+    assert job.result() == 0
+
+
+def test_a_replacement_that_is_killed_while_it_starts_costs_no_attempt(sandbox, plain, queue):
+    program = """
+import os, signal, sys, tandem_client
+if os.path.exists("short-of-memory"):
+    os.rmdir("short-of-memory")
+    signal.raise_signal(signal.SIGKILL)
+
+def handle(job):
+    os.mkdir(job.content)
+
+if __name__ == "__main__":
+    tandem_client.Tandem().queue(sys.argv[1]).work(handle, processes=1, max_jobs=1, until_empty=True)
+"""
+    jobs = queue.enqueue_many(["short-of-memory", "next"], result=True)
+    status, errors = run_program(sandbox, plain, program, queue.name)
+    assert status == 0 and "killed by SIGKILL" in errors
+    assert [job.result() for job in jobs] == [None, None]
 
 
 @pytest.mark.parametrize("condition", ["True", "__name__ == '__main__'"])

@@ -2,10 +2,13 @@
 
 import asyncio
 import datetime
+import functools
 import json
 import re
+import sqlite3
 import subprocess
 import sys
+import threading
 
 import pytest
 from harness import ROOT, TIMEOUT, recipe, wait_until
@@ -112,6 +115,55 @@ def test_enqueue_names_a_wrong_argument(queue):
     queue.work(queue.tasks, until_empty=True)
     assert job.result() == ["ü", [2], 3, {"delay": 4}]
     assert greet(1) == [1, (), None, {}]
+
+
+def test_two_functions_never_share_a_name_but_a_module_can_be_reloaded(client):
+    def scaler(factor):
+        def scale(number):
+            return number * factor
+
+        return scale
+
+    for first, second in [
+        (scaler(2), scaler(3)),
+        (lambda: 1, lambda: 2),
+        (json.JSONEncoder().encode, json.JSONEncoder(indent=1).encode),
+        (functools.partial(pow, 2), functools.partial(pow, 3)),
+    ]:
+        queue = client.queue("names")
+        queue.task(first, name="same")
+        queue.task(first, name="same")
+        with pytest.raises(ValueError, match="both the task 'same'"):
+            queue.task(second, name="same")
+    with pytest.raises(TypeError, match="no name"):
+        queue.task(functools.partial(pow, 2))
+    for version in (1, 2):
+        exec(f"@queue.task\ndef reloaded(): return {version}", {"queue": queue, "__name__": "shop"})
+    assert queue.tasks.tasks["reloaded"]() == 2
+
+
+def test_a_hook_does_not_commit_the_work_of_a_cancelled_handler(queue):
+    database = sqlite3.connect(":memory:", check_same_thread=False)
+    database.execute("CREATE TABLE steps (step)")
+    stop, has_ended = threading.Event(), threading.Event()
+
+    @queue.around
+    def transaction(job):
+        try:
+            with database:
+                yield
+        finally:
+            has_ended.set()
+
+    def stop_halfway(job):
+        database.execute("INSERT INTO steps VALUES (1)")
+        stop.set()
+        job.cancelled.wait(TIMEOUT)
+
+    queue.enqueue(1)
+    queue.work(stop_halfway, grace=0, stop=stop)
+    assert has_ended.wait(TIMEOUT) and not database.execute("SELECT * FROM steps").fetchall()
+    database.close()
 
 
 def test_a_malformed_job_is_dead_at_once_and_an_unknown_task_is_retried(client):

@@ -6,6 +6,7 @@ import argparse
 import logging
 import sys
 
+from ._child import LOG_FORMAT
 from ._command import add_arguments, select_queues, serve
 from ._errors import TandemError
 from ._tasks import load_handlers
@@ -33,7 +34,7 @@ def main() -> None:
     if not handlers:
         work.error(f"There are no tasks in {', '.join(modules)}. Decorate a function with @queue.task.")
     # This does nothing if the application has configured logging.
-    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
+    logging.basicConfig(level=logging.INFO, format=LOG_FORMAT)
     try:
         serve([(handlers[name].queue, handlers[name]) for name in select_queues(handlers, arguments)], arguments, {})
     except ValueError as error:

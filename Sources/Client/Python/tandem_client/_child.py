@@ -11,6 +11,8 @@ import asyncio
 import contextlib
 import contextvars
 import dataclasses
+import io
+import logging
 import multiprocessing
 import os
 import pickle
@@ -25,6 +27,7 @@ from ._handlers import Handler, Job, traceback_text
 from ._signals import handle_signals
 
 LENGTH_BYTES = 8
+LOG_FORMAT = "%(asctime)s %(levelname)s %(message)s"
 
 
 def frame(value: object) -> bytes:
@@ -32,8 +35,12 @@ def frame(value: object) -> bytes:
     return len(data).to_bytes(LENGTH_BYTES, "big") + data
 
 
-def serve(channel: socket.socket) -> None:
+def serve(channel: socket.socket, log_level: int | None) -> None:
     _isolate(channel)
+    _leave_terminal()
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        # A kill would lose the buffered output, even that of earlier jobs.
+        sys.stdout.reconfigure(line_buffering=True)
     incoming = channel.makefile("rb")
     # Jobs share the loop, so that async handlers can keep connections.
     loop = asyncio.new_event_loop()
@@ -43,6 +50,9 @@ def serve(channel: socket.socket) -> None:
     except BaseException as error:
         channel.sendall(frame(traceback_text(error)))
         return
+    if log_level is not None:
+        # This does nothing if importing the application has configured logging.
+        logging.basicConfig(level=log_level, format=LOG_FORMAT)
     jobs: queue.SimpleQueue[Job | None] = queue.SimpleQueue()
     is_busy = threading.Event()
     threading.Thread(target=_listen, args=[incoming, jobs, is_busy], name="tandem-parent", daemon=True).start()
@@ -69,6 +79,18 @@ def _isolate(channel: socket.socket) -> None:
         fcntl.fcntl(parent.sentinel, fcntl.F_SETOWN, -os.getpid())
         fcntl.fcntl(parent.sentinel, fcntl.F_SETSIG, signal.SIGKILL)
         fcntl.fcntl(parent.sentinel, fcntl.F_SETFL, os.O_ASYNC)
+
+
+def _leave_terminal() -> None:
+    """A terminal suspends a background group if one of its programs reads input or changes settings, as ffmpeg does."""
+    import fcntl
+    import termios
+
+    with contextlib.suppress(OSError), open("/dev/tty", "rb", buffering=0) as terminal:
+        fcntl.ioctl(terminal, termios.TIOCNOTTY)
+    if os.isatty(0):
+        with open(os.devnull, "rb") as nothing:
+            os.dup2(nothing.fileno(), 0)
 
 
 def _receive(incoming: BinaryIO) -> Any:

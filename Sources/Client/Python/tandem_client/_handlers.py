@@ -93,6 +93,9 @@ class Handler:
                 for hook in self._hooks:
                     stack.enter_context(_context_manager(hook(job)))
                 value = await self._call(job, bridge)
+                if job.cancelled.is_set():
+                    # The job will run again, so a hook must not commit its transaction.
+                    raise asyncio.CancelledError
             return RELEASE if job.cancelled.is_set() else Outcome("ack", result=_result(job, value))
         except BaseException as error:
             return RELEASE if job.cancelled.is_set() else self._failure(error)

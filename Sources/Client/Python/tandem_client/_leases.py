@@ -25,6 +25,7 @@ LEASES_MAX = 1000
 # A shorter lease could not be extended in time.
 LEASE_MIN = 1.0
 _EXTENSION_TIMEOUT_MIN = 2.0
+_RECHECK_SECONDS = 10.0
 # How long after a delivery an ack waits for those jobs. A second request would take longer.
 _GATHER_SECONDS = 0.002
 
@@ -75,15 +76,29 @@ class Consumer:
         self._has_gathered = asyncio.Event()
         self._acks_can_lease = True
         self._acks_can_send = True
+        self._recheck_at = 0.0
 
     async def refresh(self) -> None:
         status = await self._transport.call("GET", self.path)
         if not isinstance(status, dict) or "lease" not in status:
             raise Intercepted(f"The response to {self.path} is not a queue. Check the URL and the proxy.")
         self.status = status
-        self.lease_seconds = max(seconds(status["lease"]), LEASE_MIN)
+        # The worker learns of the queue's timeout only when it extends a lease.
+        limit = min(seconds(status["lease"]), seconds(status.get("timeout") or status["lease"]))
+        self.lease_seconds = max(limit, LEASE_MIN)
         # With maxBatchPerGroup, only requests for one message each keep a group in order.
         self.batch_max = LEASES_MAX if status.get("maxBatchPerGroup") is None else 1
+
+    async def recheck_attempts(self) -> None:
+        """An operator can change this setting, which tells the worker whether a failed job is a dead letter."""
+        if time.monotonic() >= self._recheck_at:
+            self._recheck_at = time.monotonic() + _RECHECK_SECONDS
+            self.status.update(await self._peek(self.path))
+
+    async def was_revoked(self, run: Run) -> bool:
+        """Whether an operator or the queue's timeout has ended the attempt."""
+        state = await self._peek(f"{self.path}/messages/{run.job.message['id']}?preview=1", self._transport.timeout)
+        return str(state.get("reason")).startswith(("cancelled", "timed out after"))
 
     async def is_empty(self) -> bool:
         await self.refresh()
@@ -151,14 +166,14 @@ class Consumer:
                     raise Rejected(str(error), {"status": 403, "type": "refused-by-proxy"}) from error
                 log.warning("Can't report jobs of %s yet; retrying: %s", self.name, error)
                 await asyncio.sleep(LAST_PAUSE)
-                passes_other_requests = is_intercepted and await self._is_reachable()
+                passes_other_requests = is_intercepted and bool(await self._peek(self.path))
 
-    async def _is_reachable(self) -> bool:
+    async def _peek(self, path: str, timeout: float = LAST_PAUSE) -> JSON:
+        """Empty if the request fails."""
         try:
-            await self._transport.call("GET", self.path, timeout=LAST_PAUSE)
+            return dict(await self._transport.call("GET", path, timeout=timeout))
         except TandemError:
-            return False
-        return True
+            return {}
 
     async def _ack(self, run: Run) -> None:
         if self.batch_max > 1 and len(self._unsent_acks) < LEASES_MAX:

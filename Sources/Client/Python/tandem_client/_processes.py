@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import collections
 import contextlib
+import logging
 import multiprocessing
 import multiprocessing.util
 import os
@@ -21,8 +22,10 @@ from typing import Any
 
 from ._child import LENGTH_BYTES, frame, serve
 from ._handlers import RELEASE, Handler, Job, Outcome, failure
+from ._transport import LAST_PAUSE, log
 
 _START_SECONDS = 300
+_START_ATTEMPTS = 3
 # How long a child has for its exit handlers.
 _EXIT_SECONDS = 3
 _REMEDY = (
@@ -96,24 +99,33 @@ class ProcessPool:
 
     async def _supervise(self) -> None:
         """Keeps one child running."""
+        failed_starts = 0
+        while not self.error:
+            try:
+                await self._run_child()
+                failed_starts = 0
+            except Exception as error:
+                failed_starts += 1
+                # Once the handler is known to load, the cause may pass, as a shortage of memory does.
+                if self._has_started.is_set() and failed_starts < _START_ATTEMPTS and not self.error:
+                    log.warning("Can't replace a child process; retrying: %s", error)
+                    await asyncio.sleep(LAST_PAUSE)
+                else:
+                    self.error = error
+        self._has_started.set()
+        self._dispatch()
+
+    async def _run_child(self) -> None:
+        child = _Child(*await _open_channel())
         try:
-            while True:
-                child = _Child(*await _open_channel())
-                try:
-                    await child.load(self._handler)
-                    await self._use(child)
-                finally:
-                    if child in self._idle:
-                        self._idle.remove(child)
-                    await child.end()
-                if call := self._busy.get(child):
-                    self._finish(
-                        child, RELEASE if call.job.cancelled.is_set() else failure(f"its process {child.fate}")
-                    )
-        except Exception as error:
-            self.error = error
-            self._has_started.set()
-            self._dispatch()
+            await child.load(self._handler, "" if self._has_started.is_set() else _REMEDY)
+            await self._use(child)
+        finally:
+            if child in self._idle:
+                self._idle.remove(child)
+            await child.end()
+        if call := self._busy.get(child):
+            self._finish(child, RELEASE if call.job.cancelled.is_set() else failure(f"its process {child.fate}"))
 
     async def _use(self, child: _Child) -> None:
         jobs = 0
@@ -140,8 +152,9 @@ class _Child:
         self.is_killed = False
         self._reader = reader
         self._writer = writer
+        arguments = [channel, logging.root.level if logging.root.handlers else None]
         # A fork would inherit the application's database connections, and locks that other threads hold.
-        self._process = multiprocessing.get_context("spawn").Process(target=serve, args=[channel], name="tandem-job")
+        self._process = multiprocessing.get_context("spawn").Process(target=serve, args=arguments, name="tandem-job")
         with channel:
             self._process.start()
         # This also runs if the interpreter exits first, where multiprocessing would wait for the child.
@@ -157,7 +170,7 @@ class _Child:
         names = {each.value: each.name for each in signal.Signals}
         return f"was killed by {names.get(-code, f'signal {-code}')}"
 
-    async def load(self, handler: bytes) -> None:
+    async def load(self, handler: bytes, remedy: str) -> None:
         self._writer.write(handler)
         timer = asyncio.get_running_loop().call_later(_START_SECONDS, self.kill)
         try:
@@ -168,7 +181,7 @@ class _Child:
             await self._wait_for_exit()
             problem = f"It took more than {_START_SECONDS} s." if self.is_killed else f"It {self.fate}."
         if problem:
-            raise RuntimeError(f"A child process can't load the handler. {_REMEDY}\n{problem}")
+            raise RuntimeError(f"A child process can't load the handler. {remedy}\n{problem}")
 
     def run(self, job: Job) -> None:
         self._writer.write(frame(({"message": job.message, "attempt": job.attempt}, job._is_last_attempt)))

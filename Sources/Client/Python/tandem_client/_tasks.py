@@ -89,6 +89,8 @@ class TaskQueue(abc.ABC, Generic[Handle]):
         if function is None:
             return functools.partial(self.task, name=name, timeout=timeout)
         check_function(function)
+        if not name and not hasattr(function, "__name__"):
+            raise TypeError(f"{function!r} has no name. Give it one with task(name=...).")
         task = Task(self, function, name or function.__name__, time_limit(timeout))
         _add(task, self._tasks)
         _registered[self] = None
@@ -118,17 +120,23 @@ class TaskQueue(abc.ABC, Generic[Handle]):
 
 
 def _add(task: Task[..., Any, Any], tasks: dict[str, Task[..., Any, Any]]) -> None:
-    def origin(each: Task[..., Any, Any]) -> str:
-        return f"{each.__module__}.{getattr(each, '__qualname__', each.name)}"
-
-    # A module that is reloaded registers its functions again.
     other = tasks.get(task.name, task)
-    if origin(other) != origin(task):
+    if other._function != task._function and not _is_reloaded(other, task):
         raise ValueError(
-            f"{origin(other)} and {origin(task)} are both the task {task.name!r} of the queue {task._queue.name}. "
+            f"{_origin(other)} and {_origin(task)} are both the task {task.name!r} of the queue {task._queue.name}. "
             "Rename one with task(name=...)."
         )
     tasks[task.name] = task
+
+
+def _origin(task: Task[..., Any, Any]) -> str:
+    return f"{task.__module__}.{getattr(task, '__qualname__', task.name)}"
+
+
+def _is_reloaded(old: Task[..., Any, Any], new: Task[..., Any, Any]) -> bool:
+    """A reloaded function has new code. Those from one factory or decorator share both their name and their code."""
+    old_code, new_code = (getattr(inspect.unwrap(task), "__code__", None) for task in (old, new))
+    return _origin(old) == _origin(new) and old_code is not new_code and not _origin(new).endswith("<lambda>")
 
 
 class TaskHandler(Handler):

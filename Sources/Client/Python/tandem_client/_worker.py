@@ -166,7 +166,10 @@ class Worker:
     def _accept(self, delivery: JSON) -> None:
         id = delivery["message"]["id"]
         previous = self._runs.get(id)
-        if previous and previous.needs_lease:
+        if previous and delivery.get("restart"):
+            self._lose(previous, "the cluster has ended its attempt")
+            previous.cancel(may_abandon=True)
+        elif previous and previous.needs_lease:
             # After an outage, the cluster may deliver a message that this worker is still handling.
             previous.lease = delivery["lease"]
             return
@@ -190,10 +193,17 @@ class Worker:
         # Once the handler has ended, its report deals with errors.
         if is_replaced or run.has_ended.is_set() or not run.needs_lease:
             return
-        self._log(run, f"cancelling it, because its lease is lost: {error}")
+        self._lose(run, f"its lease is lost: {error}")
+        # A thread usually keeps its slot, so that no more than `concurrency` handlers ever run.
+        has_limit = self._timeout or self._consumer.status.get("timeout")
+        if self._options.processes or has_limit or await self._consumer.was_revoked(run):
+            run.cancel(may_abandon=True)
+
+    def _lose(self, run: Run, cause: str) -> None:
+        if run.needs_lease:
+            self._log(run, f"cancelling it, because {cause}")
         run.needs_lease, run.is_lost = False, True
-        # Without a time limit, a thread keeps its slot, so that no more than `concurrency` handlers ever run.
-        run.cancel(may_abandon=bool(self._options.processes or self._timeout or self._consumer.status.get("timeout")))
+        run.cancel(may_abandon=False)
 
     # Running and reporting
 
@@ -208,6 +218,8 @@ class Worker:
             if run.outcome.action == "ack" or not run.is_lost:
                 self._log_failure(run)
                 await self._report(run)
+            if run.outcome.action == "nack" and not self._is_stopping:
+                await self._consumer.recheck_attempts()
         finally:
             if self._runs.get(id) is run:
                 del self._runs[id]
