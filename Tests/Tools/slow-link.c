@@ -19,7 +19,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { CHUNK_BYTES = 64 << 10, WINDOW_BYTES = 4 << 20, STACK_BYTES = 256 << 10 };
+enum { CHUNK_BYTES = 64 << 10, WINDOW_BYTES = 4 << 20, STACK_BYTES = 256 << 10, DESCRIPTORS_MAX = 1 << 20 };
 
 /* All times are in milliseconds. */
 struct settings {
@@ -46,7 +46,7 @@ struct direction {
 
 struct connection {
   int node, server, port;
-  struct sockaddr_storage address;
+  struct sockaddr_in6 address;
   socklen_t address_length;
   struct settings initial;
 };
@@ -57,6 +57,8 @@ static char plug[CHUNK_BYTES];
 /* When each direction of the link to a port is idle again. Its connections share the bandwidth. */
 static double busy_until[1 << 16][2];
 static pthread_mutex_t busy_lock = PTHREAD_MUTEX_INITIALIZER;
+/* The address that each replaced socket was to reach, by descriptor. */
+static struct sockaddr_in6 servers[DESCRIPTORS_MAX];
 
 __attribute__((constructor)) static void find_directory(int count, char **arguments) {
   const char *value = getenv("SLOW_LINK");
@@ -202,6 +204,15 @@ int getsockopt(int socket, int level, int name, void *value, socklen_t *length) 
   return result;
 }
 
+/* libcurl reuses a connection only if it knows the server's IP address. */
+int getpeername(int socket, struct sockaddr *address, socklen_t *length) {
+  bool is_replaced = socket_option(socket, SO_DOMAIN) == AF_UNIX && servers[socket].sin6_family != 0;
+  if (!is_replaced) return syscall(SYS_getpeername, socket, address, length);
+  if (*length > sizeof *servers) *length = sizeof *servers;
+  memcpy(address, &servers[socket], *length);
+  return 0;
+}
+
 /* Returns the error number for `connect`. */
 static int start_relay(int socket, struct connection connection) {
   int pair[2];
@@ -212,6 +223,7 @@ static int start_relay(int socket, struct connection connection) {
     return EMFILE;
   }
   connection.node = pair[1];
+  servers[socket] = connection.address;
   dup3(pair[0], socket, O_CLOEXEC);
   close(pair[0]);
   fcntl(socket, F_SETFL, O_NONBLOCK);
@@ -233,7 +245,7 @@ int connect(int socket, const struct sockaddr *address, socklen_t length) {
   if (directory[0] && is_ip && socket_option(socket, SO_TYPE) == SOCK_STREAM && fcntl(socket, F_GETFL) & O_NONBLOCK) {
     /* Both families have the port at the same offset. */
     struct connection connection = {.port = ntohs(((struct sockaddr_in *)address)->sin_port), .address_length = length};
-    memcpy(&connection.address, address, length);
+    memcpy(&connection.address, address, length < sizeof *servers ? length : sizeof *servers);
     if (read_settings(connection.port, &connection.initial)) {
       errno = start_relay(socket, connection);
       return -1;
