@@ -42,7 +42,7 @@ class Connection(http.server.BaseHTTPRequestHandler):
 
     def handle(self):
         self.server.connections.add(self)
-        with contextlib.suppress(ConnectionError):
+        with contextlib.suppress(ConnectionError, requests.ConnectionError):
             super().handle()
 
     def forward(self):

@@ -228,14 +228,16 @@ def test_a_delayed_job_is_found_by_its_id_alone(queue):
         queue.job(ids[1]).result()
 
 
-def test_children_ignore_sigterm_have_a_fresh_context_and_retire(sandbox, plain, queue):
+def test_children_ignore_sigterm_have_a_fresh_context_and_loop_and_retire(sandbox, plain, queue):
     program = """
-import contextvars, os, signal, sys, tandem_client
+import asyncio, contextvars, os, signal, sys, tandem_client
 tenant = contextvars.ContextVar("tenant", default=None)
 
 def handle(job):
     assert tenant.get() is None
     tenant.set(job.content)
+    asyncio.get_event_loop().run_until_complete(asyncio.sleep(0))
+    asyncio.get_event_loop().close()
     signal.raise_signal(signal.SIGTERM)
     return os.getpid()
 

@@ -13,7 +13,7 @@ import pytest
 from harness import TANDEM, TIMEOUT, find_primary, kill, wait_until
 from proxy import Proxy
 from tandem_client import AsyncTandem, JobFailed, OutcomeUnknown, Rejected, ResultTimeout, Retry, Tandem, Unavailable
-from workers import PYTHON
+from workers import PYTHON, start_worker
 
 
 def test_messages_keep_their_content_across_pages(client):
@@ -223,6 +223,17 @@ def test_a_gateway_runs_a_job_and_returns_its_result(gateway):
         job.result(timeout=0.05)
     queue.work(lambda job: job.content["n"] + 1, until_empty=True)
     assert job.result() == 21
+
+
+def test_a_gateway_gets_the_true_reasons_from_processes(sandbox, gateway):
+    queue = Tandem(gateway.url).queue("processes")
+    queue.create(attempts=1)
+    reasons = {"raise": "RuntimeError: broken a", "crash": "its process was killed by SIGSEGV"}
+    for action in reasons:
+        queue.enqueue({"name": "a", "do": [action]})
+    start_worker(sandbox, "processes", {"TANDEM_URL": gateway.url}, queue.name)
+    wait_until("the dead letters", lambda: len(list(gateway.messages("processes.dead"))) == len(reasons))
+    assert {message["dead"]["reason"] for message in gateway.messages("processes.dead")} == set(reasons.values())
 
 
 def test_errors_name_their_cause(sandbox, plain, secure):

@@ -13,7 +13,7 @@ import pytest
 import requests
 import yaml
 from harness import ROOT, TANDEM, TIMEOUT, find_primary, kill, recipe, wait_for_http, wait_until
-from tandem_client import Tandem
+from tandem_client import JobFailed, Tandem
 from workers import HERE, PYTHON
 
 TASKS = 5000
@@ -126,6 +126,29 @@ def test_the_documented_test_leaves_the_real_cluster_alone(project):
     project.sandbox.write("test_shop.py", recipe("Test", {}, index=1, name="django"))
     project.run("-m", "pytest", "--ds=mysite.settings", "test_shop.py", "-W", "error::pytest.PytestWarning")
     assert not list(project.client.messages())
+
+
+def test_a_worker_cleans_up_between_tasks(sandbox, project):
+    project.configure("DATABASES['default']['CONN_MAX_AGE'] = None")
+    queue = project.client.queue("default")
+    queue.create(attempts=1)
+    project.start("manage.py", "tandem_worker", "--queue=default", "--processes=1", "--timeout=5")
+
+    def call(name, *args):
+        return queue.enqueue({"task": f"shop.tasks.{name}", "args": args}, result=True).result(TIMEOUT)["value"]
+
+    drop = f"SELECT pg_terminate_backend({call('open_connections')}, {1000 * TIMEOUT})"
+    assert (sandbox.directory / "cache-closed").exists()
+    assert sandbox.run("psql", f"postgresql://postgres@127.0.0.1:{project.database.port}", "-tc", drop) == "t"
+    assert call("has_group", "none") is False
+    with pytest.raises(JobFailed, match="timed out"):
+        call("hang")
+    assert (sandbox.directory / "cleaned-up").exists()
+
+    content = '{"task":"shop.tasks.has_group","args":[1e999]}'
+    body = f'{{"sender":"a","recipient":"default","attributes":{{"tandem-result":"1h"}},"content":{content}}}'
+    sent = project.nodes[0].request("POST", "/messages", data=body, headers={"Content-Type": "application/json"})
+    assert queue.job(sent.json()["id"]).result(TIMEOUT)["value"] is False
 
 
 @pytest.mark.timeout(900)

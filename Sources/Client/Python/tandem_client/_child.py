@@ -56,12 +56,17 @@ def serve(channel: socket.socket, log_level: int | None) -> None:
     jobs: queue.SimpleQueue[Job | None] = queue.SimpleQueue()
     is_busy = threading.Event()
     threading.Thread(target=_listen, args=[incoming, jobs, is_busy], name="tandem-parent", daemon=True).start()
-    with contextlib.closing(loop), channel, contextlib.suppress(OSError):
+    with channel, contextlib.suppress(OSError):
         channel.sendall(frame(""))
         while job := jobs.get():
+            # An earlier handler may have closed or unset the loop, which must not fail this job.
+            if loop.is_closed():
+                loop = asyncio.new_event_loop()
+            asyncio.set_event_loop(loop)
             outcome = contextvars.Context().run(handler.run_blocking, job, loop.run_until_complete)
             is_busy.clear()
             channel.sendall(frame(dataclasses.replace(outcome, error=None)))
+    loop.close()
 
 
 def _isolate(channel: socket.socket) -> None:

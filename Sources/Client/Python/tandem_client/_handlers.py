@@ -103,7 +103,7 @@ class Handler:
     async def _call(self, job: Job, bridge: Bridge | None) -> object:
         value = self._function(job)
         if inspect.isawaitable(value):
-            value, error = bridge(_settle(job, value)) if bridge else await _settle(job, value)
+            value, error = bridge(settle(job, value)) if bridge else await settle(job, value)
             if error is not None:
                 raise error
         return value
@@ -139,7 +139,7 @@ def traceback_text(error: BaseException) -> str:
         return "".join(traceback.format_tb(error.__traceback__))
 
 
-async def _settle(job: Job, pending: Awaitable[object]) -> _Settled:
+async def settle(job: Job, pending: Awaitable[object]) -> _Settled:
     """Returns the error too, because a task that raises SystemExit stops its event loop."""
     task = asyncio.current_task()
     assert task

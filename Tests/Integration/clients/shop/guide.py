@@ -63,7 +63,7 @@ def check_times():
     assert finished(create_group.using(run_after=due).enqueue("soon")).started_at.timestamp() > due.timestamp() - 0.001
     assert finished(create_group.using(run_after=due).enqueue("overdue")).return_value == "overdue"
     later = backend.get_result(create_group.using(run_after=due + datetime.timedelta(days=1)).enqueue("later").id)
-    assert (later.status, later.args) == ("READY", ["later"])
+    assert (later.status, later.args) == ("READY", ["later"]) and due < later.enqueued_at < timezone.now()
 
 
 def check_transactions():

@@ -1,7 +1,10 @@
+import asyncio
 import os
 import signal
 
 from django.contrib.auth.models import Group
+from django.core.cache import caches
+from django.db import connection
 from django.dispatch import receiver
 from django.tasks import task
 from django.tasks.signals import task_enqueued, task_finished, task_started
@@ -34,6 +37,20 @@ def succeed_on_attempt(context, attempt):
 def own_status(context):
     context.task_result.refresh()
     return context.task_result.status
+
+
+@task
+def open_connections():
+    caches["default"].close = lambda: os.mkdir("cache-closed")
+    return connection.cursor().execute("SELECT pg_backend_pid()").fetchone()[0]
+
+
+@task
+async def hang():
+    try:
+        await asyncio.sleep(600)
+    finally:
+        os.mkdir("cleaned-up")
 
 
 @task

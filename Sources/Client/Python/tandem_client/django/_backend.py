@@ -28,7 +28,7 @@ from .._errors import Fail, Retry, TandemError
 from .._settings import Settings
 from .._threads import run_inline
 from .._values import JSON
-from ._results import read_job, task_result
+from ._results import ENQUEUED_ATTRIBUTE, read_job, task_result
 
 _OPTIONS: JSON = {
     "URL": None,
@@ -87,7 +87,7 @@ class TandemBackend(BaseTaskBackend):  # type: ignore[misc, unused-ignore]
             content,
             priority=bisect.bisect(_PRIORITY_STEPS, task.priority) if task.priority else None,
             delay=task.run_after.astimezone() if is_deferred else None,
-            attributes=trace_attributes(),
+            attributes=trace_attributes() | ({ENQUEUED_ATTRIBUTE: now.isoformat()} if is_deferred else {}),
             result=self.options["KEEP_RESULTS"],
         )
         result = task_result(task, job.id, TaskResultStatus.READY, {"call": content, "enqueued": now.isoformat()})

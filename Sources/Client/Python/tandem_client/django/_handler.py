@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Iterator
 from typing import Any
 
 import django
-from django.db import close_old_connections, reset_queries
-from django.tasks import TaskContext, TaskResultStatus, task_backends
+from asgiref.sync import async_to_sync
+from django.core.cache import close_caches
+from django.db import close_old_connections, connections, reset_queries
+from django.tasks import Task, TaskContext, TaskResultStatus, task_backends
 from django.tasks.signals import task_finished, task_started
 from django.utils import timezone
 from django.utils.json import normalize_json
 
 from .._calls import continue_trace
 from .._errors import Fail
-from .._handlers import Handler, Job, error_text, json_result, traceback_text
+from .._handlers import Handler, Job, error_text, json_result, settle, traceback_text
 from .._leases import worker_name
 from .._values import JSON, encode
 from ._results import message_record, task_result
@@ -51,7 +54,7 @@ class DjangoHandler(Handler):
         context = [TaskContext(task_result=running)] if task.takes_context else []
         try:
             task_started.send(sender, task_result=running)
-            record["value"] = json_result(task.call(*context, *running.args, **running.kwargs), normalize_json)
+            record["value"] = json_result(_call(job, task, [*context, *running.args], running.kwargs), normalize_json)
         except BaseException as error:
             record.update(reason=self.reason(error), detail=traceback_text(error))
             is_final = not job.cancelled.is_set() and (job._is_last_attempt or isinstance(error, Fail))
@@ -60,19 +63,42 @@ class DjangoHandler(Handler):
             raise
         record["finished"] = timezone.now().isoformat()
         finish(TaskResultStatus.READY if job.cancelled.is_set() else TaskResultStatus.SUCCESSFUL)
-        if len(encode(record["call"])) > _REPEATED_CALL_BYTES_MAX:
+        if not _fits_in_result(record["call"]):
             del record["call"]
         return record
+
+
+def _call(job: Job, task: Task, args: list[Any], kwargs: JSON) -> object:
+    """Unlike `Task.call`, this lets the job's cancellation reach an async task."""
+    if not inspect.iscoroutinefunction(task.func):
+        return task.call(*args, **kwargs)
+    value, error = async_to_sync(settle)(job, task.acall(*args, **kwargs))
+    if error is not None:
+        raise error
+    return value
+
+
+def _fits_in_result(call: JSON) -> bool:
+    try:
+        return len(encode(call)) <= _REPEATED_CALL_BYTES_MAX
+    except ValueError:
+        # Python reads 1e999 as infinity, which JSON can't express.
+        return False
 
 
 def _fresh_connections(_: Job) -> Iterator[None]:
     """Django does this around each request. Without it, every job would fail after a restart of the database."""
     reset_queries()
     close_old_connections()
+    # By default, Django notices a dropped connection only after a query has failed, which would cost an attempt.
+    for database in connections.all(initialized_only=True):
+        if database.connection is not None and not database.is_usable():
+            database.close()
     try:
         yield
     finally:
         close_old_connections()
+        close_caches()
 
 
 def _load_in_child(alias: str, queue_name: str) -> DjangoHandler:

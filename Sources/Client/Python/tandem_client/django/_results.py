@@ -21,6 +21,8 @@ from .._errors import TandemError
 from .._queue import AsyncJobHandle
 from .._values import JSON
 
+# The timestamp of a delayed job is the time of its delivery, so the job carries the time when it was enqueued.
+ENQUEUED_ATTRIBUTE = "tandem-enqueued"
 _OPEN_STATES = {"unread": TaskResultStatus.READY, "waiting": TaskResultStatus.READY, "leased": TaskResultStatus.RUNNING}
 
 
@@ -50,7 +52,8 @@ def task_result(task: Task, job: int, status: TaskResultStatus, record: JSON) ->
 
 
 def message_record(message: JSON) -> JSON:
-    return {"call": message["content"], "enqueued": message["timestamp"]}
+    enqueued = message.get("attributes", {}).get(ENQUEUED_ATTRIBUTE) or message.get("timestamp")
+    return {"call": message["content"], "enqueued": enqueued}
 
 
 async def read_job(job: AsyncJobHandle) -> tuple[TaskResultStatus, JSON]:
@@ -79,13 +82,13 @@ async def _read_state(job: AsyncJobHandle, deadline: float, may_repeat: bool = T
         # The first response has only a preview of the content.
         return dict(await transport.call("GET", f"{job._queue._path}/messages/{state['id']}"))
     try:
-        content = (await transport.call("GET", f"/scheduled/{job.id}"))["message"]["content"]
+        message = (await transport.call("GET", f"/scheduled/{job.id}"))["message"]
     except TandemError as error:
         if error.type != "no-such-message" or not may_repeat:
             raise
         # The job has just become due.
         return await _read_state(job, deadline, may_repeat=False)
-    return {"state": "unread", "call": content}
+    return {"state": "unread", "message": message}
 
 
 def _error(reason: str, detail: str | None) -> TaskError:
