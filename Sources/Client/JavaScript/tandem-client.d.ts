@@ -200,7 +200,7 @@ export interface Queue<C = any, R = any> {
   status(options?: CallOptions): Promise<QueueStatus>;
   /**
    * Runs jobs until it is stopped, through failovers and outages. A job is acknowledged if the handler returns, and
-   * retried if it throws. It can run more than once. Set `timeout` if the handler can block the event loop.
+   * retried if it throws. It can run more than once.
    * @throws {Rejected} If leasing fails permanently, for example because the queue or the token is gone.
    */
   work(handler: (job: Job<C>) => R | Promise<R>, options?: WorkOptions<C>): Promise<void>;

@@ -7,13 +7,14 @@ import { check, duration, seconds } from "./values.js";
 
 /**
  * @typedef {import("./errors.js").TandemError} TandemError
+ * @typedef {import("./node-standby.js").Standby} Standby
  *
  * @typedef {object} Platform What Node.js replaces.
  * @property {(url: string, init: RequestInit) => Promise<Response>} [fetch]
  * @property {Crypto} [crypto]
  * @property {() => string} [workerName]
  * @property {() => Isolate} [captureContext]
- * @property {(worker: import("./worker.js").Worker) => import("./node-standby.js").Standby} [standby]
+ * @property {(worker: import("./worker.js").Worker) => Promise<Standby | undefined>} [standby]
  *
  * @typedef {(action: () => unknown) => unknown} Isolate Runs an action in a copy of the captured asynchronous context.
  *
@@ -28,6 +29,7 @@ import { check, duration, seconds } from "./values.js";
  * @property {number} [wait] The seconds of a long poll, which are added to the timeout. Default: the path's `wait`.
  * @property {number} [timeout]
  * @property {AbortSignal} [signal]
+ * @property {Platform["fetch"]} [fetch]
  *
  * @typedef {object} Failure
  * @property {TandemError} error
@@ -169,7 +171,7 @@ export class Cluster {
         ...(call.key === undefined ? {} : { "Idempotency-Key": call.key }),
         ...call.headers,
       };
-      const send = this.platform.fetch ?? fetch;
+      const send = call.fetch ?? this.platform.fetch ?? fetch;
       // `fetch` would drop the token when it follows a redirect.
       const init = { method: call.method, headers, body, signal: abort.signal };
       const response = await send(node + path + query, { ...init, redirect: "manual" });

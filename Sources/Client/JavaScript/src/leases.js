@@ -5,7 +5,7 @@ import { now } from "./timers.js";
 import { duration, seconds } from "./values.js";
 
 /**
- * @typedef {{lease: string, attempt: number, message: import("../tandem-client").Message}} Delivery
+ * @typedef {{lease: string, attempt: number, restart?: boolean, message: import("../tandem-client").Message}} Delivery
  * @typedef {{lease: string, result?: import("../tandem-client").Draft}} Ack
  */
 
@@ -20,12 +20,14 @@ export class Leases {
   /**
    * @param {import("./queue.js").Queue} queue
    * @param {(delivery: Delivery) => void} accept
-   * @param {AbortSignal} stop
+   * @param {() => boolean} wantsJobs
    */
-  constructor(queue, accept, stop) {
+  constructor(queue, accept, wantsJobs) {
     this.queue = queue;
     this.accept = accept;
-    this.stop = stop;
+    this.wantsJobs = wantsJobs;
+    /** @type {import("./node-standby.js").Standby | undefined} */
+    this.standby = undefined;
     const name = queue.cluster.platform.workerName?.();
     /** @type {Record<string, string>} */
     this.headers = name ? { "Tandem-Worker": name } : {};
@@ -52,9 +54,10 @@ export class Leases {
   }
 
   /** @param {import("../tandem-client").QueueStatus} settings */
-  configure({ lease, maxBatchPerGroup }) {
+  configure({ lease, timeout = lease, maxBatchPerGroup }) {
     if (lease === undefined) throw new Unavailable("the response is not a queue; check that the URL points to Tandem");
-    this.seconds = Math.max(seconds("lease", lease), secondsMin);
+    // Only an extension tells the worker that the queue's timeout has passed.
+    this.seconds = Math.max(Math.min(seconds("lease", lease), seconds("timeout", timeout)), secondsMin);
     // One request could lease several jobs of a group. The group is locked while any of them is leased, so requests
     // for one job each keep its order.
     this.perRequest = maxBatchPerGroup ? 1 : leasesMax;
@@ -67,6 +70,14 @@ export class Leases {
    */
   lease(max, wait, signal) {
     return this.deliver(this.post("lease", this.request(max), { wait, signal }));
+  }
+
+  /**
+   * @param {number} id
+   * @returns {Promise<import("./results.js").JobState>}
+   */
+  lookUp(id) {
+    return this.call({ method: "GET", path: `${this.queue.path}/messages/${id}?preview=1` });
   }
 
   /** @param {string[]} leases */
@@ -124,7 +135,7 @@ export class Leases {
    */
   async ackAll(acks) {
     const results = acks.flatMap(({ result }) => result ?? []);
-    const wantsNext = !this.stop.aborted && now() > this.nextRejectedAt + upgradeCheckInterval;
+    const wantsNext = this.wantsJobs() && now() > this.nextRejectedAt + upgradeCheckInterval;
     const body = {
       leases: acks.map(({ lease }) => lease),
       send: results.length > 0 ? results : undefined,
@@ -146,13 +157,18 @@ export class Leases {
    * @param {object} body
    * @param {Partial<import("./cluster.js").Call>} options
    */
-  async post(action, body, options = {}) {
+  post(action, body, options = {}) {
+    return this.call({ method: "POST", path: `${this.queue.path}/${action}`, body, isHarmless: true, ...options });
+  }
+
+  /** @param {import("./cluster.js").Call} call */
+  async call(call) {
     if (this.closed) throw this.closed;
     const request = new AbortController();
     this.requests.add(request);
-    const call = { method: "POST", path: `${this.queue.path}/${action}`, body, isHarmless: true };
+    const headers = { ...this.headers, ...call.headers };
     return this.queue.cluster
-      .call({ ...call, signal: request.signal, ...options, headers: { ...this.headers, ...options.headers } })
+      .call({ signal: request.signal, fetch: this.standby?.fetch, ...call, headers })
       .finally(() => this.requests.delete(request));
   }
 

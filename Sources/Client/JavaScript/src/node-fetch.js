@@ -5,6 +5,7 @@ import https from "node:https";
 /** Clients share their connections, because some applications create a client for each request. */
 const byCA = new Map();
 const fetchAtImport = globalThis.fetch;
+const dispatcherKeys = [1, 2].map((version) => Symbol.for(`undici.globalDispatcher.${version}`));
 
 /**
  * The part of `fetch` that the client uses, on connections of its own. The built-in one has no option for a CA, and
@@ -18,17 +19,33 @@ export function directFetch(ca) {
 }
 
 /**
- * Uses the global `fetch` while the application has mocked it or given it a proxy. Otherwise, a test's jobs would
- * reach the real cluster.
  * @param {string} url
  * @param {RequestInit} init
  * @returns {Promise<Response>}
  */
 export function defaultFetch(url, init) {
-  const dispatcher = Reflect.get(globalThis, Symbol.for("undici.globalDispatcher.1"));
-  const hasOwnDispatcher = dispatcher !== undefined && dispatcher.constructor.name !== "Agent";
-  const isReplaced = globalThis.fetch !== fetchAtImport || fetchAtImport.name !== "fetch";
-  return (isReplaced || hasOwnDispatcher ? fetch : directFetch())(url, init);
+  return (isFetchCustomized() ? fetch : directFetch())(url, init);
+}
+
+/** Whether the application has mocked the global `fetch`, or given it settings such as a proxy or a CA. */
+export function isFetchCustomized() {
+  const isReplaced = globalThis.fetch !== fetchAtImport || fetchAtImport?.name !== "fetch";
+  return isReplaced || !dispatcherKeys.every((key) => isDefaultDispatcher(Reflect.get(globalThis, key)));
+}
+
+/**
+ * undici has no public way to read an agent's settings. If its fields change, the agent counts as customized.
+ * @param {any} dispatcher
+ */
+function isDefaultDispatcher(dispatcher) {
+  // This wrapper only presents the dispatcher of version 2 to older copies of undici.
+  if (dispatcher === undefined || dispatcher.constructor.name === "Dispatcher1Wrapper") return true;
+  const { name, prototype } = dispatcher.constructor;
+  const fields = Object.getOwnPropertySymbols(dispatcher).map((key) => [key.description, dispatcher[key]]);
+  const { options, factory } = Object.fromEntries(fields);
+  const isPlain = name === "Agent" && dispatcher.dispatch === prototype.dispatch && factory?.name === "defaultFactory";
+  const isUnset = (/** @type {unknown} */ value) => value === undefined || value === Infinity;
+  return isPlain && options !== undefined && Object.values(options).every(isUnset);
 }
 
 /**

@@ -6,7 +6,7 @@ import { hostname } from "node:os";
 import { env, pid, versions } from "node:process";
 import { clientOptions, Tandem as Client } from "./client.js";
 import { checkToken } from "./credentials.js";
-import { defaultFetch, directFetch } from "./node-fetch.js";
+import { defaultFetch, directFetch, isFetchCustomized } from "./node-fetch.js";
 import { Standby } from "./node-standby.js";
 import { check } from "./values.js";
 
@@ -19,13 +19,17 @@ export class Tandem extends Client {
     const { url = env.TANDEM_URL || undefined, token = environmentToken(), ca = env.TANDEM_CA || undefined } = given;
     check(!given.fetch || ca === undefined, "fetch can't be combined with ca or TANDEM_CA; give the CA to your fetch");
     // These runtimes only emulate the HTTP modules of Node.js.
-    const prefersBuiltIn = Boolean(versions.bun ?? versions.deno) && ca === undefined;
+    const isEmulated = Boolean(versions.bun ?? versions.deno);
+    const prefersBuiltIn = isEmulated && ca === undefined;
     /** @type {import("./cluster.js").Platform} */
     const platform = { crypto: webcrypto, workerName, captureContext };
     if (!prefersBuiltIn && !given.fetch) {
       const certificates = ca === undefined ? undefined : readCA(ca);
       platform.fetch = certificates === undefined ? defaultFetch : directFetch(certificates);
-      platform.standby = (worker) => new Standby(worker, certificates);
+      platform.standby = async (worker) => {
+        const isDirect = certificates !== undefined || !isFetchCustomized();
+        return isDirect && !isEmulated ? Standby.start(worker, certificates) : undefined;
+      };
     }
     super({ ...given, url, token, ca }, platform);
   }

@@ -14,6 +14,8 @@ import { check, checkOptions, seconds, target } from "./values.js";
 export const resultAttribute = "tandem-result";
 
 const otherCauses = "expired, or the job was discarded or collapsed";
+const delayedOnGateway =
+  "a gateway runs a delayed job under a new ID, so it can't find the result; let the handler send its value instead";
 const waitMax = 10;
 /** The time for a request that starts just before the deadline. */
 const lastRequestTimeout = 2;
@@ -134,6 +136,7 @@ class Watch {
       this.startSearch();
     } catch (error) {
       if (!(error instanceof Rejected)) throw error;
+      if (error.type === "not-on-this-engine" && this.mayNeedSearch) throw new Rejected(delayedOnGateway, error);
       const isUnsupported = /^(no-such-path|not-on-this-engine)$/.test(error.type ?? "");
       if (error.type === "no-such-message" && this.mayNeedSearch) this.startSearch();
       else if (isUnsupported || error.message.includes("is a scheduled message")) this.hasStates = false;

@@ -12,6 +12,8 @@ import { after, now, sleep } from "./timers.js";
 
 /** A promise can't be cancelled, so a stopping worker abandons a handler that ignores its signal for this long. */
 const abandonAfter = 1;
+/** The same for a handler whose lease is lost. Until then, it keeps its slot, and the job's next run waits. */
+const abandonLostAfter = 7;
 
 /**
  * One run of the handler, from the lease until its outcome is reported. An attempt counts only if the handler failed,
@@ -59,6 +61,12 @@ export class Run {
     this.timerCancellations.push(after(abandonAfter, () => this.abandon(this.endCancelled())));
   }
 
+  /** @param {Error} reason */
+  lose(reason) {
+    this.cancel("lost", reason);
+    this.timerCancellations.push(after(abandonLostAfter, () => this.timeOut(abandonLostAfter)));
+  }
+
   /** @param {number} limit */
   timeOut(limit) {
     this.worker.noteAbandoned(this);
@@ -82,7 +90,8 @@ export class Run {
   async supervise(previous) {
     /** @type {Promise<Outcome | undefined>} */
     const abandoned = new Promise((resolve) => (this.abandon = resolve));
-    await this.report(await Promise.race([abandoned, this.handle(previous)]));
+    const handled = this.handle(previous).finally(() => this.worker.abandoned.delete(this));
+    await this.report(await Promise.race([abandoned, handled]));
     this.state = "ended";
     for (const cancel of this.timerCancellations) cancel();
   }
@@ -92,13 +101,15 @@ export class Run {
    * @returns {Promise<Outcome | undefined>} nothing if there is no lease left to end
    */
   async handle(previous) {
-    await previous?.done;
     const { worker, job } = this;
+    const release = await worker.quarantine.admit(this);
+    if (release) return this.endCancelled() && release;
+    if (previous) await previous.done;
     if (this.cancellation.signal.aborted || worker.stop.signal.aborted) return this.endCancelled();
     const { timeout } = worker.options;
     const cancelTimeout = timeout === undefined ? () => {} : after(timeout, () => this.timeOut(timeout));
     this.timerCancellations.push(cancelTimeout);
-    worker.standby?.hold(this.lease);
+    worker.leases.standby?.renew();
     try {
       const value = await worker.call(job);
       // A handler that returns after a cancellation may have stopped early.
@@ -112,7 +123,6 @@ export class Run {
       return this.end({ action: "nack", ...describe(error) });
     } finally {
       cancelTimeout();
-      worker.abandoned.delete(this);
     }
   }
 
@@ -141,7 +151,7 @@ export class Run {
   async extensionRefused(lease, error) {
     const isReplaced = await this.isReplaced(lease, error);
     // Once the handler has ended, `report` handles errors instead.
-    if (this.state === "running" && !isReplaced) this.cancel("lost", explain("stopping the job", error));
+    if (this.state === "running" && !isReplaced) this.lose(explain("stopping the job", error));
   }
 
   /**

@@ -3,6 +3,7 @@ import { Retry, TandemError } from "./errors.js";
 import { extendLeases } from "./extender.js";
 import { isOutage } from "./failures.js";
 import { Leases } from "./leases.js";
+import { Quarantine } from "./quarantine.js";
 import { Run } from "./run.js";
 import { after, onAbort, sleep } from "./timers.js";
 import { check, checkOptions, seconds } from "./values.js";
@@ -41,18 +42,18 @@ export class Worker {
     this.call = (/** @type {Job} */ job) => isolate(() => (around ? callWithin(around, handler, job) : handler(job)));
     this.options = { ...options, concurrency, timeout, grace: seconds("grace", grace) };
     this.stop = new AbortController();
-    this.leases = new Leases(queue, (delivery) => this.accept(delivery), this.stop.signal);
+    this.quarantine = new Quarantine(this);
+    const wantsJobs = () => !this.stop.signal.aborted && !this.quarantine.isActive;
+    this.leases = new Leases(queue, (delivery) => this.accept(delivery), wantsJobs);
     /** @type {Map<number, Run>} The latest run of each message. */
     this.latest = new Map();
     /** @type {Set<Run>} */
     this.runs = new Set();
-    /** @type {Set<Run>} The runs whose handlers have not returned since their timeout. */
+    /** @type {Set<Run>} The runs whose handlers have not returned since their timeout or a lost lease. */
     this.abandoned = new Set();
     /** @type {Error | undefined} Why the worker has stopped itself. */
     this.failure = undefined;
     this.extension = new AbortController();
-    /** @type {import("./node-standby.js").Standby | undefined} */
-    this.standby = undefined;
     this.isGraceOver = false;
     /** Wakes the loop that waits for a free slot. */
     this.wake = () => {};
@@ -119,15 +120,20 @@ export class Worker {
     const { concurrency, untilEmpty } = this.options;
     const settings = await this.queue.status({ signal });
     // Running jobs depend on the pace of their extensions, so the lease duration stays while there are any.
-    if (this.runs.size === 0) this.configure(settings);
+    if (this.runs.size === 0) await this.configure(settings);
     let wait = 0;
     while (!signal.aborted) {
-      const free = concurrency - this.latest.size;
+      const { isActive, slots } = this.quarantine;
+      const free = Math.min(concurrency - this.latest.size, slots);
       if (free <= 0) {
+        // A quarantine also frees a slot as time passes.
+        const cancelTimer = isActive ? after(leaseWait, () => this.wake()) : undefined;
         await new Promise((resolve) => (this.wake = () => resolve(undefined)));
+        cancelTimer?.();
         continue;
       }
       const count = await this.leases.lease(free, wait, lastRequest);
+      await this.quarantine.noteLease(isActive);
       wait = untilEmpty && count > 0 ? 0 : leaseWait;
       if (untilEmpty && count === 0) {
         const { unread, unreadIsLowerBound, leased, waiting } = await this.queue.status({ signal });
@@ -137,25 +143,27 @@ export class Worker {
   }
 
   /** @param {import("../tandem-client").QueueStatus} settings */
-  configure(settings) {
+  async configure(settings) {
     this.leases.configure(settings);
+    this.quarantine.attempts = Number(settings.attempts);
     this.extension.abort();
     this.extension = new AbortController();
     extendLeases(this, this.extension.signal);
-    if (this.options.timeout === undefined) return;
-    const standby = this.queue.cluster.platform.standby?.(this);
+    const standby = await this.queue.cluster.platform.standby?.(this);
     onAbort(this.extension.signal, () => standby?.close());
-    this.standby = standby;
+    this.leases.standby = standby;
   }
 
   /** @param {import("./leases.js").Delivery} delivery */
   accept(delivery) {
     const { id } = delivery.message;
     const previous = this.latest.get(id);
-    this.standby?.hold(delivery.lease);
+    if (delivery.restart && previous?.state === "running") {
+      previous.lose(new TandemError("stopping the job: it timed out or was cancelled, and starts again"));
+    }
     // After an outage, the cluster may deliver a job that this worker is still handling.
-    if (previous?.needsLease) {
-      this.standby?.drop(previous.lease);
+    if (previous?.needsLease && !delivery.restart) {
+      if (previous.lease !== delivery.lease) this.leases.standby?.drop(previous.lease);
       previous.lease = delivery.lease;
       return;
     }
@@ -165,7 +173,7 @@ export class Worker {
     run.done.then(() => {
       if (this.latest.get(id) === run) this.latest.delete(id);
       this.runs.delete(run);
-      this.standby?.drop(run.lease);
+      this.leases.standby?.drop(run.lease);
       this.wake();
     });
   }
@@ -200,7 +208,11 @@ async function callWithin(around, handler, job) {
   let settled;
   try {
     await around(job, () => {
-      handled = new Promise((resolve) => resolve(handler(job)));
+      handled = new Promise((resolve) => resolve(handler(job))).then((value) => {
+        // A cancelled job runs again, so the hook must not commit its work.
+        if (job.signal.aborted) throw job.signal.reason;
+        return value;
+      });
       settled = Promise.allSettled([handled]);
       return handled;
     });

@@ -18,7 +18,7 @@ const application = `
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5000);
       throw new Fail("hopeless");
     };
-    await queue.work(block, { untilEmpty: true, timeout: 60 });
+    await queue.work(block, { untilEmpty: true });
     const error = await job.result().catch(Object);
     class Own extends JobFailed {}
     console.log(error.reason, error.attempt, error instanceof JobFailed, error instanceof Own);
@@ -32,7 +32,29 @@ test("require works with import, proxies are ignored, and a blocked worker keeps
   await run("sh", ["-c", JSON.parse(readFileSync(`${installed}/package.json`)).scripts.prepack], { cwd: installed });
   writeFileSync(`${directory}/app.cjs`, application);
   const proxy = `http://${await closedAddress()}`;
-  const proxied = { TANDEM_URL: env.TANDEM_URL, NODE_USE_ENV_PROXY: "1", HTTP_PROXY: proxy };
+  const proxied = { TANDEM_URL: env.TANDEM_URL, HTTP_PROXY: proxy };
   const { stdout } = await run(execPath, ["app.cjs", uniqueName()], { cwd: directory, env: proxied, ...bounded });
   assert.equal(stdout, "hopeless 1 true false\n");
+});
+
+// Node.js does not export its undici, so this takes the class from the default agent.
+const withOwnAgent = `
+  new Response();
+  const key = [2, 1].map((version) => Symbol.for("undici.globalDispatcher." + version)).find((key) => globalThis[key]);
+  const [entry, url, ca, token, name] = process.argv.slice(1);
+  globalThis[key] = new globalThis[key].constructor({ connect: { ca: fs.readFileSync(ca) } });
+  import(entry).then(async ({ Tandem }) => {
+    const queue = new Tandem({ url, token }).queue(name);
+    await queue.create();
+    const job = await queue.enqueue("trusted", { result: true });
+    await queue.work(({ content }) => content, { untilEmpty: true });
+    console.log(await job.result());
+  });
+`;
+
+test("the CA of the application's global dispatcher is trusted", bounded, async () => {
+  const entry = new URL("support.mjs", import.meta.url).href;
+  const values = [entry, env.SECURE_URL, env.SECURE_CA, env.SECURE_TOKEN, `shop/${uniqueName()}`];
+  const { stdout } = await run(execPath, ["--eval", withOwnAgent, ...values], bounded);
+  assert.equal(stdout, "trusted\n");
 });

@@ -157,6 +157,13 @@ test("queues", { ...bounded, concurrency: true }, async (suite) => {
     assert.equal(await queue.job(id).result(), 3889108265204450031n);
   });
 
+  it("a delayed job that failed is found by its ID alone", async (t) => {
+    const queue = await createQueue();
+    work(t, queue, () => Promise.reject(new Fail("hopeless")));
+    const { id } = await queue.enqueue("job", { result: true, delay: 0.5 });
+    await assert.rejects(queue.job(id).result(), { reason: "hopeless" });
+  });
+
   it("each job starts in the context of the worker", async () => {
     const queue = await createQueue();
     await queue.enqueueMany(["a", "b", "c"]);
@@ -192,9 +199,12 @@ test("queues", { ...bounded, concurrency: true }, async (suite) => {
   it("a timeout fails a job whose handler then returns, and an onError that rejects is harmless", async (t) => {
     const queue = await createQueue({ attempts: 1 });
     const handler = ({ signal }) => new Promise((resolve) => signal.addEventListener("abort", () => resolve("half")));
-    work(t, queue, handler, { timeout: "50ms", onError: () => Promise.reject("expected by the test") });
+    const ends = [];
+    const around = (_, run) => run().then(() => ends.push("commit"), () => ends.push("rollback"));
+    work(t, queue, handler, { timeout: "50ms", around, onError: () => Promise.reject("expected by the test") });
     const job = await queue.enqueue("slow", { result: true });
     await assert.rejects(job.result(), { reason: "timed out after 0.05s" });
+    assert.deepEqual(ends, ["rollback"]);
   });
 
   it("too many hung handlers stop the worker", async () => {
@@ -217,6 +227,7 @@ test("queues", { ...bounded, concurrency: true }, async (suite) => {
     const errors = work(t, queue, ({ content }) => 2 * content, { concurrency: 3 });
     const jobs = await Promise.all([1, 2, 3].map((content) => queue.enqueue(content, { result: true })));
     assert.deepEqual(await Promise.all(jobs.map((job) => job.result())), [2, 4, 6]);
+    await assert.rejects(queue.job(0, new Date().toJSON()).result(), { name: "Rejected", message: /delayed job/ });
     assert.deepEqual(errors, []);
   });
 

@@ -1,4 +1,5 @@
 // The worker for scenarios.yaml. Usage: node worker.mjs QUEUE CONCURRENCY GRACE_SECONDS [TIMEOUT_SECONDS]
+/* global Atomics, SharedArrayBuffer */
 import { existsSync, writeSync } from "node:fs";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -12,7 +13,13 @@ async function handle({ content: { name, do: actions, value, number }, attempt, 
   if (action === "retry") throw new Retry(`later ${name}`, 0.2);
   if (action === "odd") throw null;
   if (action === "echo") writeSync(1, `number ${number}\n`);
+  if (action === "crash") process.kill(process.pid, "SIGKILL");
   if (action === "hang") await new Promise(() => {});
+  if (action === "block") {
+    // Let the worker ask for more jobs first.
+    await sleep(0);
+    while (!existsSync(name)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+  }
   while (["hold", "quit"].includes(action) && !existsSync(name)) {
     if (signal.aborted) {
       writeSync(1, `cancelled ${name}\n`);
