@@ -229,7 +229,7 @@
     - output: [start a 1, start b 1, start c 1, cancelled b]
 
 - name: an operator's cancel frees the slot of a handler that hangs
-  only: [python]
+  only: [python, javascript]
   queue: {lease: 1s}
   jobs: {a: {do: [hang]}, b: {result: true}}
   steps:
@@ -278,7 +278,7 @@
     - outlasts_lease: a
 
 - name: a running job names its worker, and an operator can cancel it
-  only: [python, processes]
+  only: [python, processes, javascript]
   queue: {lease: 1s}
   jobs: {a: {do: [quit], result: true}, b: {}}
   steps:
@@ -289,7 +289,7 @@
     - failures: {a: cancelled}
 
 - name: a failed attempt has its traceback
-  only: [python, processes]
+  only: [python, processes, javascript]
   queue: {attempts: 1}
   jobs: {a: {do: [raise]}}
   steps:
@@ -297,7 +297,7 @@
     - details: {a: broken a}
 
 - name: the queue's timeout cancels the handler
-  only: [python]
+  only: [python, javascript]
   queue: {lease: 1h, timeout: 2s, attempts: 1}
   jobs: {a: {do: [hold], result: true}, b: {}}
   steps:
