@@ -20,9 +20,10 @@ from tandem_client import AsyncTandem, JobFailed
 from workers import PYTHON, processes_in
 
 MORE_TASKS = """
-import asyncio, os, time
+import asyncio, os, socket, time
 from tandem_client import AsyncTandem, Tandem
 
+socket.setdefaulttimeout(0.1)
 reports = AsyncTandem().queue("reports")
 emails = Tandem().queue("emails")
 

@@ -151,6 +151,15 @@ def test_a_worker_cleans_up_between_tasks(sandbox, project):
     assert queue.job(sent.json()["id"]).result(TIMEOUT)["value"] is False
 
 
+def test_a_module_of_tasks_can_apply_gevents_patches(sandbox, node):
+    tasks = recipe("Define and run a task", {}, name="tasks")
+    sandbox.write("tasks.py", f"from gevent import monkey\nmonkey.patch_all()\n{tasks}")
+    job = Tandem(node.url).queue("emails").enqueue({"task": "welcome", "args": [17]}, result=True)
+    command = ["-m", "tandem_client", "work", "tasks", "--processes=1", "--until-empty"]
+    assert sandbox.start(PYTHON, *command, env={"TANDEM_URL": node.url}).wait(TIMEOUT) == 0
+    assert job.result() == "welcomed user 17"
+
+
 @pytest.mark.timeout(900)
 def test_tasks_finish_through_a_database_restart_a_deploy_and_a_failover(project, report):
     # Persistent connections are the ones that go stale.

@@ -21,6 +21,7 @@ import signal
 import socket
 import sys
 import threading
+from multiprocessing.connection import Connection
 from typing import Any, BinaryIO
 
 from ._handlers import Handler, Job, traceback_text
@@ -35,21 +36,26 @@ def frame(value: object) -> bytes:
     return len(data).to_bytes(LENGTH_BYTES, "big") + data
 
 
-def serve(channel: socket.socket, log_level: int | None) -> None:
-    _isolate(channel)
+def serve(parent: Connection, log_level: int | None) -> None:
+    with parent:
+        channel = _adopt(os.dup(parent.fileno()))
+    _isolate()
     _leave_terminal()
     if isinstance(sys.stdout, io.TextIOWrapper):
         # A kill would lose the buffered output, even that of earlier jobs.
         sys.stdout.reconfigure(line_buffering=True)
-    incoming = channel.makefile("rb")
     # Jobs share the loop, so that async handlers can keep connections.
     loop = asyncio.new_event_loop()
     asyncio.set_event_loop(loop)
     try:
-        handler: Handler = _receive(incoming)
+        with channel.makefile("rb") as incoming:
+            handler: Handler = _receive(incoming)
     except BaseException as error:
         channel.sendall(frame(traceback_text(error)))
         return
+    # If the handler's imports have applied gevent's patches, the earlier socket would block every greenlet.
+    channel = _adopt(channel.detach())
+    incoming = channel.makefile("rb")
     if log_level is not None:
         # This does nothing if importing the application has configured logging.
         logging.basicConfig(level=log_level, format=LOG_FORMAT)
@@ -69,14 +75,21 @@ def serve(channel: socket.socket, log_level: int | None) -> None:
     loop.close()
 
 
-def _isolate(channel: socket.socket) -> None:
+def _adopt(descriptor: int) -> socket.socket:
+    channel = socket.socket(fileno=descriptor)
+    # The application may have set a default timeout for all sockets.
+    channel.settimeout(None)
+    # The parent detects a crash by the end of the channel, so no other process may keep that open.
+    channel.set_inheritable(False)
+    os.register_at_fork(after_in_child=lambda: os.close(channel.detach()) if channel.fileno() >= 0 else None)
+    return channel
+
+
+def _isolate() -> None:
     # In a group of its own, the child can be killed together with the programs that its handler started.
     os.setpgid(0, 0)
     # systemd signals every process of a service, but the parent decides when a job ends. Programs inherit SIG_IGN.
     handle_signals(lambda *_: None)
-    # The parent detects a crash by the end of the channel, so no other process may keep that open.
-    channel.set_inheritable(False)
-    os.register_at_fork(after_in_child=lambda: os.close(channel.detach()) if channel.fileno() >= 0 else None)
     if sys.platform == "linux" and (parent := multiprocessing.parent_process()):
         import fcntl
 

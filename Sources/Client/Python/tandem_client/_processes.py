@@ -18,6 +18,7 @@ import socket
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from multiprocessing.connection import Connection
 from typing import Any
 
 from ._child import LENGTH_BYTES, frame, serve
@@ -142,13 +143,14 @@ class ProcessPool:
             jobs += 1
 
 
-async def _open_channel() -> tuple[asyncio.StreamReader, asyncio.StreamWriter, socket.socket]:
+async def _open_channel() -> tuple[asyncio.StreamReader, asyncio.StreamWriter, Connection]:
     own_end, other_end = socket.socketpair()
-    return *await asyncio.open_connection(sock=own_end), other_end
+    # multiprocessing can't pass a socket of gevent to the child.
+    return *await asyncio.open_connection(sock=own_end), Connection(other_end.detach())
 
 
 class _Child:
-    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, channel: socket.socket) -> None:
+    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, channel: Connection) -> None:
         self.is_killed = False
         self._reader = reader
         self._writer = writer
