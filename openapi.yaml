@@ -2942,6 +2942,7 @@ paths:
                     lagEntries: 0
                     lastContactMs: 0
                     clockOffsetMs: 0
+                    roundTripMs: null
                     reachable: true
                     stalled: false
                 clock: { hlc: 019ab1f3c2580000, synchronized: true, offsetMs: 0.012, maxErrorMs: 3.5 }
@@ -3300,6 +3301,15 @@ paths:
       summary: Fetch copies of corrupted log entries.
       requestBody: { $ref: '#/components/requestBodies/Peer' }
       responses: *peerResponses
+  /delivered:
+    post:
+      operationId: delivered
+      tags: [internal]
+      x-internal: true
+      summary: Tell the primary which forwarded leases were sent to their workers.
+      requestBody: { $ref: '#/components/requestBodies/Peer' }
+      responses: *peerResponses
+
   /form:
     post:
       operationId: form
@@ -4866,6 +4876,11 @@ components:
             How far the member's wall clock is ahead of this node's. The value is the median over the fastest heartbeats
             of the last 10 s, and its error is at most half their round-trip time. Backups get their values through the
             primary.
+        roundTripMs:
+          type: [number, 'null']
+          description: |
+            The network's round-trip time to the member, from the fastest recent heartbeat. The primary knows it for
+            every other member, and those know it for the primary.
         reachable: { type: [boolean, 'null'] }
         stalled:
           type: [boolean, 'null']
@@ -4942,6 +4957,7 @@ components:
             - indexing
             - joining
             - keep-holds-log
+            - member-distant
             - member-stalled
             - member-unreachable
             - mixed-versions

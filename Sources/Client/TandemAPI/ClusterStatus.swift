@@ -100,6 +100,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
         public package(set) var lastContactMs: Int64?
         /// How far the member's clock is ahead of the responding node's, in milliseconds.
         public package(set) var clockOffsetMs: Double?
+        /// The network's round-trip time between the responding node and the member, in milliseconds.
+        public package(set) var roundTripMs: Double?
         /// Whether the member is reachable.
         public package(set) var reachable: Bool?
         /// Whether the member responds, but has stopped storing entries.

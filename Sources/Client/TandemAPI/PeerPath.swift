@@ -12,8 +12,10 @@ package enum PeerPath {
     package static let snapshot = "/snapshot"
     /// Copies of entries that the sender lost.
     package static let repair = "/repair"
+    /// Confirmations that forwarded leases were sent to their workers.
+    package static let delivered = "/delivered"
     /// Cluster bootstrap.
     package static let form = "/form"
 
-    package static let all = [replicate, vote, readIndex, takeOver, snapshot, repair, form]
+    package static let all = [replicate, vote, readIndex, takeOver, snapshot, repair, delivered, form]
 }

@@ -17,6 +17,7 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
     case indexing
     case joining
     case keepHoldsLog = "keep-holds-log"
+    case memberDistant = "member-distant"
     case memberStalled = "member-stalled"
     case memberUnreachable = "member-unreachable"
     case mixedVersions = "mixed-versions"
@@ -36,5 +37,7 @@ package enum StatusProblemName: String, CaseIterable, Sendable {
     case unhandledRemoved = "unhandled-removed"
 
     /// Whether `/status` lists it in `notices`. Scripts and alerts treat a node with any `problems` as unhealthy.
-    package var isNotice: Bool { [.keepHoldsLog, .recipientFull, .recurringBlocked, .subjectRefused].contains(self) }
+    package var isNotice: Bool {
+        [.keepHoldsLog, .memberDistant, .recipientFull, .recurringBlocked, .subjectRefused].contains(self)
+    }
 }

@@ -76,7 +76,11 @@ function summary({ members }, { leader, term, role, messages, lastId, storage })
  * @param {Monitor} monitor
  */
 export function problemList(monitor) {
-  const all = [...monitor.reports].flatMap(([id, { status }]) => status.problems.map((problem) => ({ id, ...problem })))
+  const all = [...monitor.reports].flatMap(([id, { status }]) => {
+    // The other notices are about queues and retention, not about the cluster's health.
+    const distant = status.notices?.filter(({ name }) => name === "member-distant") ?? []
+    return [...status.problems, ...distant].map((problem) => ({ id, ...problem }))
+  })
   return [...new Set(all.map(({ name }) => name))].map((name) => {
     const page = explanation(name)
     const isOutage = name === "no-primary"

@@ -31,7 +31,7 @@ function link({ reachable, stalled, lagEntries }) {
 }
 
 /** @param {Member} member @param {Monitor} monitor */
-function node({ id, url, kind, reachable, stalled, matchIndex, clockOffsetMs }, monitor) {
+function node({ id, url, kind, reachable, stalled, matchIndex, roundTripMs, clockOffsetMs }, monitor) {
   const own = monitor.reports.get(id)?.status
   const leader = monitor.status?.leader
   const [isPrimary, isDown] = [id === leader?.id, reachable === false]
@@ -44,6 +44,7 @@ function node({ id, url, kind, reachable, stalled, matchIndex, clockOffsetMs }, 
     h("small", { class: "clip", title: url }, url.replace(/^\w+:\/\//, ""), own && ` · v${own.node.version}`),
     h("dl", "",
       fact("Log index", count(matchIndex || own?.lastIndex)),
+      fact("Round trip", duration(isDown ? null : roundTripMs)),
       fact("Clock offset", offset(isDown ? null : clockOffsetMs)),
       fact("Uptime", duration(own && Math.max(1, own.node.uptimeSeconds) * 1000))))
 }

@@ -11,6 +11,7 @@ import { may } from "./session.js"
  * @property {number | null} matchIndex
  * @property {number | null} lagEntries
  * @property {number | null} clockOffsetMs
+ * @property {number | null} [roundTripMs]
  * @property {boolean | null} reachable
  * @property {boolean | null} [stalled]
  */
@@ -29,6 +30,7 @@ import { may } from "./session.js"
  * @property {Member[]} members
  * @property {{bytes: number, freeBytes: number | null}} storage
  * @property {{name: string, detail: string}[]} problems
+ * @property {{name: string, detail: string}[]} [notices]
  */
 
 /** @typedef {{url: string, status: Status, time: number}} Report */

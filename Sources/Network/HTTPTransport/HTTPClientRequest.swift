@@ -19,6 +19,12 @@ package struct HTTPClientRequest: Sendable {
     /// The maximum time without traffic in either direction, or nil for no limit. The server's processing time counts
     /// toward it.
     package var stallTimeout: Duration?
+    /// How long the transfer may continue after the request has failed with `.timedOut`. A slow handshake or response
+    /// then leaves a connection for the next request. The server may receive the request that much later. Only
+    /// `HTTPClient` supports it, for a few requests per origin.
+    package var gracePeriod: Duration?
+    /// Receives a response that arrives in the grace period.
+    package var onLateResponse: (@Sendable (HTTPClientResponse) -> Void)?
     /// The maximum size of the response body.
     package var responseBytesMax: Int
     /// Called with `Content-Length` before the body is received. If it returns false, the response is too large.

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -15,12 +17,22 @@ enum { EVENTS_PER_WAIT = 64 };
 /* No timer is set. */
 static const int64_t NEVER = INT64_MAX;
 
+struct socket_use {
+  long pool;
+  /* Identifies the socket, because any thread may reuse its descriptor once libcurl has closed it. 0 until known. */
+  ino_t inode;
+  bool has_transfer;
+};
+
 struct ccurl_engine {
   CURLM *multi;
   int epoll;
   int wake;
   /* Milliseconds of CLOCK_MONOTONIC. */
   int64_t timer_due;
+  /* Indexed by descriptor. */
+  struct socket_use *sockets;
+  int socket_count;
 };
 
 static int64_t monotonic_ms(void) {
@@ -29,11 +41,21 @@ static int64_t monotonic_ms(void) {
   return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
+static ino_t inode_of(int socket) {
+  struct stat status;
+  return fstat(socket, &status) == 0 && S_ISSOCK(status.st_mode) ? status.st_ino : 0;
+}
+
 /* CURLMOPT_SOCKETFUNCTION: libcurl reports the sockets that it waits for. This interface costs O(1) per event, whereas
    curl_multi_poll and curl_multi_perform poll() every in-flight transfer on each call. */
 static int socket_wanted(CURL *easy, curl_socket_t socket, int what, void *engine_pointer, void *known) {
   (void)easy;
   struct ccurl_engine *engine = engine_pointer;
+  if (socket < engine->socket_count) {
+    struct socket_use *use = &engine->sockets[socket];
+    use->has_transfer = what != CURL_POLL_REMOVE;
+    if (use->has_transfer && use->inode == 0) use->inode = inode_of(socket);
+  }
   if (what == CURL_POLL_REMOVE) {
     epoll_ctl(engine->epoll, EPOLL_CTL_DEL, socket, NULL);
     return 0;
@@ -83,10 +105,37 @@ ccurl_engine *ccurl_engine_new(int wake, long idle_connections_max) {
 void ccurl_engine_free(ccurl_engine *engine) {
   if (engine->multi) curl_multi_cleanup(engine->multi);
   if (engine->epoll >= 0) close(engine->epoll);
+  free(engine->sockets);
   free(engine);
 }
 
-bool ccurl_engine_add(ccurl_engine *engine, ccurl_transfer *transfer) {
+bool ccurl_engine_adopt(const struct ccurl_transfer *transfer, curl_socket_t socket) {
+  struct ccurl_engine *engine = transfer->engine;
+  if (socket >= engine->socket_count) {
+    int count = 2 * socket + 1;
+    struct socket_use *larger = realloc(engine->sockets, count * sizeof *larger);
+    if (!larger) return false;
+    engine->sockets = larger;
+    while (engine->socket_count < count) larger[engine->socket_count++] = (struct socket_use){0};
+  }
+  engine->sockets[socket] = (struct socket_use){.pool = transfer->pool};
+  return true;
+}
+
+/* libcurl can't close the connections to one host, but it never reuses a connection that has ended. */
+void ccurl_engine_end_idle(ccurl_engine *engine, long pool) {
+  if (pool == 0) return;
+  for (int socket = 0; socket < engine->socket_count; socket++) {
+    struct socket_use *use = &engine->sockets[socket];
+    if (use->pool != pool || use->has_transfer || use->inode == 0) continue;
+    if (inode_of(socket) == use->inode) shutdown(socket, SHUT_RDWR);
+    use->pool = 0;
+  }
+}
+
+bool ccurl_engine_add(ccurl_engine *engine, ccurl_transfer *transfer, long pool) {
+  transfer->engine = engine;
+  transfer->pool = pool;
   return curl_multi_add_handle(engine->multi, transfer->easy) == CURLM_OK;
 }
 

@@ -16,6 +16,9 @@ struct ccurl_direction {
 struct ccurl_transfer {
   CURL *easy;
   void *owner;
+  /* The arguments of ccurl_engine_add. */
+  ccurl_engine *engine;
+  long pool;
   ccurl_callbacks callbacks;
   /* One block: the nodes of the header list, then the bytes they point to. */
   struct curl_slist *fields;
@@ -41,6 +44,9 @@ void ccurl_direct(CURL *easy, struct ccurl_direction *direction, const char *add
 /* Returns false if out of memory. */
 bool ccurl_set_tls(CURL *easy, const ccurl_tls *tls);
 enum ccurl_tls_failure ccurl_tls_failure_of(const struct ccurl_transfer *transfer, CURLcode code);
+
+/* Adds a new socket to the pool of the transfer that opened it. Returns false if out of memory. */
+bool ccurl_engine_adopt(const struct ccurl_transfer *transfer, curl_socket_t socket);
 
 /* Translates libcurl's code. */
 void ccurl_transfer_result(struct ccurl_transfer *transfer, CURLcode code, ccurl_result *result);

@@ -107,10 +107,10 @@ static int request_begins(void *transfer_pointer, char *remote, char *local, int
   return CURL_PREREQFUNC_OK;
 }
 
-static int socket_made(void *nobody, curl_socket_t socket, curlsocktype purpose) {
-  (void)nobody, (void)purpose;
+static int socket_made(void *transfer, curl_socket_t socket, curlsocktype purpose) {
+  (void)purpose;
   setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &UNSENT_BYTES_MAX, sizeof UNSENT_BYTES_MAX);
-  return CURL_SOCKOPT_OK;
+  return ccurl_engine_adopt(transfer, socket) ? CURL_SOCKOPT_OK : CURL_SOCKOPT_ERROR;
 }
 
 static void set_lasting_options(struct ccurl_transfer *transfer) {
@@ -122,6 +122,7 @@ static void set_lasting_options(struct ccurl_transfer *transfer) {
   curl_easy_setopt(easy, CURLOPT_TCP_NODELAY, 1L);
   curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, 1L);
   curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, socket_made);
+  curl_easy_setopt(easy, CURLOPT_SOCKOPTDATA, transfer);
   curl_easy_setopt(easy, CURLOPT_MAXAGE_CONN, IDLE_SECONDS_MAX);
   /* Send the path verbatim. */
   curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);

@@ -14,6 +14,7 @@ package struct FakeConsumers: Sendable {
     /// The completions of the requests that got no response.
     package var unanswered: [@Sendable (ConsumerOutcome) -> Void] = []
     package var cancelled: [UInt64] = []
+    package var confirmed: [Lease] = []
     /// The schedules that only the log has in full. They repeat in this order.
     var logged: [Schedule] = []
 
@@ -88,6 +89,8 @@ extension FakeReplica {
     }
 
     package func cancelLease(_ call: UInt64) { update { $0.consumers.cancelled.append(call) } }
+
+    package func confirmDelivery(of leases: [Lease]) { update { $0.consumers.confirmed += leases } }
 
     package func countWaitingLeases(of name: ExactText, completion: @escaping @Sendable (Int) -> Void) {
         completion(read(\.consumers.unanswered.count))

@@ -169,6 +169,7 @@ final class LeaseTests: SecuredTestCase {
         replica.update { $0.primaries = [.b, .b] }
         try lease().expire()
         replica.read(\.consumers.unanswered)[0](.notAccepted(.notPrimary(.b)))
+        XCTAssertEqual(replica.read(\.consumers.confirmed), leases, "only the first response was delivered")
         let release = try XCTUnwrap(sender.sent.last)
         XCTAssertEqual(release.url, Primary.b.url + "/consumers/b%2F%2E%20b/release")
         XCTAssertEqual(release.headers[.authorization], sender.sent[1].headers[.authorization])

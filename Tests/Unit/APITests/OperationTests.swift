@@ -50,9 +50,10 @@ class OperationTests: APITestCase {
                 + #""lastId":1,"lastIndex":9,"lastTerm":2,"leader":{"id":"a","url":"http://127.0.0.1:12345"},"#
                 + #""members":["#
                 + #"{"clockOffsetMs":null,"id":"a","kind":"voter","lagEntries":null,"lastContactMs":null,"#
-                + #""matchIndex":null,"reachable":null,"stalled":null,"url":"http://a:1"},"#
+                + #""matchIndex":null,"reachable":null,"roundTripMs":null,"stalled":null,"url":"http://a:1"},"#
                 + #"{"clockOffsetMs":-1.5,"id":"b","kind":"voter","lagEntries":1,"lastContactMs":20,"#
-                + #""matchIndex":8,"reachable":true,"stalled":null,"url":"http://b:1"}],"messages":1,"#
+                + #""matchIndex":8,"reachable":true,"roundTripMs":null,"#
+                + #""stalled":null,"url":"http://b:1"}],"messages":1,"#
                 + #""node":{"id":"a","incarnation":"0000000000000000","kind":"voter","uptimeSeconds":0,"#
                 + #""url":"http://127.0.0.1:12345","version":"1.2.3"},"#
                 + #""notices":[],"problems":[{"detail":"Make room.","name":"disk-full"}],"role":"primary","#

@@ -176,6 +176,24 @@ final class DispatcherTests: XCTestCase {
         }
     }
 
+    func testTimeoutIsNoAttemptUnlessTheForwarderConfirmedTheDelivery() throws {
+        let member = ForwardingMember()
+        member.confirmsDeliveries = true
+        create("q")
+        for (milliseconds, isConfirmed, attempts) in [(1000, false, 0), (1000, true, 1), (100, false, 1)] {
+            let dispatcher = dispatcher()
+            let request = ConsumerRequest.consumer("q", .lease(max: 1, duration: .milliseconds(milliseconds)))
+            let result = try run(request, on: dispatcher).get()
+            guard case .leased(let leased) = result else { return XCTFail("no leases: \(result)") }
+            dispatcher.record(result, of: request, through: member)
+            if isConfirmed { dispatcher.confirmDelivery(of: leased.map(\.lease.stamp)) }
+            dispatcher.begin(at: Self.start.adding(.seconds(1)))
+            dispatcher.advance()
+            let waiting = ConsumerSnapshot(dispatcher.state).open("q", state: .waiting, limit: 9)
+            XCTAssertEqual(waiting.map(\.attempt), [attempts], "\(milliseconds) ms, \(isConfirmed)")
+        }
+    }
+
     func testSchedulesOfBothFormatsAreListedAndCountedByRecipient() throws {
         var records: [UInt64: [UInt8]] = [:]
         func add(_ number: UInt64, to recipient: String) {

@@ -123,6 +123,7 @@ final class StatusContractTests: XCTestCase {
         case "GET /problems/{name}":
             documentWays("/problems/forming").merging(["404": { try $0.ask(.get, "/problems/luck") }]) { $1 }
         case "POST /replicate", "POST /vote", "POST /read-index", "POST /take-over", "POST /snapshot", "POST /repair",
+            "POST /delivered",
             "POST /form":
             peerWays(operation.path)
         default: try consumerWays(operation)

@@ -198,6 +198,21 @@ final class TransferTests: XCTestCase {
         isClean(network)
     }
 
+    func testTimeSpentCatchingUpDoesNotShortenTheTimeToTakeOver() {
+        var network = cluster()
+        network["b"].syncsAtOnce = false
+        _ = network.propose(at: "a")
+        let ticket = network.transfer(at: "a", to: "b")
+        network.run(for: .milliseconds(100))
+        network.cuts = [("a", "b")]
+        network["b"].syncsAtOnce = true
+        network.sync("b")
+        network.run(for: .milliseconds(70))
+        network.cuts = []
+        network.run(for: .milliseconds(60))
+        XCTAssertEqual(network.outcome(ticket), .transferred(ticket, to: "b"))
+    }
+
     func testLostTimeoutNowIsRetried() {
         var network = cluster()
         let ticket = network.transfer(at: "a", to: "b")

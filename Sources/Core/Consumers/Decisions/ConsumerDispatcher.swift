@@ -265,9 +265,14 @@ package final class ConsumerDispatcher {
     /// Reports that another member relays the result of a request to its worker.
     package func record(_ result: ConsumerResult, of request: ConsumerRequest, through member: ForwardingMember) {
         guard case .consumer(let name, let operation, _) = request else { return }
-        if case .leased(let leased) = result { tracker.recordForwarded(leased.map(\.lease), of: name, through: member) }
-        if case .extend(let held, _) = operation { tracker.recordForwarded(held, of: name, through: member) }
+        if case .leased(let leased) = result {
+            tracker.recordForwarded(leased.map(\.lease), of: name, through: member, areNew: true)
+        } else if case .extend(let held, _) = operation {
+            tracker.recordForwarded(held, of: name, through: member, areNew: false)
+        }
     }
+
+    package func confirmDelivery(of stamps: [HybridTimestamp]) { tracker.forwarded.confirm(stamps) }
 
     /// Whether the request may be a retry of a stored one. A request that acknowledges unhandled messages is no retry.
     package func mayBeRetry(_ request: ConsumerRequest) -> Bool {

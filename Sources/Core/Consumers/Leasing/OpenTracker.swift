@@ -9,7 +9,7 @@ final class OpenTracker: DispatcherPart {
     private static let packedID: UInt64 = 0
 
     var index = OpenIndex()
-    private(set) var forwarded = ForwardedLeases()
+    var forwarded = ForwardedLeases()
     /// The consumers that may have dead letters to pack.
     private var packable = SortedMap<ExactText, Void>()
 
@@ -74,10 +74,12 @@ final class OpenTracker: DispatcherPart {
         queues.wake(queue)
     }
 
-    func recordForwarded(_ leases: [Lease], of name: ExactText, through member: ForwardingMember) {
+    func recordForwarded(_ leases: [Lease], of name: ExactText, through member: ForwardingMember, areNew: Bool) {
         let open = context.state.open[name]?.detailed
         // Skip a lease that a later request has ended, because nothing would remove it again.
-        for lease in leases where open?[lease.id]?.stamp == lease.stamp { forwarded.insert(lease, through: member) }
+        for lease in leases where open?[lease.id]?.stamp == lease.stamp {
+            forwarded.insert(lease, through: member, isNew: areNew)
+        }
     }
 
     // MARK: Dead letters

@@ -4,7 +4,7 @@ struct LeadershipTransfer: Hashable, Sendable {
     let ticket: Ticket?
     let target: NodeID
     /// When the leader aborts the transfer and continues to lead.
-    let end: Instant
+    var end: Instant
     /// When TimeoutNow was last sent to the target; nil until the target has caught up.
     var told: Instant?
 }
@@ -37,6 +37,8 @@ extension RaftNode {
         if let told = transfer.told, now < told + settings.heartbeatInterval { return }
         announcements.append(.request(.timeoutNow(TimeoutNow(term: term)), to: transfer.target))
         self.transfer?.told = now
+        // Catching up and taking over each need a round trip, so each gets its own timeout.
+        if transfer.told == nil { self.transfer?.end = now + settings.electionTimeout }
     }
 
     /// When the leader must next check the transfer.

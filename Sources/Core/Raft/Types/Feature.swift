@@ -10,6 +10,8 @@ package enum Feature: Hashable, Sendable {
     case relativeCronDays, slackAndGitLabHooks
     /// The workers, timeouts, cancellations, details and outcomes of jobs.
     case runningJobs
+    /// Every member tells the primary which forwarded leases it has sent to their workers.
+    case deliveryReports
 
     /// The first format that has the feature, and how an error message names it.
     @inline(__always) private var row: (format: Format, name: StaticString) {
@@ -33,6 +35,7 @@ package enum Feature: Hashable, Sendable {
         case .extendedConsumers: (.fourth, "This consumer setting")
         case .relativeCronDays: (.fifth, "A cron expression with L or #")
         case .slackAndGitLabHooks: (.fifth, "A hook for Slack or GitLab")
+        case .deliveryReports: (.sixth, "Reporting deliveries")
         case .runningJobs: (.sixth, "Cancelling a job")
         case .safeQueues: (.fifth, "removeHandled, or a change of a filter")
         }

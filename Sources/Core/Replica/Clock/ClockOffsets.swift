@@ -44,6 +44,11 @@ package struct ClockOffsets {
         return note
     }
 
+    /// The round-trip time to show to operators, in microseconds; nil without enough recent exchanges with `peer`.
+    package func settledRoundTrip(to peer: NodeID, now: Instant) -> Int64? {
+        measured[peer]?.settledRoundTrip(now: now)
+    }
+
     /// The offset in microseconds; nil if nothing recent is known.
     package func offset(of peer: NodeID, now: Instant) -> Int64? {
         if let own = measuredOffset(of: peer, now: now) { return own }

@@ -29,6 +29,13 @@ struct OffsetEstimator {
         estimated = fast.map(\.offset).sorted()[fast.count / 2]
     }
 
+    /// The shortest recent round trip in microseconds. Nil at first, because the first exchanges include handshakes.
+    func settledRoundTrip(now: Instant) -> Int64? {
+        guard let first = samples.first, let last = samples.last, now.since(last.at) <= Self.age else { return nil }
+        let isSettled = samples.count == Self.samplesMax || last.at.since(first.at) >= .seconds(1)
+        return isSettled ? samples.map(\.roundTrip).min() : nil
+    }
+
     /// The offset in microseconds; nil without a recent exchange.
     func estimate(now: Instant) -> Int64? {
         guard let last = samples.last, now.since(last.at) <= Self.age else { return nil }

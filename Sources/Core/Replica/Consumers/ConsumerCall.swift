@@ -183,6 +183,8 @@ extension RecurringRequest {
 package enum ConsumerInput: Sendable {
     case call(ConsumerCall)
     case cancelLease(UInt64)
+    /// A forwarding member has sent the leases with these stamps to their workers.
+    case delivered([HybridTimestamp])
     /// Asks for the applied state.
     case inspect(@Sendable (ConsumerSnapshot?) -> Void)
     /// Asks how many lease requests of a consumer wait for messages.

@@ -50,6 +50,7 @@ package final class ConsumerCoordinator: ReplicaComponent {
             } else if let position = held.firstIndex(where: { $0.nextID == id }) {
                 held[position].detachNext(at: now)?.completeEmpty()
             }
+        case .delivered(let stamps): session?.confirmDelivery(of: stamps)
         case .inspect(let completion): completion(snapshot)
         case .countWaiters(let name, let completion): completion(session?.waiterCount(of: name) ?? 0)
         case .candidates(let token, let candidates): session?.completeRead(token, with: candidates)

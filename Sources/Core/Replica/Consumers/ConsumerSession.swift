@@ -317,6 +317,8 @@ final class ConsumerSession: ReplicaComponent {
 
     func waiterCount(of name: ExactText) -> Int { dispatcher.waiterCount(of: name) }
 
+    func confirmDelivery(of stamps: [HybridTimestamp]) { dispatcher.confirmDelivery(of: stamps) }
+
     func cancelLease(_ id: UInt64) { withdraw(id)?.completeEmpty() }
 
     func completeRead(_ token: UInt64, with candidates: Candidates) {

@@ -46,6 +46,9 @@ final class CurlEngine {
         return hasSent
     }
 
+    /// Ends the idle connections to a transfer's origin.
+    func endIdleConnections(like transfer: HTTPTransfer) { ccurl_engine_end_idle(pointer, transfer.pool) }
+
     /// The next transfer that libcurl has finished.
     func nextFinished() -> (HTTPTransfer, Result<HTTPClientResponse, HTTPClientError>)? {
         var result = ccurl_result()

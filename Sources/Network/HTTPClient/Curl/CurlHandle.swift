@@ -62,7 +62,9 @@ final class CurlHandle {
         }
         guard prepared else { return false }
         self.transfer = transfer
-        if ccurl_engine_add(engine, pointer) { return true }
+        // A stream belongs to no pool, because its connection looks idle while a slow reader pauses it.
+        let pool = request.streaming == nil ? transfer.pool : 0
+        if ccurl_engine_add(engine, pointer, pool) { return true }
         self.transfer = nil
         return false
     }

@@ -13,6 +13,9 @@ struct ClientLoop {
     private var commands: [JobInbox.Command] = []
     private let wakes: WakeBatch
 
+    /// The most transfers per origin in their grace period. It bounds the connections to a server that hangs.
+    private static let overdueMax = 4
+
     init(
         inbox: JobInbox,
         engine: CurlEngine,
@@ -105,6 +108,8 @@ struct ClientLoop {
         transfers[transfer.job.id] = nil
         if let buffer = transfer.buffer {
             buffer.end()
+        } else if transfer.graceEnd != nil {
+            if case .success(let response) = result { transfer.request.onLateResponse?(response) }
         } else {
             complete(transfer.job, transfer.partialResponse.map { .success($0) } ?? result)
         }
@@ -135,10 +140,26 @@ struct ClientLoop {
         guard let due = nextSweep else { return }
         let now = ContinuousClock.now
         guard due <= now else { return }
-        for transfer in transfers.values.filter({ $0.deadline <= now }) {
-            let isOver = transfer.job.deadline <= now
-            giveUp(transfer, .timedOut, isOver ? "request timed out" : "idle timeout exceeded")
-        }
+        for transfer in transfers.values.filter({ $0.deadline <= now }) { expire(transfer, now: now) }
         nextSweep = transfers.values.lazy.map(\.deadline).min()
+    }
+
+    private mutating func expire(_ transfer: HTTPTransfer, now: ContinuousClock.Instant) {
+        let reason = transfer.job.deadline <= now ? "request timed out" : "idle timeout exceeded"
+        guard case .running(let handle) = transfer.phase else { return giveUp(transfer, .timedOut, reason) }
+        if let grace = transfer.request.gracePeriod, transfer.graceEnd == nil, hasGrace(for: transfer.origin) {
+            transfer.graceEnd = now + grace
+            let error = HTTPClientError(.timedOut, cause: reason, of: transfer.request, mayHaveBeenReceived: true)
+            return complete(transfer.job, .failure(error))
+        }
+        // A firewall that has forgotten this connection has probably forgotten the idle ones too, and each of them
+        // would cost another timeout. By the end of a grace period, later requests have replaced them already.
+        let isSilent = handle.hasSent && transfer.partialResponse == nil
+        if isSilent, transfer.graceEnd == nil { engine.endIdleConnections(like: transfer) }
+        giveUp(transfer, .timedOut, reason)
+    }
+
+    private func hasGrace(for origin: Substring) -> Bool {
+        transfers.values.count { $0.graceEnd != nil && $0.origin == origin } < Self.overdueMax
     }
 }

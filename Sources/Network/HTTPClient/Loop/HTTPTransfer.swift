@@ -33,6 +33,8 @@ final class HTTPTransfer {
     var destination: Destination?
     /// Whether libcurl resent the request in any attempt so far.
     var wasResent = false
+    /// Set once the request has timed out, and continues only for its grace period.
+    var graceEnd: ContinuousClock.Instant?
     private var protocolChangesLeft = 2
     private(set) var head = ResponseHead()
     private(set) var body: [UInt8] = []
@@ -54,6 +56,9 @@ final class HTTPTransfer {
         lastProgress = now
     }
 
+    /// Identifies the origin's connections. A collision would only cost new connections.
+    var pool: Int { origin.utf8.reduce(0) { $0 &* 31 &+ Int($1) } }
+
     var isWaiting: Bool {
         if case .waiting = phase { return true }
         return false
@@ -67,6 +72,7 @@ final class HTTPTransfer {
 
     /// When this transfer times out. Progress extends it, up to the request's own deadline.
     var deadline: ContinuousClock.Instant {
+        if let graceEnd { return graceEnd }
         if let buffer, let streaming = request.streaming {
             // The idle timeout does not run while a slow reader pauses the transfer.
             return (buffer.isFull ? .now : lastProgress) + streaming.silenceMax

@@ -86,6 +86,13 @@ extension StatusProblemName {
                 remedy: "Check the volume and the kernel log (`dmesg`). The node catches up automatically when the "
                     + "disk responds. If the disk is lost, replace the node."
             )
+        case .memberDistant:
+            ProblemPage(
+                title: "A member is too far away for the election timeout",
+                meaning: "A round trip to the member takes at least half of the election timeout. While the quorum "
+                    + "depends on that member, a short delay causes an election, and elections can fail.",
+                remedy: "Restart the nodes one at a time with an `--election-timeout` of five round trips or more."
+            )
         case .memberStalled:
             ProblemPage(
                 title: "A member has stopped storing entries",

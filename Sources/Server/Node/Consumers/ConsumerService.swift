@@ -28,6 +28,9 @@ package protocol ConsumerService: Sendable {
     /// Completes a waiting lease request with no messages. Has no effect once messages are leased.
     func cancelLease(_ call: UInt64)
 
+    /// Tells the primary that this node has sent the leases of a forwarded request to their worker.
+    func confirmDelivery(of leases: [Lease])
+
     /// How many lease requests of a consumer wait for messages on this node.
     func countWaitingLeases(of name: ExactText, completion: @escaping @Sendable (Int) -> Void)
 

@@ -56,6 +56,18 @@ extension NodeRuntime: ConsumerService {
 
     package func cancelLease(_ call: UInt64) { inbox.send(.replica(.consumers(.cancelLease(call)))) }
 
+    package func confirmDelivery(of leases: [Lease]) { deliveries.add(Set(leases.map(\.stamp)), of: self) }
+
+    func receiveDeliveryReport(_ body: [UInt8]) -> PeerHTTPResponse {
+        do {
+            let report = try WireJSON.decoded(DeliveryReport.self, from: body)
+            inbox.send(.replica(.consumers(.delivered(report.stamps.map { HybridTimestamp(rawValue: $0) }))))
+            return .answer(Array("{}".utf8), sender: NodeID(report.from))
+        } catch {
+            return .malformed("invalid request: \(error)")
+        }
+    }
+
     package func countWaitingLeases(of name: ExactText, completion: @escaping @Sendable (Int) -> Void) {
         inbox.send(.replica(.consumers(.countWaiters(name, completion))))
     }

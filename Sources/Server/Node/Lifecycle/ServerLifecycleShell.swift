@@ -55,7 +55,7 @@ final class ServerLifecycleShell: LifecycleShell, ReplicaReporter {
     func send(_ request: BootstrapRequest, to url: String, timeout: Duration, then: @escaping Handler<BootstrapReply>) {
         send {
             let body = try WireJSON.encode(request)
-            return .toPeer(at: url, PeerPath.form, body, timeout: timeout, connectTimeout: timeout)
+            return .toPeer(at: url, PeerPath.form, body, timeout: timeout)
         } then: {
             try then(WireJSON.reply(from: $0))
         }
@@ -108,7 +108,7 @@ final class ServerLifecycleShell: LifecycleShell, ReplicaReporter {
             headers: body.isEmpty ? [:] : WireJSON.headers,
             body: body,
             timeout: .seconds(10),
-            connectTimeout: .seconds(2),
+            connectTimeout: HTTPClientRequest.peerConnectTimeout,
             responseBytesMax: 64 << 10,
             redirectsMax: 2,
             isRepeatable: true

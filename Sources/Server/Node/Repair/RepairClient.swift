@@ -58,7 +58,6 @@ struct RepairClient: CopySource {
                 PeerPath.repair,
                 try WireJSON.encode(question),
                 timeout: Self.timeout,
-                connectTimeout: .seconds(1),
                 stallTimeout: Self.stallTimeout,
                 responseBytesMax: Self.responseBytesMax
             )

@@ -15,6 +15,9 @@ package final class NodeRuntime: Sendable {
     let configuration: NodeConfiguration
     let directory: DataDirectory
     let client: HTTPClient
+    /// Heartbeats and votes have their own connections, so that appends never make them wait for a handshake.
+    let controlClient: HTTPClient
+    let deliveries = DeliveryReporter()
     let addresses = PeerDNSCache()
     let view: BackgroundIndexer?
     let scrubber: ScrubberThread
@@ -54,6 +57,7 @@ package final class NodeRuntime: Sendable {
         self.configuration = configuration
         self.directory = directory
         self.client = client
+        controlClient = HTTPClient(name: "control", tls: configuration.credentials.peerTLS, runsReceivers: true)
         self.logger = logger
         self.onFailure = onFailure
         let scrubber = ScrubberThread(directory: directory, client: client, inbox: inbox, logger: logger)
@@ -114,11 +118,12 @@ package final class NodeRuntime: Sendable {
         inbox.send(.replica(.leave))
     }
 
-    /// Stops the threads, and closes the peer client to unblock those that wait for a reply. Pending client requests
+    /// Stops the threads, and closes the peer clients to unblock those that wait for a reply. Pending client requests
     /// complete with `.stopping`.
     package func stop() {
         lifecycle.stop()
         client.close()
+        controlClient.close()
         tlsMaintenance.stop()
         throttle.stop()
         inbox.send(.stop)

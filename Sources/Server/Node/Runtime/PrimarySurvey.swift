@@ -10,7 +10,8 @@ struct PrimarySurvey: Sendable {
     let client: HTTPClient
     let cluster: ClusterID
 
-    private static let timeout = Duration.seconds(1)
+    /// Long enough to connect to another continent. A member that misses it can't prevent the promotion.
+    private static let timeout = Duration.seconds(2)
 
     /// The part of `/status` that matters here; every release has it.
     private struct Report: Decodable {

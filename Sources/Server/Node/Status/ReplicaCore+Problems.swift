@@ -40,6 +40,18 @@ extension ReplicaCore {
         return found
     }
 
+    /// Reports a round trip of half the election timeout or more, at which one late reply can cause an election.
+    func distanceNotice(about member: ReplicaStatus.Member) -> ReplicaStatus.Problem? {
+        let timeout = context.settings.raft.electionTimeout / Duration.milliseconds(1)
+        guard let roundTrip = member.roundTripMilliseconds, roundTrip >= timeout / 2 else { return nil }
+        // Five round trips, rounded up to a multiple of 250 ms, so that jitter rarely changes the advice.
+        let advised = (Int(roundTrip * 5) / 250 + 1) * 250
+        let detail =
+            "The round trip to node \(member.id) takes \(Int(roundTrip)) ms, and the election timeout is only "
+            + "\(Int(timeout)) ms. Restart each node with --election-timeout \(advised)ms."
+        return .init(name: .memberDistant, detail: detail, member: member.id)
+    }
+
     private func diskProblem(as role: RaftElection.Role) -> ReplicaStatus.Problem? {
         if let reason = disk.diskSpace.lacking {
             return .init(name: .overloaded, detail: reason + " Writes resume automatically.")

@@ -53,6 +53,7 @@ extension ReplicaCore {
         published.historyDiffers = status.historyDifference != nil
         updateProgress(in: &published, status)
         published.problems = problems(status) + published.retentionProblems
+        published.distanceNotices = published.members.compactMap(distanceNotice)
         return published
     }
 
@@ -124,6 +125,9 @@ extension ReplicaCore {
         var shown = ReplicaStatus.Member(id: member.id, url: member.url, kind: member.kind)
         shown.incarnation = member.incarnation
         shown.clockOffsetMilliseconds = clock.state.offsets.offset(of: member.id, now: context.now).map {
+            Double($0) / 1000
+        }
+        shown.roundTripMilliseconds = clock.state.offsets.settledRoundTrip(to: member.id, now: context.now).map {
             Double($0) / 1000
         }
         if member.id == context.identity.id {

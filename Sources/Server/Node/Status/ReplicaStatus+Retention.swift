@@ -28,7 +28,7 @@ extension ReplicaStatus {
 
     /// Conditions that an operator should know, although the node is healthy.
     package var notices: [Problem] {
-        var found = consumerNotices
+        var found = consumerNotices + distanceNotices
         let quotaEvents = [
             ("Full recipients have refused senders within the last minute", cleaningAsPrimary?.fullRecipients ?? []),
             ("Scheduled messages would exceed the quotas of", cleaningAsPrimary?.overbookedRecipients ?? []),

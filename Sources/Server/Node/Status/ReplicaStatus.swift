@@ -26,6 +26,7 @@ package struct ReplicaStatus: Sendable {
         package var lastContactMilliseconds: Int?
         /// How far the member's wall clock is ahead of this node's.
         package var clockOffsetMilliseconds: Double?
+        package var roundTripMilliseconds: Double?
         package var reachable: Bool?
         package var isStalled: Bool?
     }
@@ -128,6 +129,8 @@ package struct ReplicaStatus: Sendable {
     /// the node serves nothing.
     package var historyDiffers = false
     package var problems: [Problem] = []
+    /// The notices about members that are too far away for the election timeout.
+    package var distanceNotices: [Problem] = []
     /// The notices that come from the consumer state.
     package var consumerNotices: [Problem] = []
 

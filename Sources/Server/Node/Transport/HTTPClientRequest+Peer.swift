@@ -3,6 +3,9 @@ import HTTPTypes
 import Replica
 
 extension HTTPClientRequest {
+    /// The time for TCP's and TLS's handshakes with a peer. They can take longer than Raft's timers.
+    static let peerConnectTimeout = Duration.seconds(3)
+
     /// A request to a peer. It carries a checksum, and is safe to deliver more than once.
     ///
     /// - Parameters:
@@ -15,7 +18,6 @@ extension HTTPClientRequest {
         _ path: String,
         _ content: [UInt8],
         timeout: Duration,
-        connectTimeout: Duration,
         stallTimeout: Duration? = nil,
         responseBytesMax: Int = 64 << 10
     ) -> HTTPClientRequest {
@@ -27,12 +29,13 @@ extension HTTPClientRequest {
             headers: isCompact ? CompactMediaType.headers : WireJSON.headers(for: content),
             body: content,
             timeout: timeout,
-            connectTimeout: connectTimeout,
+            connectTimeout: peerConnectTimeout,
             stallTimeout: stallTimeout,
             responseBytesMax: responseBytesMax,
             isRepeatable: true
         )
         request.discardsResponseHeaders = isCompact
+        if timeout < peerConnectTimeout { request.gracePeriod = peerConnectTimeout }
         return request
     }
 }

@@ -27,7 +27,7 @@ final class PeerTransport: Sendable {
 
     private var ownBoots: EncodedBoots { node.replyEncoder.ownBoots }
 
-    /// Called exactly once for each request, from any thread.
+    /// Called once for each request, from any thread, and again if its reply arrives after its timeout.
     private func report(_ completion: RPCCompletion) { node.inbox.send(.replica(.rpcCompletion(completion))) }
 
     /// Sends an RPC without blocking.
@@ -42,21 +42,28 @@ final class PeerTransport: Sendable {
         func undelivered(_ reason: String) { report(RPCCompletion(of: message, .undelivered(reason: reason))) }
         let known = address.known
         if case .notFound = known { return undelivered("the host name is not resolved yet") }
-        let outgoing: HTTPClientRequest
+        var outgoing: HTTPClientRequest
         do {
             outgoing = try httpRequest(for: message, at: known.address, clock: clock)
         } catch {
             return undelivered("can't encode the request: \(error)")
         }
-        node.client.send(outgoing) { [self] result in
+        let isControl = message.request.lane == .control
+        if isControl {
+            outgoing.onLateResponse = { [self] response in
+                // The request has failed already, so only a valid reply is news.
+                guard response.status == .ok, let late = try? answer(to: message, response, clock) else { return }
+                if case .answered = late.outcome { report(late) }
+            }
+        }
+        (isControl ? node.controlClient : node.client).send(outgoing) { [self] result in
             switch result {
             case .success(let response) where response.status == .ok:
                 if !CompactFrame.matches(response.body), case .heartbeat = message.request {
                     mediaType.record(response, from: message.receiver.incarnation)
                 }
-                let times = clock.map { (sent: $0.sent, returned: Clocks.wallMicroseconds()) }
                 do {
-                    report(try answer(to: message, response, times))
+                    report(try answer(to: message, response, clock))
                 } catch {
                     report(RPCCompletion(of: message, .undelivered(reason: "invalid response: \(error)")))
                 }
@@ -118,7 +125,6 @@ final class PeerTransport: Sendable {
             body,
             // Allows time to connect, if necessary, and then to receive the reply.
             timeout: isAppend ? Self.appendTimeout : controlTimeout + answerTimeout,
-            connectTimeout: controlTimeout,
             stallTimeout: isAppend
                 ? Self.appendStallTimeout + .milliseconds(1000 * body.count / Self.bytesPerSecondMin) : answerTimeout
         )
@@ -156,8 +162,9 @@ final class PeerTransport: Sendable {
     private func answer(
         to message: OutboundRPC,
         _ response: HTTPClientResponse,
-        _ times: Times?
+        _ clock: PeerClock?
     ) throws -> RPCCompletion {
+        let times = clock.map { (sent: $0.sent, returned: Clocks.wallMicroseconds()) }
         func decode<Body: WireValue>(_ reply: (Body) -> RPCReply?) throws -> RPCCompletion {
             let answer = try WireJSON.decode(ReplyEnvelope<Body>.self, from: response)
             return try completion(of: message, answer, answer.body.flatMap(reply), times)

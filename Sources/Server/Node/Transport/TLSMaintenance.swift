@@ -57,11 +57,12 @@ extension NodeRuntime {
                 address: known.address,
                 PeerPath.form,
                 body,
-                timeout: .seconds(1),
-                connectTimeout: .seconds(1)
+                timeout: .seconds(1)
             )
-            // A new primary needs one connection for heartbeats and one for entries.
-            for _ in 0..<2 { client.send(request) { if case .failure = $0 { host.doubt() } } }
+            // A new primary needs one connection for entries, and two for heartbeats, which overlap on a slow link.
+            for sender in [client, controlClient, controlClient] {
+                sender.send(request) { if case .failure = $0 { host.doubt() } }
+            }
         }
     }
 }

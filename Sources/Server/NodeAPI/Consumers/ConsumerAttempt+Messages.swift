@@ -33,14 +33,10 @@ extension ConsumerAttempt {
         let operation = TypedOperation.lease(max: count, duration: duration, wait: remainingWait, worker: worker)
         perform(.consumer(name, operation, visible: caller.visibleFilters)) { deliveries, copies in
             guard !deliveries.isEmpty else { return respond { render([]).stored(copies: copies) } }
-            let attachLeases = tracking(deliveries, of: name)
+            let attachLeases = tracking(deliveries, of: name, mayDeliverAgain: mayDeliverAgain)
             deliver(deliveries) { deliveries in
                 var response = render(deliveries).stored(copies: copies)
                 attachLeases(&response)
-                if mayDeliverAgain {
-                    response.receipt.take()?.confirm()
-                    response.headers[.leases] = nil
-                }
                 return response
             }
         } submitted: { id in
@@ -50,13 +46,17 @@ extension ConsumerAttempt {
 
     /// Returns a function that makes a response responsible for these leases. They are released unless that response
     /// reaches the client. Dropping the function releases them too, which covers every error path.
-    func tracking(_ deliveries: [LeasedMessage], of name: ExactText) -> @Sendable (inout Response) -> Void {
+    func tracking(_ deliveries: [LeasedMessage], of name: ExactText, mayDeliverAgain: Bool = false)
+        -> @Sendable (inout Response) -> Void
+    {
         let leases = deliveries.map(\.lease)
         let receipt = node.leaseReturn.receipt(for: leases, of: name, request: request)
         let listsLeases = request.isForwarded && request.header(.leases) != nil
         return { response in
-            response.receipt = receipt
-            if listsLeases { response.headers[.leases] = LeaseReturn.header(for: leases, of: name) }
+            if mayDeliverAgain { receipt.confirm() } else { response.receipt = receipt }
+            if listsLeases {
+                response.headers[.leases] = LeaseReturn.header(for: leases, of: mayDeliverAgain ? nil : name)
+            }
         }
     }
 

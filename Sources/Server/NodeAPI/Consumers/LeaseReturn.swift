@@ -11,10 +11,14 @@ import Replica
 /// Releases the leases of a response that did not reach its client, so that they don't count as attempts.
 ///
 /// The primary can't see the client's connection if the request was forwarded. It therefore lists the leases in a
-/// header, and the forwarding node releases them if the client has disconnected.
+/// header, and the forwarding node releases them if the client has disconnected. Otherwise it confirms the delivery,
+/// without which the primary counts no attempt.
 final class LeaseReturn: Sendable {
     private let relay: Relay
     private let logger: Logger
+
+    /// Replaces the consumer in the header if the leases must not be released. No name has this path segment.
+    private static let noRelease = "."
 
     init(relay: Relay, logger: Logger) {
         self.relay = relay
@@ -29,8 +33,10 @@ final class LeaseReturn: Sendable {
 
     /// The header for a forwarding node: the consumer's path segment, then the leases. A stamp that repeats the
     /// previous one is omitted, so that the largest batch fits the header size limit.
-    static func header(for leases: [Lease], of name: ExactText) -> String {
-        var words = [pathSegment(of: name)]
+    ///
+    /// - Parameter name: nil if the forwarding node must not release the leases.
+    static func header(for leases: [Lease], of name: ExactText?) -> String {
+        var words = [name.map(pathSegment) ?? noRelease]
         var stamp: HybridTimestamp?
         for lease in leases {
             words.append(lease.stamp == stamp ? "\(lease.id)" : lease.description)
@@ -46,7 +52,14 @@ final class LeaseReturn: Sendable {
         return TransformingResponder(exchange: exchange) { response in
             guard let header = response.header(.leases) else { return }
             response.headers[.leases] = nil
-            response.receipt = DeliveryReceipt { self.release(listedIn: header, authorization: authorization) }
+            let words = header.split(separator: " ").map(String.init)
+            let leases = Self.leases(in: words.dropFirst())
+            guard !leases.isEmpty else { return self.report("The primary listed no valid lease.") }
+            response.receipt = DeliveryReceipt {
+                if words[0] != Self.noRelease { self.forward(leases, segment: words[0], authorization: authorization) }
+            } onDelivery: {
+                self.relay.replica.confirmDelivery(of: leases)
+            }
         }
     }
 
@@ -69,18 +82,16 @@ final class LeaseReturn: Sendable {
         }
     }
 
-    private func release(listedIn header: String, authorization: String?) {
-        let words = header.split(separator: " ").map(String.init)
+    private static func leases(in words: ArraySlice<String>) -> [Lease] {
         var leases: [Lease] = []
-        for word in words.dropFirst() {
+        for word in words {
             if let id = UInt64(word), let stamp = leases.last?.stamp {
                 leases.append(Lease(id: id, stamp: stamp))
             } else if let lease = Lease(word) {
                 leases.append(lease)
             }
         }
-        guard !leases.isEmpty else { return report("The primary listed no valid lease.") }
-        forward(leases, segment: words[0], authorization: authorization)
+        return leases
     }
 
     /// Sends the release to the primary, with the client's own token.

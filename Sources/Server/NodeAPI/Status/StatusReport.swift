@@ -117,6 +117,7 @@ extension ClusterStatus.Member {
         lagEntries = member.lagEntries
         lastContactMs = member.lastContactMilliseconds.map { Int64($0) }
         clockOffsetMs = member.clockOffsetMilliseconds
+        roundTripMs = member.roundTripMilliseconds
         reachable = member.reachable
         stalled = member.isStalled
     }

@@ -93,8 +93,11 @@ bool ccurl_initialize(void);
 ccurl_engine *ccurl_engine_new(int wake, long idle_connections_max);
 /* Closes all connections. Every transfer must have been removed. */
 void ccurl_engine_free(ccurl_engine *engine);
-/* Adds a prepared transfer, which starts in the next ccurl_engine_run_timers. */
-bool ccurl_engine_add(ccurl_engine *engine, ccurl_transfer *transfer);
+/* Adds a prepared transfer, which starts in the next ccurl_engine_run_timers. A connection that it opens belongs to
+   `pool`, unless that is 0. */
+bool ccurl_engine_add(ccurl_engine *engine, ccurl_transfer *transfer, long pool);
+/* Ends the idle connections of a pool, so that the next request opens a new one. */
+void ccurl_engine_end_idle(ccurl_engine *engine, long pool);
 /* Aborts an unfinished transfer and closes its connection. */
 void ccurl_engine_remove(ccurl_engine *engine, ccurl_transfer *transfer);
 /* Runs expired timers: transfer starts, connect timeouts, and attempts at the next address. */

@@ -13,7 +13,7 @@ final class RouteAccessTests: SecuredClusterTestCase {
         "/", "/livez", "/readyz", "/version", "/openapi.yaml", "/problems/{name}", "/console/{file}",
     ]
     private static let peerPaths = [
-        "/replicate", "/vote", "/read-index", "/take-over", "/snapshot", "/repair", "/form",
+        "/replicate", "/vote", "/read-index", "/take-over", "/snapshot", "/repair", "/delivered", "/form",
     ]
 
     func testNoRouteServesAnUnauthorizedCaller() async throws {
