@@ -5,12 +5,20 @@ from harness import ROOT, Node
 HANG = 3_600_000
 
 
+def replace_symlink(path, target):
+    link = path.with_name("next")
+    link.symlink_to(target)
+    link.replace(path)
+
+
 class SlowDiskNode(Node):
+    def launcher(self):
+        return (ROOT / "Tests/Tools/slow-disk", self.delays)
+
     def launch(self):
         self.delays = self.sandbox.directory / f"delays-{self.endpoint[1]}"
         self.delays.mkdir(exist_ok=True)
-        command = (ROOT / "Tests/Tools/slow-disk", self.delays, self.program, "serve", *self.flags)
-        self.process = self.sandbox.start(*command)
+        self.process = self.sandbox.start(*self.launcher(), self.program, "serve", *self.flags)
 
     @property
     def name(self):
@@ -18,9 +26,7 @@ class SlowDiskNode(Node):
 
     def delay(self, milliseconds, operations="syncs"):
         """Also applies to the operations in progress, and after a restart."""
-        link = self.delays / "next"
-        link.symlink_to(str(milliseconds))
-        link.replace(self.delays / operations)
+        replace_symlink(self.delays / operations, str(milliseconds))
 
     def problems(self):
         return {problem["name"]: problem["detail"] for problem in self.status()["problems"]}

@@ -12,6 +12,7 @@ import pytest
 from harness import TIMEOUT, launch_chromium, wait_until
 from playwright.sync_api import expect, sync_playwright
 from slow_disks import HANG, SlowDiskNode
+from slow_links import Network
 from tandem_client import AsyncTandem
 from test_proxies import HOST, start_proxy
 
@@ -85,17 +86,31 @@ def open_console(url):
         yield page
 
 
-def hang_each_disk(nodes, url, screenshots):
-    with open_console(url) as page:
-        for node in nodes:
-            wait_until("a healthy cluster", lambda: all(each.is_ready() and not each.problems() for each in nodes))
-            end = time.monotonic() + HANG_SECONDS
-            node.delay(HANG)
-            wait_until("the node's report", lambda node=node: "disk-stalled" in node.problems(), timeout=10)
-            expect(page.locator(f'.node.bad[data-key="{node.name}"]')).to_be_visible(timeout=TIMEOUT * 1000)
-            time.sleep(max(0, end - time.monotonic()))
-            page.screenshot(path=screenshots / f"{node.name}.png", full_page=True)
-            node.delay(0)
+def hang_each_disk(nodes, inspect=lambda node: None):
+    # The first node is the primary. Its turn comes last, so that the other two hang while they follow it.
+    for node in nodes[::-1]:
+        wait_until("a healthy cluster", lambda: all(each.is_ready() and not each.problems() for each in nodes))
+        end = time.monotonic() + HANG_SECONDS
+        node.delay(HANG)
+        wait_until("the node's report", lambda node=node: "disk-stalled" in node.problems(), timeout=10)
+        time.sleep(max(0, end - time.monotonic()))
+        inspect(node)
+        node.delay(0)
+
+
+def expect_clients_to_continue(faults, report, urls, **options):
+    async def run():
+        async with AsyncTandem(urls, **options) as tandem:
+            clients = Clients(tandem)
+            await clients.run_during(faults)
+            return clients, (await clients.queue.status())["dead"]
+
+    clients, dead = asyncio.run(run())
+    report(f"{len(clients.sent)} jobs; the longest pauses in seconds: {clients.longest_pause}")
+    assert dead == 0
+    assert clients.handled == set(clients.sent)
+    assert clients.streams == [sorted(clients.sent)] * CLIENTS_OF_EACH_KIND
+    assert max(clients.longest_pause.values()) < PAUSE_SECONDS_MAX
 
 
 @pytest.mark.parametrize("name", ["nginx", "HAProxy"])
@@ -103,19 +118,23 @@ def test_clients_continue_while_each_disk_hangs(sandbox, report, name):
     nodes = sandbox.cluster(3, "--host", HOST, node_type=SlowDiskNode)
     url = str(start_proxy(name, sandbox, nodes).base_url)
 
-    async def run():
-        async with AsyncTandem(url) as tandem:
-            clients = Clients(tandem)
-            # The first node is the primary. Its turn comes last, so that the other two hang as backups.
-            await clients.run_during(lambda: hang_each_disk(nodes[::-1], url, sandbox.directory))
-            return clients, (await clients.queue.status())["dead"]
+    def faults():
+        with open_console(url) as page:
 
-    clients, dead = asyncio.run(run())
-    report(f"{name}: {len(clients.sent)} jobs; the longest pauses in seconds: {clients.longest_pause}")
-    assert dead == 0
-    assert clients.handled == set(clients.sent)
-    assert clients.streams == [sorted(clients.sent)] * CLIENTS_OF_EACH_KIND
-    assert max(clients.longest_pause.values()) < PAUSE_SECONDS_MAX
+            def inspect(node):
+                expect(page.locator(f'.node.bad[data-key="{node.name}"]')).to_be_visible(timeout=TIMEOUT * 1000)
+                page.screenshot(path=sandbox.directory / f"{node.name}.png", full_page=True)
+
+            hang_each_disk(nodes, inspect)
+
+    expect_clients_to_continue(faults, lambda text: report(f"{name}: {text}"), url)
+
+
+def test_a_pair_with_a_witness_and_tls_survives_hung_disks_with_default_timeouts(sandbox, report):
+    network = Network(sandbox, "abw")
+    nodes = network.start()
+    credentials = {"ca": network.secret.ca, "token": network.secret.admin}
+    expect_clients_to_continue(lambda: hang_each_disk(nodes), report, [node.url for node in nodes], **credentials)
 
 
 def test_haproxy_avoids_a_stalled_node_and_closes_the_requests_of_a_frozen_one(sandbox):
