@@ -2665,6 +2665,60 @@ paths:
         '503': { $ref: '#/components/responses/WriteUnavailable' }
         '504': { $ref: '#/components/responses/TimedOut' }
         '505': { $ref: '#/components/responses/UnsupportedVersion' }
+  /preview:
+    post:
+      operationId: previewChanges
+      tags: [consumers]
+      security: [{ bearer: [] }, { basic: [] }, {}]
+      summary: Count what changes would do to messages.
+      description: |
+        Changes nothing. Each change needs the scopes of its own request. If one would be refused, the response is its
+        problem, with its `position` in the list.
+
+        ```
+        curl -s http://127.0.0.1:12345/preview -d '{"changes":[{"method":"PUT","path":"/retention","body":{}}]}'
+        ```
+      parameters:
+        - name: wait
+          in: query
+          description: |
+            The node counts for about a second. While it has found no effect, it continues for up to this long, but at
+            most 45 s. Ignored for confined tokens and those of applications.
+          schema: { $ref: '#/components/schemas/Duration' }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/PreviewRequest' }
+            example: { changes: [{ method: PUT, path: /retention, body: { maxAge: 7d } }] }
+      responses:
+        '200':
+          description: The combined effect of the changes.
+          headers: *retentionHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Preview' }
+        '307': { $ref: '#/components/responses/ToPrimary' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '404': { $ref: '#/components/responses/NoSuchTarget' }
+        '406': { $ref: '#/components/responses/NotAcceptable' }
+        '408': { $ref: '#/components/responses/RequestTimeout' }
+        '409': { $ref: '#/components/responses/ConsumerConflict' }
+        '411': { $ref: '#/components/responses/LengthRequired' }
+        '412': { $ref: '#/components/responses/PreconditionFailed' }
+        '413': { $ref: '#/components/responses/BodyTooLarge' }
+        '414': { $ref: '#/components/responses/URLTooLong' }
+        '415': { $ref: '#/components/responses/UnsupportedMediaType' }
+        '421': { $ref: '#/components/responses/Misdirected' }
+        '422': { $ref: '#/components/responses/InvalidContent' }
+        '429': { $ref: '#/components/responses/RateLimited' }
+        '431': { $ref: '#/components/responses/HeadersTooLarge' }
+        '501': { $ref: '#/components/responses/UnsupportedTransferEncoding' }
+        '503': { $ref: '#/components/responses/ConsumerUnavailable' }
+        '504': { $ref: '#/components/responses/TimedOut' }
+        '505': { $ref: '#/components/responses/UnsupportedVersion' }
   /retention/usage:
     get:
       operationId: getRetentionUsage
@@ -4020,6 +4074,7 @@ components:
         push: { $ref: '#/components/schemas/Push' }
         name: { type: string, readOnly: true }
         unread: { type: integer, readOnly: true }
+        pushCredentials: { type: object, readOnly: true }
         unreadIsLowerBound: { type: boolean, readOnly: true }
         backlog: { type: integer, readOnly: true }
         backlogAgeSeconds: { type: integer, readOnly: true }
@@ -4158,6 +4213,12 @@ components:
           format: int64
           minimum: 0
           description: 'Messages that were never leased, counted up to 100,000. Only in responses to `GET`.'
+        pushCredentials:
+          type: object
+          description: What a push has besides its URL. Only `GET /consumers` returns it, to `admin`, from format 6 on.
+          properties:
+            headers: { type: array, items: { type: string }, description: The names in lower case. }
+            secrets: { type: integer, description: The number of signing secrets. }
         unreadIsLowerBound:
           type: boolean
           description: >-
@@ -4426,6 +4487,9 @@ components:
       type: object
       required: [count]
       properties:
+        withoutReason:
+          type: integer
+          description: With `reason`, the older dead letters that were not searched, because they have lost theirs.
         count: { type: integer, format: int64, minimum: 0 }
     OpenMessage:
       type: object
@@ -5120,6 +5184,70 @@ components:
         rules: { type: array, items: { $ref: '#/components/schemas/RetentionRule' } }
         next: { type: string, format: uri-reference, description: The next page. }
         more: { type: boolean }
+    PreviewRequest:
+      type: object
+      required: [changes]
+      additionalProperties: false
+      properties:
+        changes:
+          type: array
+          maxItems: 10000
+          description: Requests, in the order in which they would be made.
+          items:
+            type: object
+            required: [method, path]
+            additionalProperties: false
+            properties:
+              method: { type: string, enum: [PUT, PATCH, DELETE, POST] }
+              path:
+                type: string
+                description: |
+                  `/consumers/NAME`, `/consumers/NAME/seek`, `/consumers/NAME/redrive`, `/retention` or
+                  `/retention/rules/NAME`, with a percent-encoded name.
+              body: { type: object, additionalProperties: true, description: Required except for `DELETE`. }
+    Preview:
+      type: object
+      required: [undelivered, repeated, unprotected, isLowerBound, effects, notices]
+      properties:
+        undelivered:
+          type: integer
+          description: Jobs in any state, also scheduled ones, that a queue gives up and no other queue takes over.
+        repeated:
+          type: integer
+          description: Jobs that a queue gets although it, or the queue that gives them up, has run or skipped them.
+        unprotected:
+          type: integer
+          description: |
+            Messages that lose their rule or their queue's `keep` and come under a stricter limit or a cleanup, and
+            messages that already exceed a new limit.
+        isLowerBound: { type: boolean, description: Whether the count ended early. A zero then proves nothing. }
+        effects:
+          type: array
+          description: The 20 largest parts of each count.
+          items:
+            type: object
+            required: [kind, count, detail]
+            properties:
+              kind: { type: string, x-extensible-enum: [undelivered, repeated, unprotected] }
+              count: { type: integer }
+              detail: { type: string }
+              consumer: { $ref: '#/components/schemas/Party' }
+              other:
+                type: string
+                description: The queue that has had the repeated jobs, or one that still awaits the undelivered ones.
+              recipient: { $ref: '#/components/schemas/Party' }
+        notices:
+          type: array
+          description: Consequences that lose no stored message. Those about rules and the policy need `admin`.
+          items:
+            type: object
+            required: [name, detail]
+            properties:
+              name:
+                type: string
+                x-extensible-enum: [fan-out, no-filter, keep-off, limit-without-keep, limit-drops, cleanup-overridden,
+                  dead-to-without-queue, dead-to-covered, reasons-forgotten, outdated-content, partly-checked]
+              detail: { type: string }
     RetentionUsage:
       type: object
       description: A message's size includes its names and attributes.
@@ -5206,7 +5334,7 @@ components:
           x-extensible-enum: [not-accepted, unknown]
           description: Present for every failed write. After `not-accepted`, a retry cannot store a duplicate.
         field: { type: string, description: The invalid field of the body. }
-        position: { type: integer, minimum: 1, description: The 1-based position of the invalid message in a batch. }
+        position: { type: integer, minimum: 1, description: The 1-based position of the invalid message or change. }
         parameter: { type: string, description: The invalid URL parameter. }
         allowed:
           type: array
@@ -5465,6 +5593,10 @@ components:
     NoSuchConsumer:
       description: No consumer has this name, or the token may not use it.
       x-problems: [no-such-consumer]
+      content: *problem
+    NoSuchTarget:
+      description: A change names a consumer or a rule that does not exist.
+      x-problems: [no-such-consumer, no-such-rule]
       content: *problem
     NoSuchJob:
       description: The consumer does not exist, the ID is not a message, or the message does not match the filter.

@@ -77,6 +77,9 @@ static const struct {
     {"overview.js", (const unsigned char[]){
 #embed "Web/overview.js" suffix(, 0)
     }},
+    {"preview.js", (const unsigned char[]){
+#embed "Web/preview.js" suffix(, 0)
+    }},
     {"queue-form.js", (const unsigned char[]){
 #embed "Web/queue-form.js" suffix(, 0)
     }},

@@ -159,12 +159,6 @@ class Driver(Workers):
         self.model.seek(self.model.consumers[name], after)
         self.reconfigured()
 
-    def remove(self) -> None:
-        for consumer in self.pick(lambda each: each.name != FAILED):
-            self.call("DELETE", f"/consumers/{consumer.name}")
-            del self.model.consumers[consumer.name]
-            self.reconfigured()
-
     def tune(self) -> None:
         for consumer in self.pick(lambda each: each.name != FAILED):
             change: JSON = {}
@@ -184,12 +178,18 @@ class Driver(Workers):
         for consumer in self.pick(lambda each: each.name != FAILED):
             fields = self.draw_filter()
             self.call("PATCH", f"/consumers/{consumer.name}", {"sender": None, "match": None} | fields)
-            others = {key: value for key, value in consumer.settings.items() if key not in FILTER_FIELDS}
-            for job in self.model.change_filter(consumer, others | fields):
-                if self.job_state(consumer, job)["state"] != "unread":
-                    job.doubts |= {job.state} - PENDING
-                    job.state = "absent"
+            self.follow_filters([(consumer, fields)])
             self.reconfigured()
+
+    def follow_filters(self, filters: list[tuple[Consumer, JSON]]) -> None:
+        opened = []
+        for consumer, fields in filters:
+            others = {key: value for key, value in consumer.settings.items() if key not in FILTER_FIELDS}
+            opened += [(consumer, job) for job in self.model.change_filter(consumer, others | fields)]
+        for consumer, job in opened:
+            if self.job_state(consumer, job)["state"] != "unread":
+                job.doubts |= {job.state} - PENDING
+                job.state = "absent"
 
     def seek(self) -> None:
         for consumer in self.pick():
@@ -226,6 +226,21 @@ class Driver(Workers):
             for _ in range(2):
                 jobs = [job for job in consumer.having("leased") if self.random.random() < 0.6]
                 self.settle(consumer, jobs, *self.random.choice(endings))
+
+    def return_result(self) -> None:
+        """A job has exactly one result, even if its ack is repeated or the result's recipient is full."""
+        for consumer in self.pick_pulling():
+            for job in self.lease(consumer, 1):
+                if job.doubts or job.message.expires < time.time() + 600 or not consumer.keeps:
+                    return
+                path = f"/consumers/{consumer.name}/ack"
+                body = {"leases": [job.lease], "send": [self.draft(RECIPIENTS)]}
+                (result,) = self.call("POST", path, body)
+                job.state = "acked"
+                self.model.accept(parse_message(result))
+                self.last_id = result["id"]
+                self.call("POST", path, body, also=409)
+                require(self.status == 409, "repeat", f"message {job.message.id} has a second result")
 
     def crash_worker(self) -> None:
         for consumer in self.pick_pulling():
@@ -300,9 +315,13 @@ class Driver(Workers):
         if others != self.model.rules and self.random.random() < 0.5:
             self.call("DELETE", f"/retention/rules/{scope}")
             self.model.set_rules(others)
+            self.reconfigured()
         else:
-            self.check_rule(rule, self.call("PUT", f"/retention/rules/{scope}", rule))
-            self.model.set_rules([*others, rule])
+            self.put_rule(scope, rule)
+
+    def put_rule(self, scope: str, rule: JSON) -> None:
+        self.check_rule(rule, self.call("PUT", f"/retention/rules/{scope}", rule))
+        self.model.set_rules([*(other for other in self.model.rules if scope not in other.values()), rule])
         self.reconfigured()
 
     def set_policy(self) -> None:

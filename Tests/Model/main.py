@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from random import Random
 
-from driver import Driver
+from changes import Changes
 from jobs import Violation
 from node import FLAGS, Node
 from plan import FEATURES, FIGURES, plan
@@ -18,7 +18,7 @@ from plan import FEATURES, FIGURES, plan
 SCRIPT_HEAD = f"""\
 # Start a node with: tandem serve {FLAGS[0]} --push-to RECEIVER
 call() {{ curl -s -X "$1" "localhost:12345$2" -H 'Content-Type: application/json' ${{3:+-d "$3"}}; }}
-# `filler N SIZE` sends N messages of SIZE bytes to the recipient filler. `restart SIGNAL` restarts the node."""
+# `filler N SIZE` sends N messages of SIZE bytes to the recipient filler. `restart SIGNAL` restarts the primary."""
 
 
 @dataclass
@@ -32,8 +32,8 @@ class Failure:
 def run(options: argparse.Namespace, seed: int, only: list[int] | None, patience: float) -> Failure | None:
     features, steps = plan(seed, set(options.without))
     done = []
-    with Node(options.binary) as node:
-        driver = Driver(node, features, patience)
+    with Node(options.binary, 3 if "failover" in features else 1) as node:
+        driver = Changes(node, features, patience)
         try:
             driver.begin()
             for number in range(len(steps)) if only is None else only:
@@ -78,7 +78,7 @@ def parse_options() -> argparse.Namespace:
     add("--seeds", type=int, default=12, help="the number of seeds")
     add("--jobs", type=int, default=4, help="how many seeds run at a time")
     add("--steps", type=numbers, help="run only these steps of each seed, such as 0,4,17")
-    names = FEATURES + FIGURES
+    names = [*FEATURES, *FIGURES, "failover"]
     add("--without", nargs="+", default=[], choices=names, metavar="NAME", help=f"leave out: {', '.join(names)}")
     add("--patience", type=float, default=75, help="the seconds that the node's background work may take")
     add("--shrink", type=float, default=90, help="the seconds to spend on shortening the first failure")

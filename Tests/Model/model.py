@@ -109,6 +109,12 @@ class Model:
         is_claimed = any(each.keeps and each.matches(message) for each in self.consumers.values())
         return bool(rule.get("untilHandled")) and not rule.get("paused") and is_claimed
 
+    def is_rejected(self, message: Message, certain: bool) -> bool:
+        """Whether the message is no job of the queue whose quota covers it, and therefore takes none of the quota."""
+        rule = self.rule(message.recipient) or {}
+        is_quota = rule.get("whenFull") == "refuse" and rule.get("untilHandled") and not rule.get("paused")
+        return bool(is_quota and not self.is_cleaned(message, certain) and self.removal_ages(message, certain))
+
     def is_finished(self, message: Message, certain: bool = True) -> bool:
         return not self.pending(message) and self.is_cleaned(message, certain)
 
@@ -129,12 +135,14 @@ class Model:
             return is_excess and limits.get("whenFull") == "drop"
         now = self.ended + EARLY if not certain else self.began - LATE if self.trusts_clock else 0
         is_old = "maxAge" in limits and message.timestamp + seconds(limits["maxAge"]) <= now
-        # A quota removes only what consumers without `keep` hold.
-        return is_old or (is_excess and (limits.get("whenFull") != "refuse" or self.is_cleaned(message, certain)))
+        # A quota removes only rejected messages, and what consumers without `keep` hold.
+        yields = self.is_cleaned(message, certain) or self.is_rejected(message, certain)
+        return is_old or (is_excess and (limits.get("whenFull") != "refuse" or yields))
 
     def counted(self, recipient: str, certain: bool) -> list[Message]:
         """The messages that certainly or possibly count towards the size limit of the recipient's rule."""
         kept = [m for m in self.stored(recipient) if self.is_protected(m) or not self.is_cleaned(m, certain)]
+        kept = [m for m in kept if self.is_protected(m) or not self.is_rejected(m, not certain)]
         return [m for m in kept if not (self.may_have_expired(m) if certain else self.has_expired(m))]
 
     # Time and compaction
@@ -170,7 +178,9 @@ class Model:
                 # It may have been moved, and its copy has expired unseen.
                 job.doubts.add("moved")
                 self.unseen_copies[consumer.settings["deadTo"]] += 1
-                self.consumers[consumer.settings["deadTo"]].former.append(Job(job.message, "expired", {"absent"}))
+                for each in self.consumers.values():
+                    if covers(each.settings, consumer.settings["deadTo"]):
+                        each.former.append(Job(job.message, "expired", {"absent"}))
             job.state = outcome
 
     def move(self, name: str, id: int, copy: Message) -> None:

@@ -1,4 +1,4 @@
-"""A real node on loopback, and a receiver for its pushes."""
+"""A real node or cluster on loopback, and a receiver for its pushes."""
 
 import contextlib
 import http.client
@@ -20,6 +20,8 @@ from jobs import JSON, Violation, require
 TIMEOUT = 90
 # Small segments make compaction run after a few messages. Long timeouts keep a slow machine from causing a 504.
 FLAGS = ["--segment-size=64KiB", "--hold=50s", "--request-timeout=60s", "--log-level=warning"]
+# An unplanned election would leave the outcome of a request unknown.
+CLUSTER_FLAGS = ["--election-timeout=3s"]
 
 
 class Receiver(http.server.HTTPServer):
@@ -49,45 +51,80 @@ class PushHandler(http.server.BaseHTTPRequestHandler):
 
 
 class Node(contextlib.ExitStack):
-    def __init__(self, program: str) -> None:
+    """One node, or the primary of several."""
+
+    def __init__(self, program: str, size: int) -> None:
         super().__init__()
+        self.program = program
         self.directory = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="tandem-model-")))
         self.receiver = self.enter_context(Receiver())
         self.callback(self.receiver.shutdown)
+        self.addresses = {name: self.reserve_address() for name in "abc"[:size]}
+        self.primary = "a"
+        self.connection = http.client.HTTPConnection(self.addresses["a"], timeout=TIMEOUT)
+        self.processes: dict[str, subprocess.Popen[bytes]] = {}
+        # An inherited TANDEM_ variable could point at a real cluster.
+        self.environment = {name: value for name, value in os.environ.items() if not name.startswith("TANDEM_")}
+
+    def reserve_address(self) -> str:
         # The socket stays bound, so the kernel gives the port to no other program. The node can still listen on it.
         reservation = self.enter_context(socket.socket())
         reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         reservation.bind(("127.0.0.1", 0))
-        address = f"127.0.0.1:{reservation.getsockname()[1]}"
-        self.connection = http.client.HTTPConnection(address, timeout=TIMEOUT)
-        self.command = [program, "serve", f"--listen={address}", f"--push-to={self.receiver.url}", *FLAGS]
-        self.process: subprocess.Popen[bytes] | None = None
-        self.callback(self.stop)
+        return f"127.0.0.1:{reservation.getsockname()[1]}"
 
     def start(self) -> None:
-        # An inherited TANDEM_ variable could point at a real cluster.
-        environment = {name: value for name, value in os.environ.items() if not name.startswith("TANDEM_")}
-        with open(self.directory / "log", "ab") as log:
-            command = ["setpriv", "--pdeathsig", "KILL", *self.command]
-            self.process = subprocess.Popen(command, cwd=self.directory, env=environment, stdout=log, stderr=log)
+        """Starts the nodes that are not running, and connects to the primary."""
+        voters = [f"--voter={name}=http://{address}" for name, address in self.addresses.items()]
+        flags = [*FLAGS, f"--push-to={self.receiver.url}", *(voters + CLUSTER_FLAGS if len(voters) > 1 else [])]
+        for name in self.addresses.keys() - self.processes.keys():
+            serve = [self.program, "serve", f"--id={name}", f"--listen={self.addresses[name]}", *flags]
+            with open(self.directory / "log", "ab") as log:
+                command = ["setpriv", "--pdeathsig", "KILL", *serve]
+                process = subprocess.Popen(command, cwd=self.directory, env=self.environment, stdout=log, stderr=log)
+            self.processes[name] = self.enter_context(process)
+            self.callback(process.kill)
+        for name in self.processes:
+            self.connect(name)
+            self.request("GET", "/readyz")
+        self.connect(self.await_primary())
+
+    def connect(self, name: str) -> None:
+        self.connection.close()
+        self.connection = http.client.HTTPConnection(self.addresses[name], timeout=TIMEOUT)
+        self.callback(self.connection.close)
         deadline = time.monotonic() + TIMEOUT
         while True:
             with contextlib.suppress(ConnectionRefusedError):
-                self.connection.connect()
-                break
-            require(self.process.poll() is None and time.monotonic() < deadline, "start", self.log())
+                return self.connection.connect()
+            require(self.processes[name].poll() is None and time.monotonic() < deadline, "start", self.log())
             time.sleep(0.05)
-        self.request("GET", "/readyz")
 
-    def stop(self, gracefully: bool = False) -> None:
+    def await_primary(self) -> str:
+        deadline = time.monotonic() + TIMEOUT
+        while (name := (self.request("GET", "/status")[1].get("leader") or {}).get("id")) not in self.processes:
+            require(time.monotonic() < deadline, "start", f"there is no primary; {self.log()}")
+            time.sleep(0.05)
+        self.primary = name
+        return name
+
+    def stop(self, gracefully: bool) -> None:
+        """Stops the primary. If there are other nodes, one of them takes over."""
         self.connection.close()
-        if self.process is None:
-            return
+        process = self.processes.pop(self.primary)
         if gracefully:
-            self.process.terminate()
-            require(self.process.wait(TIMEOUT) == 0, "exit", self.log())
-        self.process.kill()
-        self.process.wait(TIMEOUT)
+            process.terminate()
+            require(process.wait(TIMEOUT) == 0, "exit", self.log())
+        process.kill()
+        process.wait(TIMEOUT)
+        if self.processes:
+            self.connect(min(self.processes))
+            self.await_primary()
+
+    def run(self, arguments: tuple[str, ...], text: str) -> subprocess.CompletedProcess[str]:
+        """Runs a command against the last node, which need not be the primary."""
+        command = [self.program, *arguments, f"--url=http://{self.addresses[max(self.addresses)]}", "--timeout=60s"]
+        return subprocess.run(command, input=text, env=self.environment, capture_output=True, text=True, timeout=300)
 
     def log(self) -> str:
         return "the node's log ends with:\n" + (self.directory / "log").read_text(errors="replace")[-2000:]

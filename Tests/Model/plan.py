@@ -3,15 +3,16 @@
 from collections.abc import Callable
 from random import Random
 
+from changes import Changes
 from driver import Driver
 
 # What messages, consumers and rules may use, besides the steps.
 OPTIONS = "groups priorities expiry delays withoutKeep ordered deadTo push removeHandled limits quotas".split()
 OPTIONS += ["collapse", "rates"]
-# Figures that version 0.3.0 lacks.
-FIGURES = ["totals", "states"]
+# Figures that version 0.3.0 lacks. Version 0.4.0 lacks only the last.
+FIGURES = ["totals", "states", "outcomes"]
 
-Step = Callable[[Driver], None]
+Step = Callable[[Changes], None]
 
 # Every run has these steps, with these weights.
 BASIC_STEPS: dict[Step, int] = {Driver.send: 14, Driver.work: 16, Driver.create: 3, Driver.audit: 6, Driver.compact: 3}
@@ -20,7 +21,13 @@ OPTIONAL_STEPS: dict[Step, int] = {
     Driver.fill_quota: 1,
     Driver.schedule: 1,
     Driver.delete: 3,
-    Driver.remove: 1,
+    Changes.remove: 1,
+    Changes.move: 2,
+    Changes.rename: 1,
+    Changes.cover_dead_letters: 1,
+    Changes.reject_under_quota: 1,
+    Driver.return_result: 2,
+    Changes.lower_rate: 1,
     Driver.tune: 2,
     Driver.change_filter: 3,
     Driver.seek: 2,
@@ -45,5 +52,9 @@ def plan(seed: int, without: set[str]) -> tuple[set[str], list[Step]]:
     features = {feature for feature in FEATURES if random.random() < 0.7}.union(FIGURES) - without
     weights = BASIC_STEPS | {step: weight for step, weight in OPTIONAL_STEPS.items() if step.__name__ in features}
     steps = [Driver.create] * 3 + random.choices(list(weights), list(weights.values()), k=60)
+    # Every tenth seed has three nodes, where a restart is a failover.
+    if seed % 10 == 0 and "failover" not in without:
+        features.add("failover")
+        steps.insert(random.randrange(20, 50), Driver.restart)
     audits = [Driver.audit, Driver.audit_usage] if "audit_usage" not in without else [Driver.audit]
     return features, [*steps, Driver.compact, *audits, Driver.audit_backlogs, Driver.finish, Driver.compact, *audits]

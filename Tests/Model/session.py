@@ -142,6 +142,10 @@ class Session:
         if "totals" not in self.features:
             return
         totals = dict.fromkeys(TOTALS, 0) | report.get("totals", {})
+        moved, lost = totals.pop("moved", 0), totals.pop("movedLost", 0)
+        if "outcomes" in self.features:
+            require_within(consumer.bounds({"moved"}), moved, "conservation", f"moved of {name}")
+            require(lost <= moved, "conservation", f"{name} has lost {lost} of {moved} moved dead letters")
         counted = TOTALS if consumer.keeps else {total: TOTALS[total] for total in ("dropped", "collapsed")}
         for total, figure in totals.items():
             require_within(consumer.bounds(counted.get(total, set())), figure, "conservation", f"{total} of {name}")
@@ -152,7 +156,7 @@ class Session:
         require_within(bounds, accounted, "conservation", f"the sum of the pending messages and totals of {name}")
         for word, total in ("dropped", "dropped"), ("expired", "expiredDead"):
             is_right = (word in report.get("attention", [])) == (totals[total] > 0)
-            require(is_right, "figure", f"{name} has {totals}, and the attention {report.get('attention')}")
+            require(is_right or lost, "figure", f"{name} has {totals}, and the attention {report.get('attention')}")
         self.totals[consumer] = totals
 
     def check_job(self, consumer: Consumer, job: Job) -> None:
@@ -165,6 +169,13 @@ class Session:
             # Its lease may still be running.
             expected.add("done")
         require(report["state"] in expected, "job", f"{what} is {report['state']} instead of {job.outcomes}")
+        if "outcomes" in self.features and report["state"] == "done":
+            allowed = {state.removesuffix("Dead") for state in job.outcomes} | {"unknown"}
+            # The node may know why a message has left that never was a job in the model. It must not claim an ack.
+            is_vague = report["outcome"] != "acked" and (
+                "absent" in allowed or self.model.may_have_expired(job.message)
+            )
+            require(report["outcome"] in allowed or is_vague, "outcome", f"{what} has {report}, not {job.outcomes}")
         if report["state"] in PENDING - {"unread"} and "push" not in consumer.settings:
             require(report["attempt"] == job.attempt, "job", f"{what} has {report} instead of attempt {job.attempt}")
 

@@ -128,6 +128,10 @@ class Workers(Session):
                 if self.record_push(consumer, began, timeout=0.2):
                     deadline = time.monotonic() + self.patience
             self.model.advance(began, time.time())
+        # Jobs that a limit may have removed are not owed, but need time too.
+        with contextlib.suppress(queue.Empty):
+            while not failing and consumer.having("unread", "waiting"):
+                self.record_push(consumer, began, timeout=0.5)
 
         def check() -> None:
             report = self.node.request("PATCH", f"/consumers/{consumer.name}", {"paused": True})[1]

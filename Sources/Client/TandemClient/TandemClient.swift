@@ -32,6 +32,7 @@ public final class TandemClient: Sendable {
     private let http: any ClientTransport
     let nodes: Nodes
     private let onProgress: (@Sendable (CallProgress) -> Void)?
+    private let writeCheck: (any WriteCheck)?
 
     /// Creates a client, which connects on the first call.
     ///
@@ -48,11 +49,13 @@ public final class TandemClient: Sendable {
         urls: [String],
         configuration: Configuration,
         transport: (any ClientTransport)? = nil,
+        writeCheck: (any WriteCheck)? = nil,
         onProgress: (@Sendable (CallProgress) -> Void)?
     ) {
         precondition(!urls.isEmpty, "a TandemClient needs the URL of at least one node")
         self.configuration = configuration
         self.onProgress = onProgress
+        self.writeCheck = writeCheck
         nodes = Nodes(urls)
         #if os(Linux)
             http = transport ?? HTTPClient(name: "tandem", tls: configuration.tls)
@@ -68,6 +71,9 @@ public final class TandemClient: Sendable {
 
     /// Tries a call on each node in turn until it succeeds, fails permanently or times out.
     func perform(_ call: Call) async throws(TandemError) -> HTTPClientResponse {
+        if let writeCheck, call.isWrite {
+            try await writeCheck.check(PlannedWrite(call.method, call.target, body: call.body), using: self)
+        }
         let deadline = ContinuousClock.now + configuration.timeout + call.wait
         var call = call
         if call.isKeyOptional, !nodes.knowsKeys { call.idempotencyKey = nil }

@@ -84,7 +84,7 @@ struct Tandem: AsyncParsableCommand {
         }
         let command = named.configuration.defaultSubcommand ?? named
         let description = try CommandDescription(of: command)
-        let excluded = commandLineOnly(of: command, in: arguments)
+        let excluded = commandLineOnly(of: command, in: arguments).union(["yes"])
         // This is the only short option. Everywhere else, a word with one dash is text.
         let spelledOut = command is Apply.Type ? arguments.map { $0 == "-f" ? "--file" : $0 } : arguments
         do {
@@ -114,7 +114,6 @@ struct Tandem: AsyncParsableCommand {
             ConsumerOptions.commandLineOnly(in: arguments).union(ConsumerCommand.Create.commandLineOnly)
         case is ConsumerCommand.Dead.Type, is ConsumerCommand.Redrive.Type:
             Set(ConsumerCommand.SearchOptions.commandLineOnly)
-        case is ConsumerCommand.Remove.Type: ["yes"]
         case is Apply.Type: Set(Apply.commandLineOnly)
         case is Migrate.Type: ["dry-run", "force"]
         case is Retention.Set.Type: Set(Retention.Set.commandLineOnly)

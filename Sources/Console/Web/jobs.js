@@ -5,6 +5,7 @@ import { h } from "./dom.js"
 import { count, plural, time } from "./format.js"
 import { findJob, loadPage } from "./job-search.js"
 import { messageRow } from "./message.js"
+import { approve } from "./preview.js"
 import { mayFor } from "./session.js"
 import { badge, button, confirmAndPerform, empty, perform, when } from "./widgets.js"
 
@@ -143,8 +144,10 @@ function conditionText({ search: { group, reason } }) {
 /** @param {List} list @param {{ids?: number[], discard?: boolean}} options */
 function redrive({ view, consumer, state, search }, options) {
   return view.refreshing(async () => {
-    const body = JSON.stringify({ ...options, ...!options.ids && search, moved: state === "moved" || undefined })
-    const result = await json(`${consumerPath(consumer.name)}/redrive`, { body })
+    const path = `${consumerPath(consumer.name)}/redrive`
+    const body = { ...options, ...!options.ids && search, moved: state === "moved" || undefined }
+    if (state === "dead") await approve({ method: "POST", path, body })
+    const result = await json(path, { body: JSON.stringify(body) })
     return `${plural(result.count, "message")} ${options.discard ? "discarded" : "queued for redelivery"}.`
   })
 }

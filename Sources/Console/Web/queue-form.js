@@ -3,6 +3,7 @@ import { request, withQuery } from "./api.js"
 import { consumerPath, mayKeep, safeDefaults } from "./consumer.js"
 import { h } from "./dom.js"
 import { controls, create, note, showDialog } from "./form.js"
+import { approve } from "./preview.js"
 import { may, namesFor } from "./session.js"
 import { field, input } from "./widgets.js"
 
@@ -55,6 +56,7 @@ export function createQueue() {
     // A queue without any filter would receive every message of the cluster.
     if (!settings.recipient && !settings.recipients && !settings.recipientPrefix) settings.recipient = name.value
     if (skipsExisting.checked) settings.after = "latest"
+    await approve({ method: "PUT", path: consumerPath(name.value), body: settings })
     await create("queue", consumerPath(name.value), settings)
     location.hash = withQuery("consumers", { name: name.value })
     return "Queue created."
@@ -65,13 +67,12 @@ export function createQueue() {
 export function editQueue(consumer, refresh) {
   const values = { ...consumer, recipients: consumer.recipients ?? consumer.recipient }
   const { filter, cleanup, delivery, read } = queueControls(values, "Everyone")
-  const fields = [...cleanup, heading("Filter"), ...filter,
-    note("A new filter skips the unread messages that no longer match. Leased, waiting and dead ones stay."),
-    heading("Delivery"), ...delivery]
+  const fields = [...cleanup, heading("Filter"), ...filter, heading("Delivery"), ...delivery]
   showDialog(`Edit ${consumer.name}`, "Save", fields, async () => {
     // Send only the changes, so that those of another operator stay.
     const changes = read("changes")
     if (changes.recipients === null && consumer.recipient) changes.recipient = null
+    await approve({ method: "PATCH", path: consumerPath(consumer.name), body: changes })
     await request(consumerPath(consumer.name), { method: "PATCH", body: JSON.stringify(changes) })
     await refresh()
     return "Settings saved."

@@ -8,8 +8,9 @@ import { count, duration, plural } from "./format.js"
 import { append } from "./history.js"
 import { busiestState, loadJobs } from "./jobs.js"
 import { LiveView } from "./live.js"
+import { confirmChange } from "./preview.js"
 import { editQueue } from "./queue-form.js"
-import { button, card, confirmAndPerform, empty, fact, perform, stat, table, when } from "./widgets.js"
+import { button, card, empty, fact, perform, stat, table, when } from "./widgets.js"
 
 /** @typedef {import("./consumer.js").Activity} Activity */
 /** @typedef {import("./consumer.js").Consumer} Consumer */
@@ -56,17 +57,15 @@ export function queueView(context) {
 
 /** @param {LiveView} view @param {Consumer} consumer */
 function commandButtons(view, consumer) {
-  const { name, paused, leased, dead } = consumer
+  const { name, paused } = consumer
   const path = consumerPath(name)
   const togglePause = () => perform(view.refreshing(async () => {
     await request(path, { method: "PATCH", body: JSON.stringify({ paused: !paused }) })
     return paused ? "Queue resumed." : "Queue paused. Jobs that are leased can still finish."
   }))
-  const open = `${plural(leased, "lease")} and ${plural(dead, "dead letter")}`
-  const contents = `its backlog of ${backlogText(consumer)}, ${open}`
-  const purge = () => confirmAndPerform({
+  const purge = () => confirmChange({ method: "POST", path: `${path}/seek`, body: { after: "latest" } }, {
     title: `Purge ${name}?`,
-    detail: `The queue drops ${contents}, and any messages that arrive until you confirm. `
+    detail: "The queue drops all its jobs, including dead letters and those that arrive until you confirm. "
       + "Other queues and scheduled messages are not affected.",
     verb: "Purge",
     tone: "bad",
@@ -74,11 +73,9 @@ function commandButtons(view, consumer) {
     await request(`${path}/seek`, { body: JSON.stringify({ after: "latest" }) })
     return "Queue purged."
   }))
-  const unhandled = consumer.backlog + leased + dead
-  const remove = () => confirmAndPerform({
-    title: unhandled ? `Remove ${name} with ${plural(unhandled, "unhandled job")}?` : `Remove ${name}?`,
-    detail: `This removes the queue with its settings, ${contents}. The messages stay until retention or another `
-      + "queue's cleanup removes them. To change the filter, edit the queue instead.",
+  const remove = () => confirmChange({ method: "DELETE", path }, {
+    title: `Remove ${name}?`,
+    detail: "This removes the queue with its settings. To change the filter, edit the queue instead.",
     verb: "Remove",
     tone: "bad",
   }, async () => {

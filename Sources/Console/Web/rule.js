@@ -2,7 +2,8 @@
 import { request } from "./api.js"
 import { h } from "./dom.js"
 import { controls, create, note, showDialog } from "./form.js"
-import { badge, button, confirmAndPerform, field, input, perform } from "./widgets.js"
+import { approve, confirmChange } from "./preview.js"
+import { badge, button, field, input, perform } from "./widgets.js"
 
 /**
  * @typedef {{maxAge: string | null, maxMessages: number | null, maxBytes: number | null,
@@ -55,6 +56,7 @@ export function createRule(view, defaults = {}) {
   const { rows, filled } = controls([...SCOPE, ...LIMITS], defaults)
   const nameField = h("div", "whole", field("Name", name))
   showDialog("New rule", "Create", [note(EFFECT), nameField, ...rows], view.refreshing(async () => {
+    await approve({ method: "PUT", path: rulePath(name.value), body: filled() })
     await create("rule", rulePath(name.value), filled())
     return "Rule created."
   }))
@@ -69,18 +71,19 @@ export function ruleButtons(view, rule) {
     await change({ paused: !paused })
     return paused ? "Rule resumed." : "Rule paused. It removes and refuses nothing."
   })
-  const resume = () => confirmAndPerform(
+  const resume = () => confirmChange({ method: "PATCH", path: rulePath(name), body: { paused: false } },
     { title: `Resume ${name}?`, detail: "The messages beyond its limits are removed permanently.", verb: "Resume" },
     toggle)
   function edit() {
     const { rows, changes } = controls(LIMITS, rule)
     const fields = [note(`${scopeText(rule)}. ${EFFECT}`), ...rows]
     showDialog(`Edit the rule ${name}`, "Save", fields, view.refreshing(async () => {
+      await approve({ method: "PATCH", path: rulePath(name), body: changes() })
       await change(changes())
       return "Rule saved."
     }))
   }
-  const remove = () => confirmAndPerform({
+  const remove = () => confirmChange({ method: "DELETE", path: rulePath(name) }, {
     title: `Remove the rule ${name}?`,
     detail: "The next matching rule, the queues' own cleanup or the policy then applies, also to existing messages.",
     verb: "Remove",

@@ -84,21 +84,30 @@ export async function perform(action) {
   toast(await action().then((result) => notice("good", result), failure))
 }
 
-/**
- * Runs a command if the user confirms it.
- * @param {{title: string, detail: string, verb: string, tone?: Tone}} question
- * @param {() => Promise<string>} action
- */
-export function confirmAndPerform({ title, detail, verb, tone = "accent" }, action) {
+/** @typedef {{title: string, detail: string, verb: string, tone?: Tone}} Question */
+
+/** @param {Question} question @param {HTMLElement[]} warnings @returns {Promise<boolean>} */
+export function ask({ title, detail, verb, tone = "accent" }, warnings = []) {
   const dialog = h("dialog", { class: "card", "aria-label": title },
-    h("form", { method: "dialog", class: "stack" }, h("h2", "", title), h("p", "muted", detail),
+    h("form", { method: "dialog", class: "stack" }, h("h2", "", title), h("p", "muted", detail), ...warnings,
       h("div", "row", h("button", "end", "Cancel"), h("button", { class: `solid ${tone}`, value: "yes" }, verb))))
-  dialog.onclose = () => {
-    dialog.remove()
-    if (dialog.returnValue) perform(action)
-  }
   document.body.append(dialog)
   dialog.showModal()
+  return new Promise((resolve) => {
+    dialog.onclose = () => {
+      dialog.remove()
+      resolve(!!dialog.returnValue)
+    }
+  })
+}
+
+/**
+ * Runs a command if the user confirms it.
+ * @param {Question} question
+ * @param {() => Promise<string>} action
+ */
+export async function confirmAndPerform(question, action) {
+  if (await ask(question)) await perform(action)
 }
 
 /** @param {HTMLElement} source @param {string} [text] The text to copy, if it differs from the displayed one. */

@@ -31,6 +31,7 @@ extension Routes {
             Route(.get, "/revocations", needs: .scope(.admin), administration.listRevocations),
             Route(.post, "/revocations", needs: .scope(.revoke), administration.revoke),
             Route(.get, "/usage", needs: .scope(.admin), query: ["by", "limit"], UsageHandler(node: node).list),
+            Route(.post, "/preview", needs: .receive, query: ["wait"], PreviewHandler(node: node).preview),
             Route(.get, "/backup", needs: .scope(.admin), BackupHandler(node: node).backup),
 
             Route(.get, "/status", needs: .peerOr(.status), StatusHandler(node: node).report),

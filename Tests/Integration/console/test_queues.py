@@ -115,7 +115,7 @@ def test_queue_can_be_created_edited_purged_and_removed(page, node):
 
     for command in ("Purge", "Remove"):
         press(page, command)
-        expect(dialog).to_contain_text("backlog of 25")
+        expect(dialog).to_contain_text("deliver 25 unhandled jobs")
         press(dialog, "Cancel")
     assert node.get("/consumers/bob").json()["backlog"] == 25
     confirm(page, "Purge")

@@ -125,6 +125,10 @@ final class HookTests: SecuredTestCase {
         for time in [Self.now - 300, Self.now + 300] { XCTAssertEqual(try send(event, at: time).outcome, "200") }
         XCTAssertEqual(stored.map(\.attributes), [["type": "event_callback", "event": "app_mention"]])
         for time in [Self.now, Self.now, Self.now + 1] { XCTAssertEqual(try send("command=%2Fa", at: time).text, "") }
+        for form in ["ssl_check=1&token=t", "token=t&ssl_check=1"] {
+            XCTAssertEqual(try deliver([:], form).outcome, "200")
+        }
+        XCTAssertEqual(try deliver([:], #"{"text":"&ssl_check=1&"}"#).outcome, "signature-invalid")
         XCTAssertEqual(stored.map(\.content), [event, "command=%2Fa", "command=%2Fa"])
     }
 

@@ -39,6 +39,23 @@ extension StatusContractTests {
         }
     }
 
+    var previewWays: [String: Way] {
+        func preview(_ changes: String...) -> Way {
+            let body = #"{"changes":[\#(changes.joined(separator: ","))]}"#
+            return { node in
+                node.replica.store("hello")
+                return try node.ask(.post, "/preview", ContractNode.json, Array(body.utf8))
+            }
+        }
+        let create = #"{"method":"PUT","path":"/consumers/a","body":{}}"#
+        var ways = directiveWays(.post, "/preview", #"{"changes":[]}"#)
+        ways["200"] = preview(create)
+        ways["404"] = preview(#"{"method":"DELETE","path":"/consumers/a"}"#)
+        ways["409"] = preview(create, create.replacing("{}", with: #"{"recipient":"b"}"#))
+        ways["503"] = refusals(Self.anywhere)["503"]
+        return ways
+    }
+
     private static func withRule(_ target: String) -> Way {
         { node in
             _ = try node.ask(.put, rulePath, ContractNode.json, Array(rule.utf8))

@@ -74,8 +74,23 @@ final class LeaseRateTests: LaneTestCase {
         var settings = ConsumerSettings(recipient: "q")
         settings.ratePerGroup = LeaseRate("2/s")
         try queue.run(.put(settings))
-        XCTAssertEqual(try lease(from: queue), "a2 a3")
+        XCTAssertEqual(try lease(from: queue), "a2")
         try queue.settle(after: .seconds(1))
-        XCTAssertEqual(try lease(from: queue), "a4")
+        XCTAssertEqual(try lease(from: queue), "a3 a4")
+    }
+
+    func testLowerRateAllowsNoNewBurst() throws {
+        for rate in [\ConsumerSettings.rate, \ConsumerSettings.ratePerGroup] {
+            let queue = try ConsumerFixture { $0[keyPath: rate] = LeaseRate("2/s") }
+            try send("a1 a2 a3 a4", to: queue)
+            XCTAssertEqual(try lease(from: queue), "a1 a2")
+            var settings = ConsumerSettings(recipient: "q")
+            settings[keyPath: rate] = LeaseRate("1/5s")
+            try queue.run(.put(settings))
+            try queue.settle(after: .seconds(2))
+            XCTAssertEqual(try lease(from: queue), "")
+            try queue.settle(after: .seconds(3))
+            XCTAssertEqual(try lease(from: queue), "a3")
+        }
     }
 }

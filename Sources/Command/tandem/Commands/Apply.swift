@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandSupport
 import HTTPTypes
+import Messaging
 import NodeAPI
 import TandemClient
 
@@ -20,6 +21,9 @@ struct Apply: AsyncParsableCommand {
     /// Options that are never read from the environment.
     static let commandLineOnly: [String] = ["file", "dry-run", "prune", "force", "update-secrets"]
 
+    private static let pauseWarning: String =
+        "Warning: queues may stay paused until tandem apply succeeds. tandem queue list shows them."
+
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
     @Option(name: .shortAndLong, help: "The set-up, or - for standard input.")
@@ -31,15 +35,11 @@ struct Apply: AsyncParsableCommand {
     @Flag(help: "Remove the queues, rules, hooks and recurring messages that the file lacks.")
     var prune = false
 
-    @Flag(help: "With --prune: also remove queues that have unhandled messages.")
+    @Flag(help: "Apply the file even if that loses messages or repeats jobs.")
     var force = false
 
     @Flag(help: "Replace the stored secrets with those that the file refers to.")
     var updateSecrets = false
-
-    func validate() throws {
-        if force, !prune { throw ValidationError("--force requires --prune.") }
-    }
 
     func run() async throws {
         do {
@@ -53,22 +53,78 @@ struct Apply: AsyncParsableCommand {
     private func apply(_ setup: SetupFile, using client: TandemClient) async throws {
         let current = try await ClusterSetup(reading: client)
         let plan = try SetupPlan(setup, cluster: current, prunes: prune, updatesSecrets: updateSecrets)
-        guard plan.count > 0 else { return try StandardOutput.print("No changes.") }
+        if !updateSecrets { warnAboutUnsentSecrets(in: setup, current) }
+        guard plan.count > 0 || !plan.interrupted.isEmpty else { return try StandardOutput.print("No changes.") }
         try await requireAccess(to: plan.changes.filter { $0.current == nil }.map(\.entry), using: client)
-        try StandardOutput.print(plan.lines.joined(separator: "\n"))
-        for warning in try SetupRisks.warnings(about: plan, in: current) { StandardError.write(warning) }
-        try await requireNoBacklog(in: plan.removals, using: client)
+        for line in plan.lines { try StandardOutput.print(line) }
+        let safety = SetupGuard(plan: plan, client: client, isForced: force)
+        let canPreview = try await check(with: safety)
         let changes = plan.count == 1 ? "1 change" : "\(plan.count) changes"
         guard !dryRun else { return try StandardOutput.print("Would apply \(changes).") }
-        for (index, step) in plan.steps.enumerated() {
+        let running: Set<ExactText> = canPreview ? plan.handingOver.filter { !current.isPaused($0) } : []
+        try await pause(running, with: safety)
+        let paused = plan.interrupted.union(running)
+        for (index, step) in (plan.steps + SetupPlan.steps(settingPaused: false, of: paused)).enumerated() {
             do {
+                try await safety.requireNoBacklog(for: step, canPreview: canPreview)
                 try await perform(step, using: client)
+            } catch let error as TandemError where step.source == nil && error.problem?.status == 404 {
+                // What the step removes or resumes is already gone.
             } catch {
-                throw failure(error, at: step, isFirst: index == 0)
+                if !paused.isEmpty { StandardError.write(Self.pauseWarning) }
+                throw failure(error, at: step, isFirst: index == 0 && running.isEmpty)
             }
         }
         try StandardOutput.print("Applied \(changes).")
         await warnAboutIneffectiveRules(among: plan.changes.map(\.entry), using: client)
+    }
+
+    /// Prints what the plan would do to messages, and refuses a harmful one. Returns whether the cluster can count.
+    private func check(with safety: SetupGuard) async throws -> Bool {
+        let preview: SetupPreview?
+        do {
+            preview = try await safety.preview()
+        } catch let error as TandemError {
+            let steps = safety.plan.previewedSteps
+            guard let position = error.problem?.position, steps.indices.contains(position - 1) else { throw error }
+            throw failure(error, at: steps[position - 1], isFirst: true)
+        }
+        guard let preview else {
+            for step in safety.plan.removals { try await safety.requireNoBacklog(for: step, canPreview: false) }
+            return false
+        }
+        preview.writeWarnings()
+        if let objection = safety.objection(to: preview) { throw objection }
+        return true
+    }
+
+    /// Stops the queues' positions, and then checks the plan again, because workers may have moved them.
+    private func pause(_ queues: Set<ExactText>, with safety: SetupGuard) async throws {
+        func setPaused(_ isPaused: Bool) async throws {
+            for step in SetupPlan.steps(settingPaused: isPaused, of: queues) {
+                try await perform(step, using: safety.client)
+            }
+        }
+        guard !queues.isEmpty else { return }
+        do {
+            try await setPaused(true)
+            guard let preview = try await safety.preview(), let objection = safety.objection(to: preview) else {
+                return
+            }
+            preview.writeWarnings()
+            throw objection
+        } catch {
+            do { try await setPaused(false) } catch { StandardError.write(Self.pauseWarning) }
+            throw error
+        }
+    }
+
+    private func warnAboutUnsentSecrets(in setup: SetupFile, _ current: ClusterSetup) {
+        for entry in setup.entries {
+            guard let secrets = entry.source["push"]?["secrets"]?.items else { continue }
+            guard let stored = current.pushCredentials(of: entry.name), stored.secrets < secrets.count else { continue }
+            StandardError.write("Warning: \(entry.title) has a new signing secret. To store it, add --update-secrets.")
+        }
     }
 
     /// The changes are already applied, so a failure here does not fail the command.
@@ -97,29 +153,8 @@ struct Apply: AsyncParsableCommand {
         try errors.requireNone()
     }
 
-    private func requireNoBacklog(in removals: [SetupPlan.Step], using client: TandemClient) async throws {
-        guard !force else { return }
-        var lines: [String] = []
-        for step in removals where step.kind == .consumer {
-            let status = try await client.consumer(step.name).status()
-            guard status.unhandled > 0 || status.unreadIsLowerBound == true else { continue }
-            lines.append("  \(PlainText.line(step.name)) (\(status.unhandled) unhandled)")
-        }
-        guard !lines.isEmpty else { return }
-        lines.insert("--prune would remove queues that have unhandled messages:", at: 0)
-        lines.append("Add them to the file, let workers finish them, or pass --force.")
-        throw CommandFailure(status: .refused, message: lines.joined(separator: "\n"))
-    }
-
     private func perform(_ step: SetupPlan.Step, using client: TandemClient) async throws {
-        let name = step.kind == .policy ? nil : step.name
-        do {
-            // Check again, because jobs may have arrived during the other changes.
-            if step.method == .delete { try await requireNoBacklog(in: [step], using: client) }
-            _ = try await client.json(step.method, step.kind.path, name: name, body: step.body?.json ?? [])
-        } catch let error as TandemError where step.method == .delete && error.problem?.status == 404 {
-            // It is already gone, for example because the request was retried.
-        }
+        _ = try await client.json(step.method, step.kind.path, name: step.pathName, body: step.body?.json ?? [])
     }
 
     private func failure(_ error: any Error, at step: SetupPlan.Step, isFirst: Bool) -> any Error {

@@ -23,6 +23,8 @@ extension ConsumerCommand {
 
         @OptionGroup var options: ConsumerOptions
 
+        @OptionGroup var check: ChangeCheck
+
         func validate() throws {
             if options.needsExistingPush { throw ValidationError("The --push-* options require --push.") }
             if options.keep == false, options.removeHandled == nil {
@@ -32,12 +34,10 @@ extension ConsumerCommand {
 
         func run() async throws {
             options.selection.warnAboutPatterns()
-            try await target.withConsumerAndClient { consumer, client in
+            try await target.withConsumer(check: check) { consumer in
                 let (status, isNew) = try await create(consumer)
                 if !isNew { StandardError.write(notice(forExisting: status.settings)) }
-                if isNew { options.noteDeadTo(of: status.settings) }
                 try StandardOutput.print(text(of: status))
-                if isNew { await LimitRisk.warn(about: status, using: client) }
             }
         }
 

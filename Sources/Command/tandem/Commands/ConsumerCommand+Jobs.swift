@@ -11,7 +11,10 @@ extension ConsumerCommand {
         @Option("Only the dead letters of this group.", valueName: "name")
         var group: String?
 
-        @Option("Only the dead letters whose reason contains this text, in any case.", valueName: "text")
+        @Option(
+            "Only the dead letters whose reason contains this text. The latest 1,000 keep theirs.",
+            valueName: "text"
+        )
         var reason: String?
 
         var search: TandemConsumer.Search { TandemConsumer.Search(group: group, reason: reason) }
@@ -152,8 +155,10 @@ extension ConsumerCommand {
         @Flag(help: "Act on the copies that --dead-to has moved. The ids are those of the copies.")
         var moved: Bool = false
 
+        @OptionGroup var check: ChangeCheck
+
         func run() async throws {
-            try await target.withConsumer { consumer in
+            try await target.withConsumer(check: check) { consumer in
                 let count = try await consumer.redrive(
                     ids: ids.isEmpty ? nil : ids,
                     matching: selection.search,

@@ -21,6 +21,8 @@ extension ConsumerCommand {
 
         @OptionGroup var options: ConsumerOptions
 
+        @OptionGroup var check: ChangeCheck
+
         @Option(
             name: .customLong("any"),
             help: ArgumentHelp("Remove this condition from the filter; repeatable.", valueName: Condition.valueName),
@@ -29,47 +31,33 @@ extension ConsumerCommand {
         var widened: [Condition] = []
 
         func run() async throws {
-            try await target.withConsumerAndClient { consumer, client in
+            options.selection.warnAboutPatterns()
+            try await target.withConsumer(check: check) { consumer in
                 if options.needsExistingPush, try await !isPushing(consumer) {
                     throw ValidationError("The --push-* options require --push, because the consumer has no URL yet.")
                 }
                 let updated = try await ifConsumerExists { try await update(consumer) }
                 let status = if let updated { updated } else { try await create(consumer) }
-                options.noteDeadTo(of: status.settings)
                 try StandardOutput.print(text(of: status))
-                if options.removeHandled != nil { await LimitRisk.warn(about: status, using: client) }
             }
         }
 
         private func create(_ consumer: TandemConsumer) async throws -> TandemConsumer.Status {
             var settings = TandemConsumer.Settings()
             options.apply(to: &settings)
-            warnAboutFilter(of: settings)
+            if settings.filter == ReadFilter() {
+                StandardError.write("\(PlainText.line(target.name)) does not exist, so this command creates it.")
+            }
             return try await consumer.set(settings, start: options.start)
         }
 
         private func update(_ consumer: TandemConsumer) async throws -> TandemConsumer.Status {
-            let old = try await consumer.status()
-            let status = try await consumer.update { settings in
+            try await consumer.update { settings in
                 if widened.contains(.to) { settings.select(recipients: nil) }
                 if widened.contains(.match) { settings.match = nil }
                 if widened.contains(.from) { settings.sender = nil }
                 options.apply(to: &settings)
             }
-            if status.settings.filter != old.settings.filter {
-                StandardError.write("The filter has changed. Unread messages that it no longer matches are skipped.")
-                if let before = old.totals?.skipped, let after = status.totals?.skipped, after > before {
-                    StandardError.write("Warning: \(after - before) unread messages were skipped.")
-                }
-                warnAboutFilter(of: status.settings)
-            }
-            return status
-        }
-
-        private func warnAboutFilter(of settings: TandemConsumer.Settings) {
-            options.selection.warnAboutPatterns()
-            guard settings.filter == ReadFilter() else { return }
-            StandardError.write("Warning: this consumer has no filter, so it receives every message. See --to.")
         }
 
         private func isPushing(_ consumer: TandemConsumer) async throws -> Bool {

@@ -26,15 +26,11 @@ struct ConsumerCommand: AsyncParsableCommand {
             if let rule = Draft.partyViolation(name) { throw ValidationError("The consumer's name \(rule).") }
         }
 
-        func withConsumer(_ body: (TandemConsumer) async throws -> Void) async throws {
-            try await withConsumerAndClient { consumer, _ in try await body(consumer) }
-        }
-
-        func withConsumerAndClient(_ body: (TandemConsumer, TandemClient) async throws -> Void) async throws {
+        func withConsumer(check: ChangeCheck? = nil, _ body: (TandemConsumer) async throws -> Void) async throws {
             let word = PlainText.shellWord(name)
-            try await cluster.withClient(look: "tandem consumer show \(word)") { client in
+            try await cluster.withClient(look: "tandem consumer show \(word)", check: check) { client in
                 do {
-                    try await body(client.consumer(name), client)
+                    try await body(client.consumer(name))
                 } catch let error as TandemError where error.problem?.name == "no-such-consumer" {
                     let advice = "To create it, run: tandem queue create \(word)"
                     throw CommandFailure(status: .refused, message: "\(error.message)\n\(advice)")
@@ -162,33 +158,15 @@ extension ConsumerCommand {
     }
 
     struct Remove: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Remove a consumer, but not its messages.")
+        static let configuration = CommandConfiguration(
+            abstract: "Remove a consumer, and stop protecting its messages."
+        )
 
         @OptionGroup var target: Target
 
-        @Flag(help: "On a terminal, don't ask before removing a consumer that has unhandled messages.")
-        var yes = false
+        @OptionGroup var check: ChangeCheck
 
-        func run() async throws {
-            try await target.withConsumer { consumer in
-                if !yes, StandardInput.isInteractive { try confirm(try await consumer.status()) }
-                try await consumer.remove()
-            }
-        }
-
-        private func confirm(_ status: TandemConsumer.Status) throws {
-            guard status.unhandled > 0 || status.unreadIsLowerBound == true else { return }
-            let unread = "\(status.unread ?? 0)" + (status.unreadIsLowerBound == true ? "+" : "")
-            let question = """
-                \(PlainText.line(status.name)) has unhandled messages: \(unread) unread, \(status.leased) leased, \
-                \(status.waiting) waiting and \(status.dead) dead. Without the consumer, retention may remove them.
-                To change its filter or settings instead, use tandem consumer set.
-                Remove it?
-                """
-            guard try StandardInput.confirms(question) else {
-                throw CommandFailure(status: .refused, message: "the consumer was not removed")
-            }
-        }
+        func run() async throws { try await target.withConsumer(check: check) { try await $0.remove() } }
     }
 
     struct Seek: AsyncParsableCommand {
@@ -204,7 +182,11 @@ extension ConsumerCommand {
         )
         var after: Receive.Place
 
-        func run() async throws { try await target.withConsumer { try await $0.seek(to: after.position) } }
+        @OptionGroup var check: ChangeCheck
+
+        func run() async throws {
+            try await target.withConsumer(check: check) { try await $0.seek(to: after.position) }
+        }
     }
 }
 

@@ -27,9 +27,24 @@ struct Export: AsyncParsableCommand {
                 let cause = "the token lacks the scope, or the server the feature"
                 StandardError.write("Left out, because \(cause): \(omitted.joined(separator: ", ")).")
             }
+            Self.warnAboutPushes(in: setup)
             let document = Self.document(of: setup)
             let text = json ? String(decoding: document.json(indent: ""), as: UTF8.self) : try document.yaml()
             try StandardOutput.print(json ? text : String(text.dropLast()))
+        }
+    }
+
+    private static func warnAboutPushes(in setup: ClusterSetup) {
+        for (name, settings) in setup.all(.consumer) {
+            guard let url = settings["push"]?["url"]?.text else { continue }
+            let subject = "Warning: \(ResourceKind.consumer.title(name)):"
+            let hasPathOrQuery = url.split { $0 == "/" || $0 == "?" }.count > 2
+            if hasPathOrQuery {
+                StandardError.write("\(subject) if its push URL is secret, replace it with {env: VARIABLE}.")
+            }
+            if setup.pushCredentials(of: name) == nil {
+                StandardError.write("\(subject) can't read the names of its push headers. Add any that it has.")
+            }
         }
     }
 
@@ -37,18 +52,23 @@ struct Export: AsyncParsableCommand {
         var document = SetupValue.empty
         var variables: Set<String> = []
         /// Refers to a variable that no other secret uses.
-        func references(_ description: String) -> SetupValue {
+        func reference(_ description: String) -> SetupValue {
             var variable = String(
                 description.uppercased().map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "_" }
             )
             while !variables.insert(variable).inserted { variable = "\(variable)_\(variables.count)" }
-            return SetupValue(.list([SetupValue(.object([("env", SetupValue(.text(variable)))]))]))
+            return SetupValue(.object([("env", SetupValue(.text(variable)))]))
         }
         for kind in ResourceKind.allCases where setup.settings[kind] != nil {
             let members: [SetupValue.Member] = setup.all(kind).map { name, all in
                 var settings = kind.withoutDefaults(all, name: name)
-                if kind == .hook { settings["secrets"] = references("hook \(name) secret") }
-                settings["push"]?["secrets"] = references("push \(name) secret")
+                if kind == .hook { settings["secrets"] = SetupValue(.list([reference("hook \(name) secret")])) }
+                guard var push = settings["push"] else { return (name, settings) }
+                let stored = setup.pushCredentials(of: name) ?? (headers: [], secrets: 1)
+                if stored.secrets > 0 { push["secrets"] = SetupValue(.list([reference("push \(name) secret")])) }
+                let headers: [SetupValue.Member] = stored.headers.map { ($0, reference("push \(name) \($0)")) }
+                if !headers.isEmpty { push["headers"] = SetupValue(.object(headers)) }
+                settings["push"] = push
                 return (name, settings)
             }
             document[kind.section] = kind == .policy ? members.first?.value : SetupValue(.object(members))

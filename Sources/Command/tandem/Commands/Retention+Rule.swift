@@ -27,12 +27,6 @@ extension Retention {
             }
         }
 
-        /// Warns if the rule removes less or more than its user is likely to expect.
-        static func warnAboutEffect(of rule: MessageRetention.Rule, using client: TandemClient) async {
-            warnIfIneffective(rule)
-            await LimitRisk(rule)?.warn(using: client)
-        }
-
         static func warnIfIneffective(_ rule: MessageRetention.Rule) {
             guard rule.state == .noKeepConsumer else { return }
             StandardError.write(
@@ -142,6 +136,8 @@ extension Retention.Rule {
         @Flag(help: "Remove and refuse nothing until the rule is resumed.")
         var paused = false
 
+        @OptionGroup var check: ChangeCheck
+
         private var scopes: [MessageRetention.Rule.Scope] {
             let exact = [recipient, to].compactMap { $0.map(MessageRetention.Rule.Scope.recipient) }
             return exact + [prefix, toPrefix].compactMap { $0.map(MessageRetention.Rule.Scope.prefix) }
@@ -182,10 +178,10 @@ extension Retention.Rule {
                 paused: paused
             )
             if let warning { StandardError.write(warning) }
-            try await cluster.withClient(look: look) { client in
+            try await cluster.withClient(look: look, check: check) { client in
                 let stored = try await client.setRetentionRule(keepingPause: rule)
                 try StandardOutput.print(table(of: [stored]))
-                await warnAboutEffect(of: stored, using: client)
+                warnIfIneffective(stored)
             }
         }
     }
@@ -218,19 +214,20 @@ extension Retention.Rule {
         @Flag(help: "Resume all paused rules.")
         var all = false
 
+        @OptionGroup var check: ChangeCheck
+
         func validate() throws {
             if all == (name != nil) { throw ValidationError("Specify either a rule's name or --all.") }
         }
 
         func run() async throws {
-            try await cluster.withClient(look: look) { client in
+            try await cluster.withClient(look: look, check: check) { client in
                 var rules = try await chosenRules(of: client)
                 for index in rules.indices where rules[index].paused {
                     rules[index] = try await client.setRetentionRule(rules[index].name, paused: false)
                 }
                 try StandardOutput.print(table(of: rules))
-                // With --all, checking the consumers once for each rule would take too long.
-                if all { rules.forEach(warnIfIneffective) } else { await warnAboutEffect(of: rules[0], using: client) }
+                rules.forEach(warnIfIneffective)
             }
         }
 
@@ -250,8 +247,10 @@ extension Retention.Rule {
         @Argument(help: "The rule's name.", transform: Retention.Rule.name(parsing:))
         var name: String
 
+        @OptionGroup var check: ChangeCheck
+
         func run() async throws {
-            try await cluster.withClient(look: look) { try await $0.removeRetentionRule(name) }
+            try await cluster.withClient(look: look, check: check) { try await $0.removeRetentionRule(name) }
         }
     }
 }

@@ -128,6 +128,8 @@ extension Retention {
         @Option("What a consumer with keep protects from the limits.")
         var keep: MessageRetention.Keep?
 
+        @OptionGroup var check: ChangeCheck
+
         private var keepsLimits: Bool { limits.isEmpty && !unlimited }
 
         func validate() throws {
@@ -145,10 +147,9 @@ extension Retention {
         }
 
         func run() async throws {
-            try await cluster.withClient(look: "tandem retention show") { client in
+            try await cluster.withClient(look: "tandem retention show", check: check) { client in
                 let policy = try await change(with: client)
                 try StandardOutput.print(Retention.text(of: policy))
-                await LimitRisk(policy)?.warn(using: client)
             }
         }
 

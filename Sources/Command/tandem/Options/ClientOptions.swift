@@ -32,20 +32,22 @@ struct ClientOptions: ParsableArguments {
     /// - Parameter look: the commands with which the user can check a change whose outcome is unknown.
     func withClient(
         look: String = CommandFailure.usualLook,
+        check: ChangeCheck? = nil,
         _ body: (TandemClient) async throws -> Void
     ) async throws {
         let configuration = try credentials.configuration(timeout: timeout)
-        try await Self.withClient(urls: urls(), configuration: configuration, look: look, body)
+        try await Self.withClient(urls: urls(), configuration: configuration, look: look, check: check, body)
     }
 
     static func withClient(
         urls: [String],
         configuration: TandemClient.Configuration,
         look: String = CommandFailure.usualLook,
+        check: ChangeCheck? = nil,
         _ body: (TandemClient) async throws -> Void
     ) async throws {
         let notice = WaitNotice()
-        let client = TandemClient(urls: urls, configuration: configuration) { notice.note($0) }
+        let client = TandemClient(urls: urls, configuration: configuration, writeCheck: check) { notice.note($0) }
         let watch = Task { await notice.watch() }
         defer {
             watch.cancel()

@@ -78,12 +78,6 @@ struct ConsumerOptions: ParsableArguments {
     @Option("Send dead letters to this recipient. An empty value removes it.", valueName: "name")
     var deadTo: String?
 
-    func noteDeadTo(of settings: TandemConsumer.Settings) {
-        guard let deadTo, !deadTo.isEmpty, settings.keep else { return }
-        let remedy = "To create one, run: tandem queue create \(PlainText.shellWord(deadTo))"
-        StandardError.write(LimitRisk.note(onDeadTo: deadTo, remedy: remedy))
-    }
-
     @Option("Push messages to this URL. An empty value removes it.", valueName: "url")
     var push: String?
 

@@ -6,10 +6,15 @@ import TandemClient
 
 /// The set-up that a cluster has now, as far as the token can read it.
 struct ClusterSetup {
+    /// The names of the headers, in lower case, and the number of signing secrets.
+    typealias PushCredentials = (headers: [String], secrets: Int)
+
     /// By name, which is empty for the policy.
     private(set) var settings: [ResourceKind: [ExactText: SetupValue]] = [:]
-    /// The pauses and backlogs, which a file does not have.
-    private(set) var states: [ResourceKind: [ExactText: SetupValue]] = [:]
+    /// The queues' `paused` and `pushCredentials`, which a file does not have.
+    private var queueStates: [ExactText: SetupValue] = [:]
+    /// The queues that an interrupted `tandem apply` has left paused.
+    private(set) var interrupted: Set<ExactText> = []
     /// Why a kind is missing from `settings`.
     private(set) var refusals: [ResourceKind: TandemError] = [:]
 
@@ -25,7 +30,7 @@ struct ClusterSetup {
             do {
                 let responses = try await Self.read(kind, from: client)
                 settings[kind] = responses.mapValues(kind.settings(in:))
-                states[kind] = responses.mapValues { $0.selecting(["paused", "unread", "leased", "waiting", "dead"]) }
+                if kind == .consumer { readStates(of: responses) }
             } catch let error as TandemError where Self.refusalNames.contains(error.problem?.name) {
                 refusals[kind] = error
             }
@@ -39,13 +44,23 @@ struct ClusterSetup {
         (settings[kind] ?? [:]).sorted { $0.key < $1.key }.map { ($0.key.text, $0.value) }
     }
 
-    func after(_ plan: SetupPlan) -> ClusterSetup {
-        var result = self
-        for entry in plan.changes.map(\.entry) {
-            result.settings[entry.kind, default: [:]][ExactText(entry.name)] = entry.settings
+    func isPaused(_ queue: ExactText) -> Bool { queueStates[queue]?["paused"]?.literal == "true" }
+
+    /// Nil if the queue has no push, or the cluster does not tell.
+    func pushCredentials(of queue: String) -> PushCredentials? {
+        guard let stored = queueStates[ExactText(queue)]?["pushCredentials"] else { return nil }
+        let headers: [String] = stored["headers"]?.items?.compactMap(\.text) ?? []
+        return (headers, Int(stored["secrets"]?.literal ?? "") ?? 0)
+    }
+
+    private mutating func readStates(of queues: [ExactText: SetupValue]) {
+        queueStates = queues.mapValues { $0.selecting(["paused", "pushCredentials"]) }
+        for (name, queue) in queues {
+            guard var labels = queue["labels"], labels[SetupPlan.pauseLabel] != nil else { continue }
+            interrupted.insert(name)
+            labels[SetupPlan.pauseLabel] = nil
+            settings[.consumer]?[name]?["labels"] = labels.names.isEmpty ? nil : labels
         }
-        for step in plan.removals { result.settings[step.kind]?[ExactText(step.name)] = nil }
-        return result
     }
 
     private static func read(_ kind: ResourceKind, from client: TandemClient) async throws -> [ExactText: SetupValue] {

@@ -10,6 +10,8 @@ struct SetupChange {
     /// Nil if the cluster lacks it.
     let current: SetupValue?
     private let sendsSecrets: Bool
+    /// Whether the file names other push headers than the cluster has.
+    private let sendsHeaders: Bool
     private(set) var body = SetupValue.empty
     /// A second request, after all other changes.
     private(set) var finalPatch: SetupValue?
@@ -19,16 +21,19 @@ struct SetupChange {
     private static let shownBytesMax: Int = 200
 
     /// Nil if there is no difference.
-    init?(_ entry: SetupEntry, current: SetupValue?, updatesSecrets: Bool) throws {
+    init?(_ entry: SetupEntry, current: SetupValue?, stored: ClusterSetup.PushCredentials?, updatesSecrets: Bool) throws
+    {
         self.entry = entry
         self.current = current
         let party = Self.partyOfSecrets(in: entry.settings)
         let storedParty = current.flatMap(Self.partyOfSecrets)
         // Stored secrets can't be compared, so they stay unless they were made for another party.
         sendsSecrets = party != nil && (party != storedParty || (updatesSecrets && entry.hasSecrets))
-        guard current != entry.settings || sendsSecrets else { return nil }
+        sendsHeaders = stored.map { entry.hasOtherHeaders(than: $0.headers) } ?? false
+        guard current != entry.settings || sendsSecrets || sendsHeaders else { return nil }
         body = current.map { request(changing: $0) } ?? entry.settings
         if sendsSecrets { body = try entry.addingSecrets(to: body, areRequired: storedParty == nil) }
+        if sendsHeaders { body["push"]?["headers"] = try entry.pushHeaders(reading: true) }
         // Until the other queues and the rules exist, cleanup would remove messages that they are meant to keep.
         if let time = entry.settings["removeHandled"], body["removeHandled"] != nil || changesFilter {
             body["removeHandled"] = SetupValue(.text(ResourceKind.removeHandledMax))
@@ -39,8 +44,9 @@ struct SetupChange {
     /// Only `PATCH` keeps a pause, and can change a filter.
     var method: HTTPRequest.Method { current == nil || [.hook, .policy].contains(entry.kind) ? .put : .patch }
 
-    private var changesFilter: Bool {
-        entry.kind == .consumer && SettingsPatch.filterNames.contains { current?[$0] != entry.settings[$0] }
+    var changesFilter: Bool {
+        guard entry.kind == .consumer else { return false }
+        return current == nil || SettingsPatch.filterNames.contains { current?[$0] != entry.settings[$0] }
     }
 
     /// A hook's provider, or the origin of a push.
@@ -53,12 +59,13 @@ struct SetupChange {
         guard method == .patch else { return request }
         for field in request.names where current[field] == request[field] {
             // Adding or removing a push would otherwise reset `maxLeased`.
-            let isNeeded = field == "maxLeased" || (field == "push" && sendsSecrets)
+            let isNeeded = field == "maxLeased" || (field == "push" && (sendsSecrets || sendsHeaders))
             if !isNeeded { request[field] = nil }
         }
         for field in Self.mergedNames {
             guard let old = current[field], let new = request[field] else { continue }
-            request[field] = Self.replacing(old, with: new)
+            // Labels are removed one by one, so that `SetupPlan.pauseLabel` stays.
+            request[field] = Self.replacing(old, with: new.isNull && field == "labels" ? .empty : new)
         }
         return request
     }
@@ -80,19 +87,9 @@ struct SetupChange {
             if field == "push.url", entry.hasSecretURL { return "\(field): from its reference" }
             return "\(field): " + (current == nil ? "" : "\(Self.text(old[field])) → ") + Self.text(new[field])
         }
+        if sendsHeaders { details.append("push.headers: from their references") }
         if sendsSecrets, entry.hasSecrets { details.append("secrets: from their references") }
         return ["\(current == nil ? "+" : "~") \(entry.title)"] + details.map { "    " + PlainText.line($0) }
-    }
-
-    var warning: String? {
-        guard entry.kind == .consumer else { return nil }
-        let subject = "Warning: \(entry.title)"
-        guard SettingsPatch.filterNames.contains(where: { entry.settings[$0] != nil }) else {
-            return changesFilter || current == nil
-                ? "\(subject) has no recipient, so it receives every message in the cluster." : nil
-        }
-        guard current != nil, changesFilter else { return nil }
-        return "\(subject) gets a new filter. Unread messages that it no longer matches are skipped."
     }
 
     /// Gives nested fields names such as `push.url`.

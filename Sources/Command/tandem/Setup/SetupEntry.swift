@@ -54,6 +54,20 @@ struct SetupEntry {
         return request
     }
 
+    /// Nil unless the file has a mapping of headers. Without `reading`, it only checks the references' form.
+    func pushHeaders(reading: Bool) throws -> SetupValue? {
+        guard let members = source["push"]?["headers"]?.members else { return nil }
+        return SetupValue(.object(try members.map { ($0.name, try secret($0.value, reading: reading)) }))
+    }
+
+    /// A file that omits `headers` keeps the stored ones.
+    func hasOtherHeaders(than stored: [String]) -> Bool {
+        guard let members = source["push"]?["headers"]?.members else { return false }
+        let names = Set(members.map { $0.name.lowercased() })
+        // The cluster stores a URL's credentials as this header, and keeps them when the others are replaced.
+        return names != Set(stored) && names.union(["authorization"]) != Set(stored)
+    }
+
     private func normalized(_ body: SetupValue, keepsSecrets: Bool) throws -> SetupValue {
         do {
             return try kind.normalized(body, name: name, keepsSecrets: keepsSecrets)
@@ -67,10 +81,7 @@ struct SetupEntry {
         if kind == .hook { body["secrets"] = try secrets(source["secrets"], reading: withSecrets) }
         guard kind == .consumer, var push = source["push"] else { return body }
         push["secrets"] = try secrets(push["secrets"], reading: withSecrets)
-        if let headers = push["headers"], let members = headers.members {
-            let values: [SetupValue.Member] = try members.map { ($0.name, try secret($0.value, reading: withSecrets)) }
-            push["headers"] = withSecrets ? SetupValue(.object(values)) : nil
-        }
+        if let headers = try pushHeaders(reading: withSecrets) { push["headers"] = withSecrets ? headers : nil }
         if let url = push["url"], hasSecretURL {
             push["url"] = try secret(url, reading: true)
         } else if let url = push["url"], url.text.flatMap({ URLWithUser($0) })?.user != nil {

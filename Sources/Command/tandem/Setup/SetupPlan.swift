@@ -12,10 +12,21 @@ struct SetupPlan {
         var body: SetupValue?
         /// Its place in the file, unless it is a removal.
         var source: SetupValue?
+
+        var pathName: String? { kind == .policy ? nil : name }
+        var write: PlannedWrite { PlannedWrite(method, kind.path, name: pathName, body: body?.json ?? []) }
     }
+
+    /// Marks a pause as that of `tandem apply`, so that the next run ends it if this one is interrupted.
+    static let pauseLabel: String = "tandem:paused-by"
 
     let changes: [SetupChange]
     let removals: [Step]
+    /// See `ClusterSetup.interrupted`.
+    let interrupted: Set<ExactText>
+    /// The existing queues between which jobs may move. They change one after the other, so a lease in between could
+    /// skip or repeat a job.
+    let handingOver: Set<ExactText>
 
     init(_ file: SetupFile, cluster: ClusterSetup, prunes: Bool, updatesSecrets: Bool) throws {
         var errors = SetupErrors()
@@ -27,15 +38,31 @@ struct SetupPlan {
                 if let refusal = cluster.refusals[entry.kind] { throw entry.error(refusal.message) }
                 if entry.kind == .rule { try Self.claimScope(of: entry, among: &ruleNames) }
                 let current = cluster[entry.kind, entry.name]
-                guard let change = try SetupChange(entry, current: current, updatesSecrets: updatesSecrets) else {
-                    return
-                }
-                changes.append(change)
+                let stored = entry.kind == .consumer ? cluster.pushCredentials(of: entry.name) : nil
+                let change = try SetupChange(entry, current: current, stored: stored, updatesSecrets: updatesSecrets)
+                if let change { changes.append(change) }
             }
         }
         try errors.requireNone()
         self.changes = changes.sorted { Self.rank(of: $0) < Self.rank(of: $1) }
         removals = prunes ? Self.removals(from: cluster, except: file.entries) : []
+        interrupted = cluster.interrupted
+        let takers = changes.filter(\.changesFilter)
+        let removed = removals.filter { $0.kind == .consumer }.map(\.name)
+        let givers = takers.filter { $0.current != nil }.map(\.entry.name) + removed
+        let hasPair = !takers.isEmpty && takers.count + removed.count > 1
+        handingOver = cluster.interrupted.union(hasPair ? givers.map { ExactText($0) } : [])
+    }
+
+    /// Whether a queue or a rule may give up messages.
+    var takesAway: Bool { !removals.isEmpty || changes.contains { $0.current != nil && $0.changesFilter } }
+
+    var previewedSteps: [Step] { steps.filter { ![.hook, .recurring].contains($0.kind) } }
+
+    static func steps(settingPaused isPaused: Bool, of queues: Set<ExactText>) -> [Step] {
+        let labels = SetupValue(.object([(pauseLabel, isPaused ? SetupValue(.text("apply")) : .null)]))
+        let body = SetupValue(.object([("paused", SetupValue(.literal("\(isPaused)"))), ("labels", labels)]))
+        return queues.sorted().map { Step(method: .patch, kind: .consumer, name: $0.text, body: body) }
     }
 
     var count: Int { changes.count + removals.count }

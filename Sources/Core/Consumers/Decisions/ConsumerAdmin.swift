@@ -113,7 +113,7 @@ final class ConsumerAdmin: DispatcherPart {
         let blocking = { (settings: ConsumerSettings) in (settings.ordered, settings.groupLimit, settings.delay) }
         let hasNewRates = previous?.rate != settings.rate || previous?.ratePerGroup != settings.ratePerGroup
         if let previous, hasNewRates || blocking(previous) != blocking(settings) {
-            if hasNewRates { rates.forget(consumer.name) }
+            if hasNewRates { rates.change(to: consumer) }
             tracker.index.unblockAll(of: consumer.name)
             queues[consumer.name]?.restart(from: context.state.lanes[consumer.name])
         }

@@ -5,11 +5,36 @@ import Messaging
 /// The counts are only in the primary's memory, so a failover allows one extra burst. They are not part of a
 /// `DeliveryQueue`, because an idle queue is dropped long before a period may end.
 final class LeaseRates: DispatcherPart {
+    /// Holds the starts of leases instead of their ends, so that they still count after a change of the period.
+    private struct Window {
+        var starts = RateWindow<Timestamp>()
+        var period = Duration.zero
+
+        var count: Int { starts.count }
+        var firstEnd: Timestamp? { starts.firstEnd?.adding(period) }
+
+        mutating func follow(_ rate: LeaseRate?) {
+            if let rate { period = rate.period } else { starts = RateWindow() }
+        }
+
+        @discardableResult
+        mutating func remove(through end: Timestamp, limit: Int) -> [ExactText] {
+            guard end.millisecondsSinceEpoch >= period.wholeMilliseconds else { return [] }
+            let start = Timestamp(millisecondsSinceEpoch: end.millisecondsSinceEpoch - period.wholeMilliseconds)
+            return starts.remove(through: end == .latest ? end : start, limit: limit)
+        }
+    }
+
     private final class Windows {
-        var all = RateWindow<Timestamp>()
-        var byGroup = RateWindow<Timestamp>()
+        var all = Window()
+        var byGroup = Window()
 
         var firstEnd: Timestamp? { lesser(all.firstEnd, byGroup.firstEnd) }
+
+        func follow(_ settings: ConsumerSettings) {
+            all.follow(settings.rate)
+            byGroup.follow(settings.ratePerGroup)
+        }
     }
 
     /// Only the consumers with a lease that still counts.
@@ -25,29 +50,34 @@ final class LeaseRates: DispatcherPart {
     }
 
     /// How many more leases this rate allows the consumer.
-    func allowance(_ rate: LeaseRate, of name: ExactText) -> Int { rate.count - (windows[name]?.all.count ?? 0) }
+    func allowance(_ rate: LeaseRate, of name: ExactText) -> Int {
+        max(rate.count - (windows[name]?.all.count ?? 0), 0)
+    }
 
     /// How many more leases this rate allows the group.
     func allowance(_ rate: LeaseRate, of name: ExactText, group: ExactText) -> Int {
-        rate.count - (windows[name]?.byGroup.count(of: group) ?? 0)
+        max(rate.count - (windows[name]?.byGroup.starts.count(of: group) ?? 0), 0)
     }
 
     func record(_ messages: [Message], leasedTo consumer: Consumer) {
         let settings = consumer.settings
         update(consumer.name) { windows in
+            windows.follow(settings)
             for message in messages {
-                if let rate = settings.rate { windows.all.add(until: now.adding(rate.period)) }
-                guard let rate = settings.ratePerGroup else { continue }
-                windows.byGroup.add(until: now.adding(rate.period), group: message.lane.group)
+                if settings.rate != nil { windows.all.starts.add(until: now) }
+                if settings.ratePerGroup != nil { windows.byGroup.starts.add(until: now, group: message.lane.group) }
             }
             let excess = max(windows.byGroup.count - ConsumerLimits.rememberedLeases, 0)
             unblock(windows.byGroup.remove(through: .latest, limit: excess), of: consumer.name)
         }
     }
 
-    /// Drops a consumer's counts. The caller unblocks its groups.
+    /// Makes the consumer's recent leases count towards its new rates. The caller unblocks its groups.
+    func change(to consumer: Consumer) { update(consumer.name) { $0.follow(consumer.settings) } }
+
+    /// Drops a consumer's counts.
     func forget(_ name: ExactText) {
-        update(name) { ($0.all, $0.byGroup) = (RateWindow(), RateWindow()) }
+        update(name) { ($0.all, $0.byGroup) = (Window(), Window()) }
     }
 
     override var timeUntilDue: Duration? { ends.timeUntilFirst(from: now) }

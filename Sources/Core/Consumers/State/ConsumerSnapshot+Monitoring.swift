@@ -29,6 +29,9 @@ extension ConsumerSnapshot {
     /// The consumers that have any total, in byte order.
     package var withDepartures: [ExactText] { state.departures.map { $0.key } }
 
+    /// The number of dead letters that are packed, and have therefore lost their reason.
+    package func deadWithoutReason(of name: ExactText) -> Int { state.open[name]?.packed.dead.count ?? 0 }
+
     /// The consumers whose open messages may not match their current filter.
     package var withFormerFilters: Set<ExactText> { Set(state.receivers.formers.map { $0.value.consumer }) }
 

@@ -10,7 +10,7 @@ package struct SettingsPatch: Sendable {
 
     package static let fieldNames = ConsumerSettings.table.map(\.name) + ["after"]
     /// The other fields of `GET /consumers/{name}`. They are ignored, so that a client can send the response back.
-    package static let readOnlyNames = ["name"] + stateNames
+    package static let readOnlyNames = ["name", "pushCredentials"] + stateNames
     fileprivate static let stateNames = [
         "unread", "unreadIsLowerBound", "backlog", "backlogAgeSeconds", "leased", "waiting", "dead", "gap",
         "totals", "attention",
@@ -131,6 +131,13 @@ extension JSONFields {
         try value(name, "a message id or \"latest\"") {
             $0.text == "latest" ? .latest : $0.messageID.map { .after($0) }
         }
+    }
+
+    package func seekPosition() throws(Problem) -> ConsumerOperation.Position {
+        guard let position = try position("after") else {
+            throw .invalidField("after", "is missing; it must be a message id or \"latest\"")
+        }
+        return position
     }
 
     /// Where a new consumer starts. In a copied response of `GET`, an id is the progress of another consumer, perhaps

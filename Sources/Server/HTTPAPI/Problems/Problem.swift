@@ -32,8 +32,8 @@ package struct Problem: ResponseError {
     package struct Members: Encodable, Sendable {
         /// The invalid field of the body.
         package var field: String?
-        /// The 1-based position of the invalid message in a batch.
-        var position: Int?
+        /// The 1-based position of the invalid message in a batch, or of the refused change in a preview.
+        package var position: Int?
         /// The invalid query parameter.
         var parameter: String?
         /// The valid values, names or methods.

@@ -36,7 +36,7 @@ package final class Route: Sendable {
     private static let settlingPaths = Set(["ack", "nack", "release", "extend"].map { "/consumers/{name}/\($0)" })
     /// The writes of everyday work. Every other write is audited, so that a new route is never forgotten.
     private static let routineWrites = settlingPaths.union([
-        "/", "/messages", "/hooks/{name}", "/consumers/{name}/lease",
+        "/", "/messages", "/hooks/{name}", "/consumers/{name}/lease", "/preview",
     ])
 
     /// Define an OPTIONS route only if it must do more than list the path's methods, which `Router` does by default.

@@ -1,8 +1,11 @@
+import Coding
 import Consumers
 import HTTPAPI
 import HTTPServer
 import HTTPTypes
 import Messaging
+import Node
+import Raft
 import Security
 
 /// Creates, inspects and removes consumers.
@@ -14,29 +17,21 @@ struct ConsumerHandler: RouteHandler {
         let name = try call.consumerName()
         let isPatch = call.exchange.request.method == .patch
         let fields = try messages.settingsFields(of: call)
-        let (push, patch) = (try pushPatch(in: fields, of: call), try SettingsPatch(fields))
-        let start = isPatch ? .after(0) : try fields.initialPosition()
+        let body = try SettingsChange(fields, isPatch: isPatch, by: call.caller, pushOrigins: configuration.pushOrigins)
         let change: @Sendable (ConsumerSettings?) throws -> ConsumerSettings = { current in
-            if isPatch {
-                // Another user's consumer is reported like a missing one.
-                guard let current, call.caller.mayConsume(current.filter) else {
-                    throw Problem(ConsumerError.noSuchConsumer)
-                }
-                return try patch.applied(to: current, push: push, replacing: current)
-            }
-            let settings = try patch.applied(to: ConsumerSettings(), push: push, replacing: current)
-            try call.checkPreconditions(of: name, from: current, to: settings)
+            let settings = try body.applied(to: current)
+            if !isPatch { try call.checkPreconditions(of: name, from: current, to: settings) }
             return settings
         }
         let update: @Sendable (ConsumerAttempt, Departures?) -> Void = { step, skipped in
-            step.respond(to: step.updateRequest(for: name, start: start, skipping: skipped, change)) {
+            step.respond(to: step.updateRequest(for: name, start: body.start, skipping: skipped, change)) {
                 consumer,
                 isNew in
                 .resource(isNew: isNew) { $0.add(consumer, for: call.caller) }
             }
         }
         try node.begin(call, isRepeatable: true) { step in
-            guard isPatch, patch.setsFilter else { return update(step, nil) }
+            guard body.mayChangeFilter else { return update(step, nil) }
             step.runAsync { update(step, try await countSkipped(by: change, of: name, step)) }
         }
     }
@@ -54,12 +49,17 @@ struct ConsumerHandler: RouteHandler {
         return await step.countSkipped(of: name, in: snapshot, except: settings.filter)
     }
 
-    private func pushPatch(in body: JSONFields, of call: RoutedRequest) throws(Problem) -> PushPatch? {
-        guard body.omittingNulls["push"] != nil else { return nil }
-        // Check the scope first, because the error for a disallowed URL would reveal the node's configuration.
-        try call.caller.require(.admin)
-        return try body.object("push", names: PushPatch.names, ignoring: PushPatch.readOnlyNames)
-            .map { fields throws(Problem) in try PushPatch(fields, origins: configuration.pushOrigins) }
+    /// Says which credentials a push has, without their values, so that `tandem apply` notices a difference.
+    private func addPushCredentials(of consumer: Consumer, for caller: Caller, to json: inout [UInt8]) {
+        // An older primary would reject the field if a client sent the response back with `PUT`.
+        guard let push = consumer.settings.push, caller.has(.admin), replica.status.format ?? .sixth >= .sixth else {
+            return
+        }
+        json.append(jsonKey: "pushCredentials")
+        json.appendObject {
+            $0.add("headers", push.headers.keys.sorted())
+            $0.add("secrets", push.secrets.count)
+        }
     }
 
     func remove(_ call: RoutedRequest) throws(Problem) {
@@ -96,7 +96,10 @@ struct ConsumerHandler: RouteHandler {
             let isCut = page.count < visible.count
             let last = isCut ? page.last?.consumer : found.prefix(limit).last
             return call.page(after: last?.name.text ?? after, more: isCut || found.count > limit) { json in
-                json.add("consumers", objects: page) { $0.add($1, check: check, for: call.caller) }
+                json.add("consumers", objects: page) { item, backlog in
+                    item.add(backlog, check: check, for: call.caller)
+                    addPushCredentials(of: backlog.consumer, for: call.caller, to: &item)
+                }
             }
         }
     }
@@ -127,16 +130,5 @@ struct ConsumerHandler: RouteHandler {
             }
             return response.holding(reservation)
         }
-    }
-}
-
-extension SettingsPatch {
-    /// - Parameter current: the consumer's settings until now.
-    fileprivate func applied(to base: ConsumerSettings, push: PushPatch?, replacing current: ConsumerSettings?)
-        throws(Problem) -> ConsumerSettings
-    {
-        var settings = base
-        if let push { settings.setPush(try push.applied(to: base.push, keepingCredentialsOf: current?.push)) }
-        return applied(to: settings)
     }
 }

@@ -26,6 +26,7 @@ struct FailureSelection: Sendable {
     }
 
     var selectsAll: Bool { group == nil && reason == nil }
+    var needsReason: Bool { reason != nil }
 
     func matches(group candidate: ExactText, reason text: String?) -> Bool {
         (group ?? candidate) == candidate && matches(reason: text)

@@ -10,13 +10,8 @@ struct RedriveHandler: RouteHandler {
     let node: NodeContext
 
     func redrive(_ call: RoutedRequest) throws(Problem) {
-        let fields = try messages.fields(of: call, ["ids", "group", "reason", "discard", "moved"], example: nil)
-        let ids = try fields.list("ids", count: 1...ConsumerLimits.batchMax, of: "message ids") { $0.messageID }
-        let (discard, isMoved) = (try fields.flag("discard"), try fields.flag("moved"))
-        let selection = try FailureSelection(fields)
-        guard ids == nil || selection.selectsAll else {
-            throw .invalidField("ids", "can't be combined with group or reason; use only one way to select messages")
-        }
+        let body = try RedriveRequest(messages.fields(of: call, RedriveRequest.names, example: nil))
+        let (ids, selection, discard, isMoved) = (body.ids, body.selection, body.discard, body.isMoved)
         guard isMoved || !selection.selectsAll else {
             return try node.perform(.redrive(ids: ids, discard: discard), for: call) { count in
                 .object { $0.add("count", count) }
@@ -55,7 +50,12 @@ struct RedriveHandler: RouteHandler {
             count += result.value
             copies = result.copies
         }
-        return .object { $0.add("count", count) }.stored(copies: copies)
+        let unsearched = selection.needsReason ? try await step.staleSnapshot().deadWithoutReason(of: consumer.name) : 0
+        let response = Response.object { json in
+            json.add("count", count)
+            if unsearched > 0 { json.add("withoutReason", unsearched) }
+        }
+        return response.stored(copies: copies)
     }
 }
 

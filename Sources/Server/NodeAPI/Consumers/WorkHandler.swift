@@ -124,9 +124,7 @@ struct WorkHandler: RouteHandler {
 
     func seek(_ call: RoutedRequest) throws(Problem) {
         let fields = try messages.fields(of: call, ["after"], example: #"{"after":0}"#)
-        guard let position = try fields.position("after") else {
-            throw .invalidField("after", "is missing; it must be a message id or \"latest\"")
-        }
+        let position = try fields.seekPosition()
         let name = try call.consumerName()
         let last: UInt64 = if case .after(let id) = position { id } else { .max }
         try node.serve(call) { step in

@@ -90,6 +90,17 @@ struct HookEvent: Sendable {
     }
 }
 
+extension Hook {
+    /// Whether this is the unsigned form with which Slack checks a server's certificate. It is not stored.
+    func isCertificateCheck(_ request: Request) -> Bool {
+        // A JSON event could contain the same bytes in a user's text. In a form, that text is percent-encoded.
+        guard provider == .slack, request.body.count <= 256, !request.body.contains(UInt8(ascii: "{")) else {
+            return false
+        }
+        return request.body.split(separator: UInt8(ascii: "&")).contains { $0.elementsEqual("ssl_check=1".utf8) }
+    }
+}
+
 extension Problem {
     static func webhookTooLarge(limit: Int) -> Problem {
         let detail = "The body is larger than \(limit) bytes. Raise --max-message on every node."

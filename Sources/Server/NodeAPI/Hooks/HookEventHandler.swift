@@ -32,6 +32,7 @@ struct HookEventHandler: RouteHandler {
             step.onPrimary {
                 step.read { snapshot in
                     guard let hook = snapshot.state.hooks[name] else { throw Hook.missing }
+                    if hook.isCertificateCheck(step.request) { return step.respond { .text("") } }
                     switch (hook == known ? verified : nil) ?? event(in: step.request, for: hook) {
                     case .success(let event):
                         if localEvent == nil { try charge(event) }

@@ -39,6 +39,8 @@ extension RetentionOptions {
 struct RulePatch: Sendable {
     static let fieldNames: [String] =
         ["recipient", "recipientPrefix", "untilHandled"] + RetentionPolicy.fieldNames + ["whenFull", "paused"]
+    /// They are ignored, so that a client can send the response of `GET` back.
+    static let readOnlyNames: [String] = ["name", "state"]
 
     /// Has the default of each setting that is omitted or null.
     private var values: RetentionRule

@@ -64,11 +64,10 @@ struct RetentionHandler: RouteHandler {
     /// `PUT` replaces the rule, and `PATCH` changes the given settings of an existing one.
     func setRule(_ call: RoutedRequest) throws(Problem) {
         let isPatch = call.exchange.request.method == .patch
-        // Ignore `name` and `state`, so that a client can send the response of `GET` back.
         let fields = try messages.fields(
             of: call,
             RulePatch.fieldNames,
-            ignoring: ["name", "state"],
+            ignoring: RulePatch.readOnlyNames,
             example: isPatch ? #"{"paused":true}"# : #"{"recipientPrefix":"jobs.","untilHandled":true}"#
         )
         let patch = try RulePatch(name: call.ruleName, fields)
@@ -168,7 +167,7 @@ extension RoutedRequest {
 }
 
 extension Problem {
-    fileprivate init(_ refusal: RuleRefusal, of rule: RetentionRule? = nil) {
+    init(_ refusal: RuleRefusal, of rule: RetentionRule? = nil) {
         switch refusal {
         case .noSuchRule:
             self.init(.noSuchRule, "No retention rule has this name. List the rules with tandem retention rule list.")

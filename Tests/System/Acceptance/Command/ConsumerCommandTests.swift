@@ -58,7 +58,7 @@ final class ConsumerCommandTests: CommandTestCase {
             #"""
             send --attribute kind=a one >log; send --attribute kind=b two >log
             t queue set $PARTY --keep true >log
-            t queue set $PARTY --match kind=a 2>&1 | grep -c 'filter has changed'
+            t queue set $PARTY --match kind=a 2>&1 | grep -c 'would.* deliver 1 unhandled job'
             t queue list --prefix $PARTY | awk 'NR == 2 { print $7, $10, $11 }'
             t queue set $PARTY --to-prefix $PARTY --any match 2>log | grep -E '^(to|match) ' | awk '{ print $2 }'
             t send --from a --to $PARTY-more three >log
@@ -99,7 +99,7 @@ final class ConsumerCommandTests: CommandTestCase {
                 t consumer set $PARTY-r --to $PARTY >log
                 printf "$1" | timeout 30 script -qec "\"\$TANDEM\" queue remove $PARTY-r ${2-}" /dev/null >log &&
                     status=0 || status=$?
-                echo $status $(grep -c 'has unhandled messages: 1 unread' log) $(t queue list --prefix $PARTY-r | wc -l)
+                echo $status $(grep -c 'Continue?' log) $(t queue list --prefix $PARTY-r | wc -l)
             }
             remove ''
             send job >log
@@ -116,7 +116,7 @@ final class ConsumerCommandTests: CommandTestCase {
                 t retention rule set $PARTY --to $PARTY --until-handled --max-age 1d 2>log | awk 'NR == 2 { print $9 }'
             }
             send job >log
-            rule; grep -cE "rule $PARTY can remove nothing|^  $PARTY \(1 unhandled\)" log
+            rule; grep -cE "rule $PARTY can remove nothing|can remove unhandled jobs of.* $PARTY" log
             t queue set $PARTY --keep true >log
             rule; grep -c $PARTY log || true
             t retention rule remove $PARTY

@@ -86,16 +86,16 @@ final class SetupCommandTests: SecuredClusterTestCase {
             export HOOK_GITHUB_SECRET=s
             sed s/:9/:10/ setup.yaml | tandem apply -f - 2>&1 | grep -o -e '-:8: queue push' -e 'is not allowed'
             TANDEM_FORCE=1 tandem apply -f setup.yaml --prune >log 2>errors || echo $?
-            grep old errors
+            grep -o '1 unhandled job of old' errors
             tandem export | cmp - before
             tandem apply -f setup.yaml --prune --force 2>errors | tail -2
-            grep -x '  push' errors
+            grep -o 'jobs of push' errors
             echo 'queues:' | tandem apply -f - --prune | tail -1
             tandem export
             """#
         let expected = [
             "setup.yaml:13: hook github: The variable HOOK_GITHUB_SECRET is not set", "-:8: queue push",
-            "is not allowed", "1", "  old (1 unhandled)", "- queue old", "Applied 8 changes.", "  push",
+            "is not allowed", "1", "1 unhandled job of old", "- queue old", "Applied 8 changes.", "jobs of push",
             "Applied 6 changes.",
             "queues: {}", "retention:", "  maxBytes: 1073741824", "rules: {}", "hooks: {}", "recurring: {}",
         ]
@@ -107,23 +107,39 @@ final class SetupCommandTests: SecuredClusterTestCase {
         let script = #"""
             tandem retention set --max-age 1d >log
             tandem retention rule set history --prefix log. >log
-            tandem queue create log.a 2>&1 >log
+            first() { grep ^Warning | sed 's/^Warning: //; s/[.,] .*//'; }
+            tandem queue create log.a 2>&1 >log | first
             tandem queue create jobs 2>&1 >log
-            tandem send --from a --to jobs job >log
             check() { echo "$1" | tandem apply -f - --dry-run 2>&1 >log; }
-            check 'queues: {jobs: {recipient: jobs}}'
-            check 'rules: {j: {recipient: jobs, maxMessages: 9, whenFull: drop}}' | grep ^To
+            check 'queues: {log.a: {recipient: log.a, removeHandled: 1h}}'
+            check 'queues: {jobs: {recipient: jobs}}' | first
+            check 'rules: {j: {recipient: jobs, untilHandled: true, maxMessages: 9, whenFull: drop}}' | first
             moving='a: {recipient: a, keep: true, deadTo: failed}'
-            check "queues: {$moving}" | grep -o 'Unless failed has a queue'
+            check "queues: {$moving}" | first
             check "queues: {$moving, b: {recipientPrefix: fail, keep: true}}"
+            tandem queue create a --dead-to failed >log 2>&1
+            check "queues: {b: {recipientPrefix: fail, removeHandled: 1d}}" | first
             """#
         let expected = [
-            "Warning: the rule history overrides removeHandled, so the handled jobs of these queues stay and count "
-                + "towards it:", "  log.a", "To free them, set the rule with --until-handled.",
-            "Warning: the retention policy can remove unhandled messages of consumers without keep:",
-            "  jobs (1 unhandled)", "To protect one, give it keep: true.",
-            "To refuse their senders instead, set it with whenFull: refuse.",
-            "To free them, set the rule with untilHandled: true.", "Unless failed has a queue",
+            "The rule history overrides removeHandled", "This turns off keep",
+            "The retention policy can remove unhandled jobs of jobs",
+            "The rule j drops unhandled jobs of jobs at its size limit", "No queue keeps failed",
+            "The prefix of b covers failed",
+        ]
+        XCTAssertEqual(try lines(script), expected)
+    }
+
+    func testPushHeadersAreComparedAndExportedByName() async throws {
+        try await startNode()
+        let script = #"""
+            HOOK_GITHUB_SECRET=s tandem apply -f setup.yaml >log 2>&1
+            for run in 1 2; do sed 's/{X-Key/{B: {file: key}, X-Key/' setup.yaml | tandem apply -f -; done
+            tandem export 2>errors | grep -o 'PUSH_[A-Z_]*'
+            grep -o 'push URL is secret' errors
+            """#
+        let expected = [
+            "~ queue push", "    push.headers: from their references", "Applied 1 change.", "No changes.",
+            "PUSH_PUSH_B", "PUSH_PUSH_X_KEY", "push URL is secret",
         ]
         XCTAssertEqual(try lines(script), expected)
     }

@@ -1,0 +1,44 @@
+import Coding
+package import HTTPTypes
+
+/// A request that changes something.
+package struct PlannedWrite: Sendable {
+    private let method: HTTPRequest.Method
+    private let path: String
+    private let body: [UInt8]
+
+    /// - Parameter name: is encoded, and added to the path as its last segment.
+    package init(_ method: HTTPRequest.Method, _ path: String, name: String? = nil, body: [UInt8]) {
+        self.method = method
+        self.path = name.map { "\(path)/\($0.asPathSegment)" } ?? path
+        self.body = body
+    }
+
+    package var isRemoval: Bool { method == .delete }
+
+    fileprivate var json: [UInt8] {
+        var json = Array(#"{"method":"\#(method.rawValue)","path":"#.utf8)
+        json.append(json: path)
+        if !body.isEmpty { json += Array(#","body":"#.utf8) + body }
+        return json + "}".utf8
+    }
+}
+
+/// Examines each write of a client before it is sent. An error cancels the write.
+package protocol WriteCheck: Sendable {
+    func check(_ write: PlannedWrite, using client: TandemClient) async throws(TandemError)
+}
+
+extension TandemClient {
+    /// Counts what these writes would do to messages, and changes nothing.
+    ///
+    /// - Parameter wait: how long the cluster may keep counting while it has found no effect.
+    package func preview(_ writes: [PlannedWrite], wait: Duration = .zero) async throws(TandemError) -> SetupPreview {
+        var call = Call(.post, "/preview", isWrite: false)
+        call.body = Array(#"{"changes":["#.utf8)
+        call.body += writes.map(\.json).joined(separator: ",".utf8)
+        call.body += "]}".utf8
+        call.query(wait: wait)
+        return try await result(of: call)
+    }
+}

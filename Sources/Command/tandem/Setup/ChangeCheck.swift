@@ -1,0 +1,64 @@
+import ArgumentParser
+import CommandSupport
+import TandemClient
+
+/// Previews each write of a command, and prints what it would do to jobs. On a terminal, it asks before a harmful one.
+struct ChangeCheck: ParsableArguments, WriteCheck {
+    /// These notices usually mean a mistake.
+    private static let seriousNotices: Set<String> = ["no-filter", "dead-to-covered", "outdated-content"]
+
+    @Flag(help: "On a terminal, don't ask before a change that loses or repeats jobs.")
+    var yes = false
+
+    func check(_ write: PlannedWrite, using client: TandemClient) async throws(TandemError) {
+        let preview: SetupPreview?
+        do throws(TandemError) {
+            preview = try await SetupPreview.ifAvailable(of: [write], using: client)
+        } catch {
+            // The write itself will be refused too, and its caller knows what to do then.
+            guard error.code == .rejected else { throw error }
+            return
+        }
+        preview?.writeWarnings()
+        guard !yes, StandardInput.isInteractive, preview.map(Self.needsConsent) ?? write.isRemoval else { return }
+        guard (try? StandardInput.confirms("Continue?")) == true else {
+            throw TandemError(.rejected, "the change was not confirmed, so it was not made")
+        }
+    }
+
+    private static func needsConsent(_ preview: SetupPreview) -> Bool {
+        !preview.effects.isEmpty || preview.isLowerBound
+            || preview.notices.contains { seriousNotices.contains($0.name) }
+    }
+}
+
+extension SetupPreview {
+    /// Says so and returns nil if the cluster can't count.
+    ///
+    /// - Throws: if the cluster is unavailable, or would refuse the token or one of the writes.
+    static func ifAvailable(of writes: [PlannedWrite], wait: Duration = .zero, using client: TandemClient)
+        async throws(TandemError) -> SetupPreview?
+    {
+        do throws(TandemError) {
+            return try await client.preview(writes, wait: wait)
+        } catch {
+            guard error.code != .unavailable, error.problem?.position == nil, error.problem?.status != 401 else {
+                throw error
+            }
+            let isUnsupported = ClusterSetup.refusalNames.contains(error.problem?.name)
+            let cause = isUnsupported ? "the server is a gateway, or older than version 0.5.0" : error.message
+            StandardError.write("Warning: can't count what this change does to jobs: \(PlainText.line(cause))")
+            return nil
+        }
+    }
+
+    func writeWarnings() {
+        var sentences = effects.map(\.detail)
+        let unlisted = undelivered + repeated + unprotected - effects.reduce(0) { $0 + $1.count }
+        if unlisted > 0 { sentences.append("\(unlisted) more messages are affected in these ways.") }
+        if isLowerBound, effects.isEmpty { sentences.append("The cluster could not check all affected messages.") }
+        for sentence in sentences + notices.map(\.detail) {
+            StandardError.write("Warning: \(PlainText.line(sentence))")
+        }
+    }
+}

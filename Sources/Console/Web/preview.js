@@ -1,0 +1,44 @@
+// Shows what a change would do to jobs, before the user makes it.
+import { APIError, json } from "./api.js"
+import { ask, notice, perform } from "./widgets.js"
+
+/** @typedef {{method: string, path: string, body?: object}} Change */
+
+/** @param {Change} change */
+async function consequences(change) {
+  try {
+    /** @type {{isLowerBound: boolean, effects: {detail: string}[], notices: {detail: string}[]}} */
+    const { isLowerBound, effects, notices } = await json("/preview", { body: JSON.stringify({ changes: [change] }) })
+    const isUnknown = isLowerBound && !effects.length
+    return [
+      ...effects.map(({ detail }) => notice("bad", detail)),
+      ...isUnknown ? [notice("warn", "The cluster could not check all affected messages.")] : [],
+      ...notices.map(({ detail }) => notice("warn", "", detail)),
+    ]
+  } catch (error) {
+    if (!(error instanceof APIError)) throw error
+    // The change itself will be refused too, and reports the cause.
+    if ([403, 404, 409, 422].includes(error.status) && !error.type.endsWith("/no-such-path")) return []
+    return [notice("warn", "Can't count what this does to jobs.", error.message)]
+  }
+}
+
+/**
+ * Runs a command if the user confirms it with its consequences.
+ * @param {Change} change
+ * @param {import("./widgets.js").Question} question
+ * @param {() => Promise<string>} action
+ */
+export async function confirmChange(change, question, action) {
+  if (await ask(question, await consequences(change))) await perform(action)
+}
+
+/**
+ * Asks only if the change has consequences, and throws if the user declines.
+ * @param {Change} change
+ */
+export async function approve(change) {
+  const found = await consequences(change)
+  const question = { title: "Make this change?", detail: "It has these consequences:", verb: "Continue" }
+  if (found.length && !await ask(question, found)) throw new APIError(0, "Cancelled", "Nothing was changed.")
+}

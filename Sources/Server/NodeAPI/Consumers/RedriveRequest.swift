@@ -1,0 +1,45 @@
+import Coding
+import Consumers
+import HTTPAPI
+import Messaging
+import TandemAPI
+
+/// The body of `POST /consumers/{name}/redrive`.
+struct RedriveRequest: Sendable {
+    static let names: [String] = ["ids", "group", "reason", "discard", "moved"]
+
+    let ids: [UInt64]?
+    let selection: FailureSelection
+    let discard: Bool
+    let isMoved: Bool
+
+    init(_ fields: JSONFields) throws(Problem) {
+        ids = try fields.list("ids", count: 1...ConsumerLimits.batchMax, of: "message ids") { $0.messageID }
+        discard = try fields.flag("discard")
+        isMoved = try fields.flag("moved")
+        selection = try FailureSelection(fields)
+        guard ids == nil || selection.selectsAll else {
+            throw .invalidField("ids", "can't be combined with group or reason; use only one way to select messages")
+        }
+    }
+
+    /// The ways in which the redrive may not do what its user expects.
+    func notices(for consumer: Consumer, in snapshot: ConsumerSnapshot) -> [SetupPreview.Notice] {
+        guard !isMoved, consumer.counts.dead > 0 else { return [] }
+        var notices: [SetupPreview.Notice] = []
+        let unsearchable = snapshot.deadWithoutReason(of: consumer.name)
+        if selection.needsReason, unsearchable > 0 {
+            let detail =
+                "A reason can't select the \(unsearchable) oldest dead letters, because a queue remembers only the "
+                + "latest \(ConsumerLimits.detailedDeadLetters) reasons. Select them by ID or group, or select all."
+            notices.append(SetupPreview.Notice("reasons-forgotten", detail))
+        }
+        if consumer.settings.collapse, !discard {
+            let detail =
+                "The queue has collapse, but a dead letter runs with its old content even after a newer job of its "
+                + "group. If the latest content must win, discard it and send the job again."
+            notices.append(SetupPreview.Notice("outdated-content", detail))
+        }
+        return notices
+    }
+}

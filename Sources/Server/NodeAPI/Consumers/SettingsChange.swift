@@ -1,0 +1,38 @@
+import Consumers
+import HTTPAPI
+import Messaging
+import Security
+
+/// The body of `PUT` or `PATCH /consumers/{name}`, including its `push`.
+struct SettingsChange: Sendable {
+    let start: ConsumerOperation.Position
+    private let isPatch: Bool
+    private let caller: Caller
+    private let push: PushPatch?
+    private let patch: SettingsPatch
+
+    init(_ body: JSONFields, isPatch: Bool, by caller: Caller, pushOrigins: Set<PushOrigin>) throws(Problem) {
+        let given = body.omittingNulls
+        // Check the scope first, because the error for a disallowed URL would reveal the node's configuration.
+        if given["push"] != nil { try caller.require(.admin) }
+        push = try given.object("push", names: PushPatch.names, ignoring: PushPatch.readOnlyNames)
+            .map { fields throws(Problem) in try PushPatch(fields, origins: pushOrigins) }
+        patch = try SettingsPatch(body)
+        start = isPatch ? .after(0) : try body.initialPosition()
+        self.isPatch = isPatch
+        self.caller = caller
+    }
+
+    var mayChangeFilter: Bool { isPatch && patch.setsFilter }
+
+    func applied(to current: ConsumerSettings?) throws(Problem) -> ConsumerSettings {
+        var settings = ConsumerSettings()
+        if isPatch {
+            // Another user's consumer is reported like a missing one.
+            guard let current, caller.mayConsume(current.filter) else { throw Problem(ConsumerError.noSuchConsumer) }
+            settings = current
+        }
+        if let push { settings.setPush(try push.applied(to: settings.push, keepingCredentialsOf: current?.push)) }
+        return patch.applied(to: settings)
+    }
+}

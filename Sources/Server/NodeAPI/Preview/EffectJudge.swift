@@ -1,0 +1,182 @@
+import Consumers
+import HTTPAPI
+import Messaging
+import TandemAPI
+
+/// One way in which changes affect a message.
+enum MessageEffect: Hashable {
+    case undelivered(by: ExactText, awaitedBy: ExactText?)
+    case repeated(by: ExactText, after: ExactText)
+    case unprotected(recipient: ExactText)
+    /// A further queue gets a message that another one has handled. That harms nothing.
+    case fannedOut(to: ExactText)
+
+    var kind: SetupPreview.Kind? {
+        switch self {
+        case .undelivered: .undelivered
+        case .repeated: .repeated
+        case .unprotected: .unprotected
+        case .fannedOut: nil
+        }
+    }
+}
+
+/// Compares what happens to a message before and after some changes.
+struct EffectJudge {
+    /// What can remove a message.
+    private struct Exposure {
+        let rule: RetentionRule?
+        let isKept: Bool
+        /// Whether it is removed because no queue needs it.
+        let isCleaned: Bool
+        /// `maxAge` includes the age at which it is cleaned.
+        let limits: RetentionPolicy
+    }
+
+    private typealias Amount = (messages: UInt64, bytes: UInt64)
+
+    private static let receiversMax: Int = 1000
+
+    private let difference: SetupDifference
+    private let caller: Caller
+    private let now: Timestamp
+    private let before: KeepingConsumers
+    private let after: KeepingConsumers
+    private let changes: [ExactText: QueueChange]
+    /// The consumers of the latest recipient before the changes.
+    private var receivers: (recipient: ExactText, consumers: [Consumer]) = ("", [])
+    /// The messages that count towards each size limit, and are newer than the current one. The policy's key is empty.
+    /// Nil unless the messages come newest first.
+    private var newer: [ExactText: Amount]?
+
+    init(_ difference: SetupDifference, for caller: Caller, now: Timestamp) {
+        self.difference = difference
+        self.caller = caller
+        self.now = now
+        before = KeepingConsumers(difference.before.consumers.state)
+        after = KeepingConsumers(difference.after.consumers.state)
+        changes = Dictionary(uniqueKeysWithValues: difference.queues.map { ($0.name, $0) })
+    }
+
+    mutating func beginScan(isNewestFirst: Bool) { newer = isNewestFirst ? [:] : nil }
+
+    mutating func effects(on message: Message) -> [MessageEffect] {
+        let envelope = message.envelope
+        let (lost, takers) = handover(of: message.id, envelope)
+        var effects = lost + repetitions(of: message, by: takers)
+        if losesProtection(message, envelope, isAbandoned: !lost.isEmpty) {
+            effects.append(.unprotected(recipient: ExactText(message.recipient)))
+        }
+        return effects
+    }
+
+    /// A scheduled message will get an id after every position.
+    func effects(onScheduled draft: Draft) -> [MessageEffect] { handover(of: .max, draft.envelope).lost }
+
+    // MARK: Delivery
+
+    /// A queue that already awaits the message does not take it over, because it has its own job to do.
+    private func handover(of id: UInt64, _ envelope: Envelope) -> (lost: [MessageEffect], takers: [ExactText]) {
+        let old = before.awaiting(id, envelope) + before.othersAwaiting(id, envelope)
+        let new = after.awaiting(id, envelope) + after.othersAwaiting(id, envelope)
+        let takers = new.filter { changes[$0] != nil && !old.contains($0) }
+        let losers = old.filter { changes[$0] != nil && !new.contains($0) }
+        guard takers.isEmpty, !losers.isEmpty else { return ([], takers) }
+        let other = new.sorted().first { (try? caller.consumer($0, in: difference.after.consumers)) != nil }
+        return (losers.map { .undelivered(by: $0, awaitedBy: other) }, [])
+    }
+
+    private mutating func repetitions(of message: Message, by takers: [ExactText]) -> [MessageEffect] {
+        guard !takers.isEmpty else { return [] }
+        let snapshot = difference.before.consumers
+        let recipient = ExactText(message.recipient)
+        if receivers.recipient != recipient {
+            let all = snapshot.consumers(receiving: recipient, limit: Self.receiversMax)
+            receivers = (recipient, all.filter { caller.mayUse(name: $0.name) })
+        }
+        let earlier = receivers.consumers.filter { runs(message, in: $0) }.map(\.name)
+        let giver = earlier.first { name in
+            changes[name].map { $0.new?.settings.filter.matches(message) != true } ?? false
+        }
+        return takers.compactMap { taker in
+            if let source = earlier.contains(taker) ? taker : giver { return .repeated(by: taker, after: source) }
+            return earlier.isEmpty ? nil : .fannedOut(to: taker)
+        }
+    }
+
+    /// Whether the consumer has passed the job, is running it, or keeps it open in spite of the changes.
+    private func runs(_ message: Message, in consumer: Consumer) -> Bool {
+        let snapshot = difference.before.consumers
+        guard consumer.settings.filter.matches(message), !snapshot.isUnread(message, by: consumer) else { return false }
+        guard let open = snapshot.openMessage(message.id, of: consumer.name) else { return true }
+        return open.state == .leased || changes[consumer.name]?.isReset != true
+    }
+
+    // MARK: Retention
+
+    /// If a message loses its queue or its rule, any stricter limit counts. A limit that the caller sets deliberately
+    /// counts only for the messages that already exceed it.
+    private mutating func losesProtection(_ message: Message, _ envelope: Envelope, isAbandoned: Bool) -> Bool {
+        let losesRule = difference.before.rules.rule(for: message.recipient).map(difference.withdraws) ?? false
+        let old = exposure(of: message, envelope, difference.before, before, onceHandled: losesRule && !isAbandoned)
+        let new = exposure(of: message, envelope, difference.after, after, onceHandled: losesRule || isAbandoned)
+        defer { if !new.isCleaned { addToNewer(message, new) } }
+        guard !old.isCleaned, !exceeds(message, old) else { return false }
+        if losesRule || isAbandoned || (old.isKept && !new.isKept) { return new.limits.isStricter(than: old.limits) }
+        let isHandledJob = new.isCleaned && after.receive(envelope)
+        return !isHandledJob && exceeds(message, new)
+    }
+
+    /// - Parameter onceHandled: ignores the queues that await the message, because they only postpone its removal.
+    private func exposure(
+        of message: Message,
+        _ envelope: Envelope,
+        _ setup: Setup,
+        _ consumers: KeepingConsumers,
+        onceHandled: Bool
+    ) -> Exposure {
+        let rule = setup.rules.rule(for: message.recipient)
+        let isKept = !onceHandled && !consumers.awaiting(message.id, envelope).isEmpty
+        var cleanupAge = consumers.removalAge(of: message.id, envelope, stamp: message.hlc)
+        if let rule { cleanupAge = rule.untilHandled && !rule.isPaused && consumers.receive(envelope) ? .zero : nil }
+        var limits = rule == nil && cleanupAge != nil ? RetentionPolicy() : setup.limits(of: rule, isKept: isKept)
+        guard let cleanupAge, !isKept, onceHandled || consumers.othersAwaiting(message.id, envelope).isEmpty else {
+            return Exposure(rule: rule, isKept: isKept, isCleaned: false, limits: limits)
+        }
+        limits.maxAge = UInt64(cleanupAge / .milliseconds(1))
+        return Exposure(rule: rule, isKept: false, isCleaned: true, limits: limits)
+    }
+
+    private func exceeds(_ message: Message, _ exposure: Exposure) -> Bool {
+        let limits = exposure.limits
+        let sent = min(message.timestamp, now).millisecondsSinceEpoch
+        if now.millisecondsSinceEpoch - sent >= limits.maxAge ?? .max { return true }
+        guard let amount = newer?[sizeScope(of: message, exposure)] else { return false }
+        return amount.messages >= limits.maxMessages ?? .max || amount.bytes >= limits.maxBytes ?? .max
+    }
+
+    private mutating func addToNewer(_ message: Message, _ exposure: Exposure) {
+        let scope = sizeScope(of: message, exposure)
+        guard let amount = newer?[scope, default: (0, 0)] else { return }
+        let bytes = Command.unstampedPayload(of: Draft(copying: message)).count
+        newer?[scope] = (amount.messages + 1, amount.bytes + UInt64(bytes))
+    }
+
+    private func sizeScope(of message: Message, _ exposure: Exposure) -> ExactText {
+        exposure.rule == nil ? "" : ExactText(message.recipient)
+    }
+}
+
+extension RetentionPolicy {
+    fileprivate func isStricter(than other: RetentionPolicy) -> Bool { !tightened(from: other).isUnlimited }
+
+    /// Only the limits that are lower than those of `old`.
+    func tightened(from old: RetentionPolicy) -> RetentionPolicy {
+        func lower(_ new: UInt64?, _ old: UInt64?) -> UInt64? { (new ?? .max) < (old ?? .max) ? new : nil }
+        return RetentionPolicy(
+            maxAge: lower(maxAge, old.maxAge),
+            maxMessages: lower(maxMessages, old.maxMessages),
+            maxBytes: lower(maxBytes, old.maxBytes)
+        )
+    }
+}

@@ -1,0 +1,61 @@
+import Consumers
+import Messaging
+import Node
+
+/// Everything that decides who gets a message, and how long it stays.
+struct Setup: Sendable {
+    var consumers: ConsumerSnapshot
+    var rules: RetentionRules
+    var policy: RetentionPolicy
+    var options: RetentionOptions
+
+    init(_ consumers: ConsumerSnapshot, _ status: ReplicaStatus) {
+        self.consumers = consumers
+        rules = status.compaction.rules
+        policy = status.retention
+        options = status.compaction.options
+    }
+
+    /// The limits of a rule, or else of the policy, that remove messages instead of refusing them.
+    ///
+    /// - Parameter isKept: whether a `keep` consumer has yet to handle the messages.
+    func limits(of rule: RetentionRule?, isKept: Bool) -> RetentionPolicy {
+        guard let rule else {
+            return isKept ? RetentionPolicy(maxBytes: options.refusesWhenFull == true ? nil : policy.maxBytes) : policy
+        }
+        guard !rule.isPaused else { return RetentionPolicy() }
+        let dropsExcess = isKept ? rule.whenFull == .drop : rule.whenFull != .refuse
+        var limits = dropsExcess ? rule.limits : RetentionPolicy()
+        limits.maxAge = isKept ? nil : rule.limits.maxAge
+        return limits
+    }
+}
+
+/// A set-up before and after some changes.
+struct SetupDifference: Sendable {
+    let before: Setup
+    let after: Setup
+    /// In the order of their names.
+    let queues: [QueueChange]
+
+    var changesPolicy: Bool {
+        before.policy != after.policy || before.limits(of: nil, isKept: true) != after.limits(of: nil, isKept: true)
+    }
+
+    /// Whether the rule is removed, or now has other recipients.
+    func withdraws(_ rule: RetentionRule) -> Bool {
+        let new = after.rules[rule.name]
+        return new?.recipient != rule.recipient || new?.isPrefix != rule.isPrefix
+    }
+}
+
+struct QueueChange: Sendable {
+    let name: ExactText
+    let old: Consumer?
+    let new: Consumer?
+    /// Whether it loses its position and its open messages.
+    let isReset: Bool
+
+    var changesJobs: Bool { isReset || old?.settings.filter != new?.settings.filter }
+    var losesKeep: Bool { old?.settings.keep == true && new?.settings.keep == false }
+}

@@ -1,0 +1,159 @@
+import Consumers
+import HTTPAPI
+import Messaging
+import Security
+import TandemAPI
+import Threads
+
+/// Finds the ways in which some changes put future jobs at risk. It omits the risks that the cluster already has,
+/// unless their limit changes.
+struct SetupNotices {
+    /// A rule of nil stands for the policy.
+    private enum Risk: Hashable {
+        case noFilter
+        case keepOff
+        case unkept(rule: ExactText?, RetentionPolicy)
+        case dropping(rule: ExactText?, RetentionPolicy)
+        case uncleaned(rule: ExactText)
+        case deadToUnkept(ExactText)
+        case deadToCovered(ExactText, by: ExactText)
+    }
+
+    /// A longer list would hide the remedy.
+    private static let namesMax: Int = 10
+    private static let noticesMax: Int = 100
+    /// A cluster can have too many consumers to check them all.
+    private static let checkedMax: Int = 20_000
+    private static let checkedMin: Int = 100
+    private static let patience: Duration = .milliseconds(500)
+
+    let difference: SetupDifference
+    let caller: Caller
+
+    func all() -> [SetupPreview.Notice] {
+        let (before, after) = (difference.before, difference.after)
+        let (oldRules, newRules) = (before.rules.sorted, after.rules.sorted)
+        let deadline = MonotonicInstant.now + Self.patience
+        var exposed: [Risk: [ExactText]] = [:]
+        var partial: [SetupPreview.Notice] = []
+        for (index, consumer) in candidates.enumerated() {
+            guard index < Self.checkedMin || (index < Self.checkedMax && .now < deadline) else {
+                partial = [SetupPreview.Notice("partly-checked", "Only \(index) queues were checked for new risks.")]
+                break
+            }
+            let known = before.consumers[consumer.name].map { risks(of: $0.settings, in: before, oldRules) } ?? []
+            for risk in risks(of: consumer.settings, in: after, newRules).subtracting(known) {
+                exposed[risk, default: []].append(consumer.name)
+            }
+        }
+        for queue in difference.queues where queue.losesKeep { exposed[.keepOff, default: []].append(queue.name) }
+        let notices = exposed.map { Self.notice(of: $0.key, for: $0.value) }
+        return Array(notices.sorted { ($0.name, $0.detail) < ($1.name, $1.detail) }.prefix(Self.noticesMax)) + partial
+    }
+
+    /// The changed consumers, followed by the others if the changes can concern them.
+    private var candidates: [Consumer] {
+        let changed = difference.queues.compactMap(\.new)
+        let concernsOthers = difference.queues.contains { queue in
+            guard let old = queue.old else { return queue.new?.settings.filter.recipientPrefix != nil }
+            return queue.changesJobs || queue.losesKeep
+                || old.settings.removeHandled != queue.new?.settings.removeHandled
+        }
+        guard concernsOthers || difference.changesPolicy || difference.before.rules != difference.after.rules else {
+            return changed
+        }
+        let names = Set(changed.map(\.name))
+        let all = difference.after.consumers.consumers(prefix: caller.prefix?.text ?? "", limit: Self.checkedMax + 1)
+        return changed + all.filter { !names.contains($0.name) && isVisible($0) }
+    }
+
+    private func isVisible(_ consumer: Consumer) -> Bool {
+        caller.mayUse(name: consumer.name) && caller.mayConsume(consumer.settings.filter)
+    }
+
+    private func risks(of settings: ConsumerSettings, in setup: Setup, _ rules: [RetentionRule]) -> Set<Risk> {
+        var risks: Set<Risk> = settings.filter == MessageFilter() ? [.noFilter] : []
+        if let deadTo = settings.deadTo {
+            let receivers = setup.consumers.consumers(receiving: deadTo, limit: Self.checkedMin).filter(isVisible)
+            if settings.keep, !receivers.contains(where: \.settings.keep) { risks.insert(.deadToUnkept(deadTo)) }
+            for other in receivers where other.settings.filter.recipientPrefix != nil {
+                if other.settings.removeHandled != nil { risks.insert(.deadToCovered(deadTo, by: other.name)) }
+            }
+        }
+        // Only an administrator may read the rules.
+        guard caller.has(.admin) else { return risks }
+        for recipient in Self.representatives(of: settings.filter, among: rules) {
+            let rule = setup.rules.rule(for: recipient.text)
+            guard rule != nil || !setup.consumers.state.hasCleanup(for: recipient) else { continue }
+            if let rule, settings.removeHandled != nil, !rule.untilHandled { risks.insert(.uncleaned(rule: rule.name)) }
+            let limits = setup.limits(of: rule, isKept: settings.keep)
+            guard !limits.isUnlimited else { continue }
+            risks.insert(settings.keep ? .dropping(rule: rule?.name, limits) : .unkept(rule: rule?.name, limits))
+        }
+        return risks
+    }
+
+    /// A recipient for each rule that applies to the filter's messages.
+    private static func representatives(of filter: MessageFilter, among rules: [RetentionRule]) -> [ExactText] {
+        guard filter.recipientNames.isEmpty else { return filter.recipientNames }
+        // No name has a null character, so only prefixes match this one.
+        func inside(_ prefix: ExactText) -> ExactText { ExactText(prefix.text + "\0") }
+        let prefix = filter.recipientPrefix ?? ""
+        let narrower = rules.filter { $0.recipient.hasPrefix(prefix) }
+        return [inside(prefix)] + narrower.map { $0.isPrefix ? inside($0.recipient) : $0.recipient }
+    }
+
+    private static func notice(of risk: Risk, for names: [ExactText]) -> SetupPreview.Notice {
+        let rest = names.count > namesMax ? " and \(names.count - namesMax) more" : ""
+        let queues = names.prefix(namesMax).map(\.text).joined(separator: ", ") + rest
+        func title(_ rule: ExactText?) -> String { rule.map { "The rule \($0.text)" } ?? "The retention policy" }
+        func notice(_ name: String, _ sentences: String...) -> SetupPreview.Notice {
+            SetupPreview.Notice(name, sentences.joined(separator: " "))
+        }
+        switch risk {
+        case .noFilter:
+            return notice(
+                "no-filter",
+                "A queue that has no filter receives every message, and every queue's cleanup waits for it: \(queues).",
+                "Check the name, or give it a recipient."
+            )
+        case .keepOff:
+            return notice(
+                "keep-off",
+                "This turns off keep, so limits can remove the unhandled jobs of \(queues).",
+                "To protect them, set removeHandled or keep."
+            )
+        case .unkept(let rule, _):
+            return notice(
+                "limit-without-keep",
+                "\(title(rule)) can remove unhandled jobs of \(queues).",
+                "To protect a queue, set its keep to true."
+            )
+        case .dropping(let rule, _):
+            return notice(
+                "limit-drops",
+                "\(title(rule)) drops unhandled jobs of \(queues) at its size limit, in spite of keep.",
+                "To refuse their senders instead, set its whenFull to refuse."
+            )
+        case .uncleaned(let rule):
+            return notice(
+                "cleanup-overridden",
+                "\(title(rule)) overrides removeHandled, so the handled jobs of \(queues) stay and count towards it.",
+                "To free them, set its untilHandled."
+            )
+        case .deadToUnkept(let recipient):
+            return notice(
+                "dead-to-without-queue",
+                "No queue keeps \(recipient.text), so limits can remove the dead letters of \(queues) there.",
+                "Create a queue for that recipient."
+            )
+        case .deadToCovered(let recipient, let other):
+            return notice(
+                "dead-to-covered",
+                "The prefix of \(other.text) covers \(recipient.text),",
+                "so that queue runs the dead letters of \(queues) as jobs, and then removes them.",
+                "Choose a deadTo outside the prefix."
+            )
+        }
+    }
+}

@@ -1,0 +1,169 @@
+"""The steps that change the set-up with the command, and hold it to what it has announced.
+
+These are promises to users, and not copies of the node's rules:
+
+- A change loses, repeats and exposes the jobs that the command has counted.
+- `tandem apply` does none of that without `--force`.
+- A queue without open jobs accepts one.
+"""
+
+import copy
+import json
+import re
+from collections.abc import Callable
+
+from driver import FAILED, FILTER_FIELDS, RECIPIENTS, Driver
+from jobs import JSON, PENDING, Consumer, covers, require
+from session import require_within
+
+COUNTS = {
+    "unprotected": r"could then delete (\d+) messages? to q",
+    "undelivered": r"deliver (\d+) unhandled",
+    "repeated": r"would repeat (\d+)",
+}
+
+
+def is_movable(consumer: Consumer) -> bool:
+    return not covers(consumer.settings, FAILED) and "push" not in consumer.settings
+
+
+class Changes(Driver):
+    def command(self, *arguments: str, file: JSON | None = None, may_fail: bool = False) -> tuple[int, str, str]:
+        text = json.dumps(file) if file else ""
+        result = self.node.run(arguments, text)
+        piped = f"echo '{text}' | " if file else ""
+        self.script.append(f"{piped}tandem {' '.join(arguments)}  # {result.returncode}")
+        require(result.returncode in (0, may_fail), "status", f"tandem {arguments}: {result.stderr}")
+        return result.returncode, result.stdout, result.stderr
+
+    def export(self) -> JSON:
+        return json.loads(self.command("export", "--json")[1])
+
+    def apply(self, edit: Callable[[JSON], None]) -> str:
+        """Applies a change to the queues of the file, by force if it is refused. Returns the warnings."""
+        before = self.export()
+        file = copy.deepcopy(before)
+        edit(file["queues"])
+        arguments = ["apply", "-f", "-", "--prune"]
+        status, _, warnings = self.command(*arguments, file=file, may_fail=True)
+        is_harmful = any(re.search(pattern, warnings) for pattern in COUNTS.values())
+        if status == 0:
+            require(not is_harmful, "preview", f"apply has needed no --force: {warnings}")
+            return warnings
+        require("--force" in warnings and self.export() == before, "preview", f"apply has failed: {warnings}")
+        return self.command(*arguments, "--force", file=file)[2]
+
+    def verify(self, change: Callable[[], str], follow: Callable[[], None]) -> None:
+        """Makes a change, lets the model follow it, and compares what has happened with the command's warnings."""
+        model = self.model
+        before = [(each, job, job.state) for each in model.consumers.values() for job in each.jobs.values()]
+        matched = {job for each, job, _ in before if each.matches(job.message)}
+        warnings = change()
+        # A request brings the model's time up to date.
+        self.call("GET", "/readyz")
+        racing = {m for m in model.messages.values() if m.is_at_risk or model.may_have_expired(m) or not m.is_stored}
+        racing |= {job.message for _, job, _ in before if job.doubts}
+        follow()
+        pending = {job for each in model.consumers.values() for job in each.having(*PENDING)}
+        gained = pending - {job for _, job, _ in before}
+        taken = {job.message for job in gained}
+        dropped = [(each, job.message) for each, job, state in before if state in PENDING and job not in pending]
+        lost = [(each, message) for each, message in dropped if message not in taken | racing]
+        exposed = {message for each, message in lost if each.keeps and model.is_finished(message)}
+        handed_on = {
+            job.message
+            for each, job, state in before
+            if state == "acked" and job in matched and not (each.name in model.consumers and each.matches(job.message))
+        }
+        racing |= {m for m in taken if model.may_have_expired(m)}
+        bounds = {
+            "unprotected": (len(exposed), len(model.messages)),
+            "undelivered": (len(lost), len(lost) + sum(message in racing for _, message in dropped)),
+            "repeated": (len((taken & handed_on) - racing), len(gained) + len(racing)),
+        }
+        for kind, pattern in COUNTS.items():
+            announced = sum(map(int, re.findall(pattern, warnings)))
+            require_within(bounds[kind], announced, kind, f"the number that the command has announced as {kind}")
+        self.reconfigured()
+
+    def remove(self) -> None:
+        for consumer in self.pick(lambda each: each.name != FAILED):
+            self.remove_queue(consumer.name)
+
+    def remove_queue(self, name: str) -> None:
+        def follow() -> None:
+            del self.model.consumers[name]
+
+        self.verify(lambda: self.command("queue", "remove", name)[2], follow)
+
+    def move(self) -> None:
+        """Two queues exchange their filters."""
+        candidates = list(filter(is_movable, self.model.consumers.values()))
+        if len(candidates) < 2:
+            return
+        pair = self.random.sample(candidates, 2)
+        filters = [{key: each.settings[key] for key in FILTER_FIELDS if key in each.settings} for each in pair]
+        moves = list(zip(pair, reversed(filters), strict=True))
+
+        def edit(queues: JSON) -> None:
+            for each, fields in moves:
+                queues[each.name] = {k: v for k, v in queues[each.name].items() if k not in FILTER_FIELDS} | fields
+
+        def follow() -> None:
+            self.follow_filters(moves)
+
+        self.verify(lambda: self.apply(edit), follow)
+
+    def rename(self) -> None:
+        name = f"r{self.random.randrange(10**6)}"
+        old = next(iter(self.pick(is_movable)), None)
+        if old is None:
+            return
+
+        def edit(queues: JSON) -> None:
+            queues[name] = queues.pop(old.name)
+
+        def follow() -> None:
+            del self.model.consumers[old.name]
+            self.model.consumers[name] = Consumer(name, old.settings | {"paused": False}, 0)
+            self.model.seek(self.model.consumers[name], 0)
+
+        self.verify(lambda: self.apply(edit), follow)
+
+    def lower_rate(self) -> None:
+        """The period is long, so that no doubt about the time excuses a lease."""
+        name = self.random.choice(["rate", "ratePerGroup"])
+        for consumer in self.pick(lambda each: not {"push", "rate", "ratePerGroup"} & each.settings.keys()):
+            consumer.grants.clear()
+            for rate in "2/1h", "1/1h", "3/1h":
+                self.send_to(consumer)
+                self.call("PATCH", f"/consumers/{consumer.name}", {name: rate})
+                consumer.settings[name] = rate
+                while jobs := self.lease(consumer, 3):
+                    self.settle(consumer, jobs, "ack")
+            self.call("PATCH", f"/consumers/{consumer.name}", {name: None})
+            del consumer.settings[name]
+
+    def cover_dead_letters(self) -> None:
+        """Adds a queue whose prefix includes the recipient of dead letters."""
+        if "covering" in self.model.consumers:
+            return
+        settings = {"recipientPrefix": "q-", "keep": True, "removeHandled": "1h", "attempts": 0, "backoff": []}
+        warnings = self.command("apply", "-f", "-", "--dry-run", file={"queues": {"covering": settings}})[2]
+        is_due = any("deadTo" in each.settings for each in self.model.consumers.values())
+        require((f"covers {FAILED}" in warnings) == is_due, "preview", f"the notice about deadTo is wrong: {warnings}")
+        self.define("covering", settings, self.last_id)
+
+    def reject_under_quota(self) -> None:
+        """Sends a queue more messages than its quota allows, which its filter all rejects."""
+        if "picky" in self.model.consumers:
+            return
+        recipient = self.random.choice(RECIPIENTS)
+        settings: JSON = {"recipient": recipient, "match": {"kind": ["x"]}, "attempts": 0, "backoff": []}
+        self.define("picky", settings | {"keep": True, "removeHandled": "1h"}, 0)
+        self.put_rule(recipient, {"recipient": recipient, "untilHandled": True, "maxMessages": 4, "whenFull": "refuse"})
+        self.eventually(self.check_usage)
+        for kind in "wwwwwx":
+            is_empty = not any(map(self.model.is_protected, self.model.stored(recipient)))
+            is_stored = self.store([self.draft([recipient]) | {"attributes": {"kind": kind}}])
+            require(is_stored or not is_empty, "quota", f"{recipient} has no open job, but refuses one")

@@ -1,0 +1,182 @@
+import TandemTesting
+import XCTest
+
+/// What commands say and do before a change that would lose or repeat jobs.
+final class ChangePreviewTests: SecuredClusterTestCase {
+    private static let prelude = #"""
+        export TANDEM_SECRET=tandem.secret
+        send() { seq -f "$2-%g" $1 | tandem send --from a --to "${@:2}" >log; }
+        work() { tandem work $1 --until-empty -- sh -c 'cat; echo' >>ran 2>log; }
+        runs() { echo $(wc -l <ran) runs of $(sort -u ran | wc -l) jobs; }
+        # Prints a command's counts, and its exit status unless that is 0.
+        try() {
+            tandem "$@" >log 2>errors || echo "status $?"
+            grep -oE '(deliver|repeat|delete|also gets) [0-9]+' errors || true
+        }
+        apply() { echo "$1" | try apply -f - "${@:2}"; }
+        follow_advice() { sed -n 's/.*Run: //p' errors | sh -e >log; }
+
+        """#
+
+    private func expect(_ script: String, prints lines: String..., line: UInt = #line) async throws {
+        _ = try await start(nodes: 1)
+        let output = try shell(Self.prelude + script, line: line)
+        XCTAssertEqual(output.split(separator: "\n").map(String.init), lines, line: line)
+    }
+
+    func testTheAdviceMovesARecipientAndEachJobRunsOnce() async throws {
+        try await expect(
+            #"""
+            before='queues: {a: {recipients: [a, x], keep: true}, b: {recipient: b, keep: true}}'
+            after='queues: {a: {recipient: a, keep: true}, b: {recipients: [b, x], keep: true}}'
+            apply "$before"
+            send 5 x; send 1 b; work b
+            apply "$after"
+            work a
+            apply "$after"
+            tandem send --from a --to x late >log; work b
+            apply "$before"
+            follow_advice
+            apply "$before"
+            tandem send --from a --to x last >log; work a; work b; runs
+            tandem queue list --json | grep -c '"paused":false'
+            """#,
+            prints: "status 1",
+            "deliver 5",
+            "status 1",
+            "repeat 1",
+            "8 runs of 8 jobs",
+            "2"
+        )
+    }
+
+    func testTheAdviceRenamesAQueueAndFanOutIsOnlyANotice() async throws {
+        try await expect(
+            #"""
+            apply 'queues: {first: {recipient: x, removeHandled: 1d}}'
+            send 7 x
+            apply 'queues: {old: {recipient: x, removeHandled: 1d}}' --prune
+            work old
+            renamed='queues: {new: {recipient: x, removeHandled: 1d}}'
+            apply "$renamed" --dry-run
+            apply "$renamed" --prune
+            follow_advice
+            tandem send --from a --to x late >log
+            apply "$renamed" --prune
+            work new; runs
+            """#,
+            prints: "also gets 7",
+            "status 1",
+            "repeat 7",
+            "8 runs of 8 jobs"
+        )
+    }
+
+    func testApplyEndsThePauseOfAnInterruptedRun() async throws {
+        try await expect(
+            #"""
+            for name in old new; do
+                tandem queue create $name --to x --paused true --label tandem:paused-by=apply
+            done >log
+            send 2 x
+            apply 'queues: {new: {recipient: x, removeHandled: 1d}}' --prune
+            work new; runs
+            tandem queue list --json | grep -c paused-by || true
+            """#,
+            prints: "deliver 2",
+            "delete 2",
+            "2 runs of 2 jobs",
+            "0"
+        )
+    }
+
+    func testApplyKeepsMessagesProtectedUnlessItIsForced() async throws {
+        try await expect(
+            #"""
+            queues='queues: {jobs: {recipient: jobs, removeHandled: 1d}}'
+            apply "{$queues, retention: {maxAge: 1h}, rules: {audit: {recipient: audit, maxAge: 365d}}}"
+            send 1200 audit; send 3 jobs
+            apply "$queues" --prune
+            apply 'queues: {jobs: {recipient: jobs}}'
+            apply 'rules: {audit: {recipient: audit, maxAge: 30d}}'
+            apply 'rules: {audit: {recipient: audit, maxMessages: 100}}'
+            apply "$queues" --prune --force
+            """#,
+            prints: "status 1",
+            "delete 1200",
+            "status 1",
+            "delete 3",
+            "status 1",
+            "delete 1100",
+            "delete 1200"
+        )
+    }
+
+    func testOtherCommandsCountJobsInEveryStateAndStillSucceed() async throws {
+        try await expect(
+            #"""
+            tandem queue create j --attempts 1 >log
+            tandem queue create second --to j --match kind=rare >log
+            send 2 j; tandem work j --until-empty -- false 2>log
+            send 3 j; send 4 j --deliver 1h
+            try queue set j --match kind=typo
+            try queue set j --any match
+            try queue remove j
+            try queue set jbos --paused true; grep -c 'has no filter' errors
+            """#,
+            prints: "deliver 7",
+            "delete 3",
+            "deliver 9",
+            "delete 5",
+            "1"
+        )
+    }
+
+    func testARedriveWarnsOfForgottenReasonsAndOldContent() async throws {
+        try await expect(
+            #"""
+            tandem queue create j --attempts 1 --lease 1h --collapse true >log
+            send 1200 j
+            token=$(tandem token new test --scope admin)
+            post() { curl -fsSk --noproxy '*' --oauth2-bearer $token https://$TANDEM_URL/consumers/j/$1 -d "$2"; }
+            while leases=$(post lease '{"max":1000}' | grep -oP '"lease":\K"[^"]*"'); do
+                post nack "{\"leases\":[$(echo $leases | tr ' ' ,)],\"reason\":\"timeout\"}"
+            done
+            until post redrive '{"reason":"other"}' | grep -q withoutReason; do sleep 0.1; done
+            tandem queue redrive j --reason timeout 2>&1 | grep -oE 'oldest dead letters|old content'
+            """#,
+            prints: "oldest dead letters",
+            "old content"
+        )
+    }
+
+    func testAPreviewRefusesWhatTheRealRequestWouldAndChangesNothing() async throws {
+        try await expect(
+            #"""
+            for name in other shop/a; do tandem queue create $name --to shop/a; done >log
+            send 1 shop/a
+            tandem export >before
+            token=$(tandem token new app --prefix shop/ --scope send receive)
+            preview() {
+                echo "{\"changes\":[$1]}" | curl -sSk --noproxy '*' --oauth2-bearer $token -o body -w '%{http_code} ' \
+                    https://$TANDEM_URL/preview -d @-
+            }
+            change() { echo "{\"method\":\"$1\",\"path\":\"$2\",\"body\":{$3}}"; }
+            own=$(change DELETE /consumers/shop%2Fa)
+            preview $own; grep -oE '"undelivered":1|other' body
+            preview $own,$own; grep -o '"position":2' body
+            preview $(change DELETE /consumers/other)
+            preview $(change PUT /consumers/shop%2Fb '"recipient":"other"')
+            preview $(change PUT /retention)
+            preview $(change PATCH /consumers/shop%2Fa '"lease":5')
+            preview $(change DELETE /consumers/%ff)
+            preview $(change POST /messages)
+            preview $(yes {} | head -10001 | paste -sd,)
+            tandem export | cmp - before
+            """#,
+            prints: #"200 "undelivered":1"#,
+            #"404 "position":2"#,
+            "403 403 403 422 422 422 422 "
+        )
+    }
+}
