@@ -5246,7 +5246,8 @@ components:
               name:
                 type: string
                 x-extensible-enum: [fan-out, no-filter, keep-off, limit-without-keep, limit-drops, cleanup-overridden,
-                  dead-to-without-queue, dead-to-covered, reasons-forgotten, outdated-content, partly-checked]
+                  dead-to-without-queue, dead-to-covered, reasons-forgotten, outdated-content, partly-checked,
+                  already-passed]
               detail: { type: string }
     RetentionUsage:
       type: object

@@ -119,6 +119,12 @@ class Sandbox(contextlib.ExitStack):
         assert process.returncode == 0, output
         return output.strip()
 
+    def attempt(self, *command):
+        """The exit status and the standard error of a command that may fail."""
+        process = self.start(*command, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE)
+        errors = process.communicate(timeout=TIMEOUT)[1]
+        return process.returncode, errors
+
     def example(self, name):
         """The path of an example program, in a place where it finds its package."""
         if not name.endswith(".mjs"):

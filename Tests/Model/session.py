@@ -146,13 +146,16 @@ class Session:
         if "outcomes" in self.features:
             require_within(consumer.bounds({"moved"}), moved, "conservation", f"moved of {name}")
             require(lost <= moved, "conservation", f"{name} has lost {lost} of {moved} moved dead letters")
-        counted = TOTALS if consumer.keeps else {total: TOTALS[total] for total in ("dropped", "collapsed")}
+        # A consumer without `keep` has the other totals only from its first lease on.
+        complete = TOTALS if consumer.keeps else {total: TOTALS[total] for total in ("dropped", "collapsed")}
         for total, figure in totals.items():
-            require_within(consumer.bounds(counted.get(total, set())), figure, "conservation", f"{total} of {name}")
+            bounds = consumer.bounds(complete.get(total, set()))[0], consumer.bounds(TOTALS[total])[1]
+            require_within(bounds, figure, "conservation", f"{total} of {name}")
             earlier = self.totals.get(consumer, totals)[total]
             require(figure >= earlier, "conservation", f"{total} of {name} fell from {earlier} to {figure}")
         accounted = sum(report[state] for state in PENDING) + sum(totals.values()) - totals["expiredDead"]
-        bounds = consumer.bounds(PENDING.union(*counted.values()))
+        least = consumer.bounds(PENDING.union(*complete.values()))[0]
+        bounds = least, consumer.bounds(PENDING.union(*TOTALS.values()))[1]
         require_within(bounds, accounted, "conservation", f"the sum of the pending messages and totals of {name}")
         for word, total in ("dropped", "dropped"), ("expired", "expiredDead"):
             is_right = (word in report.get("attention", [])) == (totals[total] > 0)

@@ -343,6 +343,15 @@ def test_a_stopped_worker_releases_its_job(sandbox, gateways, queue):
     assert worker.wait(TIMEOUT) == 0 and contents(queue.lease(wait="20s")) == ["job"]
 
 
+def test_commands_say_that_a_gateway_cannot_count(sandbox, gateways, queue):
+    file = sandbox.write("tandem.yaml", f"queues: {{{queue.name}: {{recipient: {queue.name}}}}}")
+    apply = ["apply", "-f", file]
+    for command, found in ([*apply, "--dry-run"], 404), (apply, 200), (["queue", "remove", queue.name], 404):
+        status, errors = sandbox.attempt(TANDEM, *command, f"--url={gateways[0].url}")
+        assert status == 0 and "can't count" in errors, errors
+        assert gateways[0].request("GET", f"/consumers/{queue.name}").status_code == found
+
+
 def test_bench_spreads_its_clients_over_the_gateways(sandbox, gateways):
     def sent(gateway):
         lines = gateway.get("/metrics").text.splitlines()

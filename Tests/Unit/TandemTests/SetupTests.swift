@@ -108,4 +108,17 @@ final class SetupTests: XCTestCase {
         ]
         XCTAssertEqual(steps, expected)
     }
+
+    func testAQueueTakesJobsOverBeforeTheOtherReleasesThemAndRunsThemOnlyAfterwards() throws {
+        let handover = try plan(
+            from: "queues: {a: {recipients: [a, x]}, b: {recipient: b}, old: {recipient: y}}",
+            to: "queues: {a: {recipient: a}, b: {recipients: [b, x]}, new: {recipient: y}}"
+        )
+        let steps: [String] = handover.steps(resuming: handover.handingOver).map { step in
+            let paused: String = step.body?["paused"]?.literal ?? "-"
+            return "\(step.method.rawValue) \(step.name) \(paused)"
+        }
+        let changes = ["PUT new true", "PATCH b -", "PATCH a -", "DELETE old -"]
+        XCTAssertEqual(steps, changes + ["PATCH a false", "PATCH b false", "PATCH new false"])
+    }
 }

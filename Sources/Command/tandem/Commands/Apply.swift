@@ -63,15 +63,16 @@ struct Apply: AsyncParsableCommand {
         guard !dryRun else { return try StandardOutput.print("Would apply \(changes).") }
         let running: Set<ExactText> = canPreview ? plan.handingOver.filter { !current.isPaused($0) } : []
         try await pause(running, with: safety)
-        let paused = plan.interrupted.union(running)
-        for (index, step) in (plan.steps + SetupPlan.steps(settingPaused: false, of: paused)).enumerated() {
+        let pauses = canPreview ? !plan.handingOver.isEmpty : !plan.interrupted.isEmpty
+        let steps = pauses ? plan.steps(resuming: plan.interrupted.union(running)) : plan.steps
+        for (index, step) in steps.enumerated() {
             do {
                 try await safety.requireNoBacklog(for: step, canPreview: canPreview)
                 try await perform(step, using: client)
             } catch let error as TandemError where step.source == nil && error.problem?.status == 404 {
                 // What the step removes or resumes is already gone.
             } catch {
-                if !paused.isEmpty { StandardError.write(Self.pauseWarning) }
+                if pauses { StandardError.write(Self.pauseWarning) }
                 throw failure(error, at: step, isFirst: index == 0 && running.isEmpty)
             }
         }
@@ -89,13 +90,13 @@ struct Apply: AsyncParsableCommand {
             guard let position = error.problem?.position, steps.indices.contains(position - 1) else { throw error }
             throw failure(error, at: steps[position - 1], isFirst: true)
         }
-        guard let preview else {
+        preview?.writeWarnings()
+        if let preview, let objection = safety.objection(to: preview) { throw objection }
+        // A resumed handover has a backlog, which its new queue has already taken over.
+        if preview == nil || (preview?.isLowerBound == true && safety.plan.interrupted.isEmpty) {
             for step in safety.plan.removals { try await safety.requireNoBacklog(for: step, canPreview: false) }
-            return false
         }
-        preview.writeWarnings()
-        if let objection = safety.objection(to: preview) { throw objection }
-        return true
+        return preview != nil
     }
 
     /// Stops the queues' positions, and then checks the plan again, because workers may have moved them.

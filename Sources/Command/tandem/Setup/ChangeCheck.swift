@@ -33,7 +33,7 @@ struct ChangeCheck: ParsableArguments, WriteCheck {
 }
 
 extension SetupPreview {
-    /// Says so and returns nil if the cluster can't count.
+    /// Says so and returns nil if the cluster has no preview. One that fails is a lower bound.
     ///
     /// - Throws: if the cluster is unavailable, or would refuse the token or one of the writes.
     static func ifAvailable(of writes: [PlannedWrite], wait: Duration = .zero, using client: TandemClient)
@@ -48,7 +48,9 @@ extension SetupPreview {
             let isUnsupported = ClusterSetup.refusalNames.contains(error.problem?.name)
             let cause = isUnsupported ? "the server is a gateway, or older than version 0.5.0" : error.message
             StandardError.write("Warning: can't count what this change does to jobs: \(PlainText.line(cause))")
-            return nil
+            var unknown = SetupPreview()
+            unknown.isLowerBound = true
+            return isUnsupported ? nil : unknown
         }
     }
 

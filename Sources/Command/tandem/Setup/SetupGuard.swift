@@ -29,7 +29,7 @@ struct SetupGuard {
                     && plan.interrupted.contains(ExactText(effect.consumer ?? "")))
         }
         let isResumed = isHandedOver && preview.undelivered > 0 && preview.unprotected <= preview.undelivered
-        let isInDoubt = preview.isLowerBound && plan.takesAway
+        let isInDoubt = preview.isLowerBound && plan.needsCount
         guard !isForced, !isResumed, isInDoubt || !preview.effects.isEmpty else { return nil }
         let steps = safeSteps(for: preview).enumerated().map { "  \($0.offset + 1). \($0.element)" }
         let summary = "the file could lose or repeat messages, so nothing was changed. To apply it safely:"
@@ -66,16 +66,13 @@ struct SetupGuard {
     ///
     /// - Parameter canPreview: without a preview, any backlog prevents the removal.
     func requireNoBacklog(for step: SetupPlan.Step, canPreview: Bool) async throws {
-        guard !isForced, step.kind == .consumer, step.method == .delete else { return }
-        let hasBacklog: Bool
+        guard !isForced, step.removesQueue else { return }
+        let status = try await client.consumer(step.name).status()
+        guard status.unhandled > 0 || status.unreadIsLowerBound == true else { return }
         if canPreview {
-            let effects = try await client.preview([step.write]).effects
-            hasBacklog = effects.contains { $0.is(.undelivered) && ($0.other == nil || plan.handingOver.isEmpty) }
-        } else {
-            let status = try await client.consumer(step.name).status()
-            hasBacklog = status.unhandled > 0 || status.unreadIsLowerBound == true
+            let lost = try await client.preview([step.write]).effects.filter { $0.is(.undelivered) }
+            if lost.allSatisfy({ $0.other != nil && !plan.handingOver.isEmpty }) { return }
         }
-        guard hasBacklog else { return }
         let cause = "--prune would remove \(PlainText.line(step.name)), which has unhandled messages."
         let remedy = "Add it to the file, let workers finish them, or pass --force."
         throw CommandFailure(status: .refused, message: "\(cause)\n\(remedy)")

@@ -15,6 +15,18 @@ struct SetupPlan {
 
         var pathName: String? { kind == .policy ? nil : name }
         var write: PlannedWrite { PlannedWrite(method, kind.path, name: pathName, body: body?.json ?? []) }
+        var createsQueue: Bool { kind == .consumer && method == .put }
+        var removesQueue: Bool { kind == .consumer && method == .delete }
+
+        /// The same request, which also begins or ends a pause of `tandem apply`.
+        func setting(paused isPaused: Bool) -> Step {
+            var fields = body ?? .empty
+            var labels = fields["labels"] ?? .empty
+            labels[SetupPlan.pauseLabel] = isPaused ? SetupValue(.text("apply")) : SetupValue.null
+            fields["labels"] = labels
+            fields["paused"] = SetupValue(.literal("\(isPaused)"))
+            return Step(method: method, kind: kind, name: name, body: fields, source: source)
+        }
     }
 
     /// Marks a pause as that of `tandem apply`, so that the next run ends it if this one is interrupted.
@@ -54,15 +66,25 @@ struct SetupPlan {
         handingOver = cluster.interrupted.union(hasPair ? givers.map { ExactText($0) } : [])
     }
 
-    /// Whether a queue or a rule may give up messages.
-    var takesAway: Bool { !removals.isEmpty || changes.contains { $0.current != nil && $0.changesFilter } }
+    /// Whether the plan can lose or repeat messages in ways that the backlogs of the removed queues don't show.
+    var needsCount: Bool {
+        let changesFilter = changes.contains { $0.current != nil && $0.changesFilter }
+        return changesFilter || !handingOver.isEmpty || removals.contains { $0.kind == .rule }
+    }
 
     var previewedSteps: [Step] { steps.filter { ![.hook, .recurring].contains($0.kind) } }
 
     static func steps(settingPaused isPaused: Bool, of queues: Set<ExactText>) -> [Step] {
-        let labels = SetupValue(.object([(pauseLabel, isPaused ? SetupValue(.text("apply")) : .null)]))
-        let body = SetupValue(.object([("paused", SetupValue(.literal("\(isPaused)"))), ("labels", labels)]))
-        return queues.sorted().map { Step(method: .patch, kind: .consumer, name: $0.text, body: body) }
+        queues.sorted().map { Step(method: .patch, kind: .consumer, name: $0.text).setting(paused: isPaused) }
+    }
+
+    /// The steps of a handover. New queues start paused, because the old ones hold the same jobs until the end.
+    func steps(resuming paused: Set<ExactText>) -> [Step] {
+        let all = steps
+        let created = all.filter(\.createsQueue).map { ExactText($0.name) }
+        let removed = all.filter(\.removesQueue).map { ExactText($0.name) }
+        let resumptions = Self.steps(settingPaused: false, of: paused.union(created).subtracting(removed))
+        return all.map { $0.createsQueue ? $0.setting(paused: true) : $0 } + resumptions
     }
 
     var count: Int { changes.count + removals.count }
@@ -77,15 +99,15 @@ struct SetupPlan {
         return changes.map { step($0.method, $0.entry, $0.body) } + removals + last
     }
 
-    /// Queues exist before a limit can remove their messages, and before anything sends to them. A new queue comes
-    /// before an old one releases messages, and a rule before the broader limits from which it protects.
+    /// Queues exist before a limit can remove their messages, and before anything sends to them. A queue takes over
+    /// messages before another releases them, and a rule comes before the broader limits from which it protects.
     private static func rank(of change: SetupChange) -> (Int, Int) {
         switch change.entry.kind {
         // Pushes come first, because a node may refuse their origin.
-        case .consumer: (change.current == nil ? 0 : 1, change.entry.settings["push"] == nil ? 1 : 0)
-        case .rule: (2, -specificity(of: change.entry.settings))
-        case .policy: (3, 0)
-        case .hook, .recurring: (4, 0)
+        case .consumer: (change.current == nil ? 0 : 2 - change.growth, change.entry.settings["push"] == nil ? 1 : 0)
+        case .rule: (4, -specificity(of: change.entry.settings))
+        case .policy: (5, 0)
+        case .hook, .recurring: (6, 0)
         }
     }
 

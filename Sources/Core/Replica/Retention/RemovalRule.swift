@@ -37,6 +37,8 @@ package struct RemovalTerms: Sendable {
     package fileprivate(set) var tooOldAt: UInt64?
 
     package var followsPolicy: Bool { rule == nil && cleanupAge == nil }
+    /// The age from which the message is removed, if a `keep` consumer or a cleanup covers it and none awaits it.
+    package var releaseAge: Duration? { rule?.removesHandled == true ? .zero : cleanupAge }
 }
 
 /// Decides what consumers and retention rules mean for a message. Deletion and expiry override the result.
@@ -45,7 +47,7 @@ package struct RemovalTerms: Sendable {
 /// it with the time and the size limits to remove messages, and the `UsageLedger` sums it.
 package final class RemovalRule: Sendable {
     let rules: RetentionRules
-    let keeping: KeepingConsumers
+    package let keeping: KeepingConsumers
     private let hasClaims: Bool
 
     package init(_ consumers: ConsumerState, _ rules: RetentionRules) {
@@ -79,7 +81,7 @@ package final class RemovalRule: Sendable {
             return
         }
         terms.standing = .handled
-        guard let age = terms.rule?.removesHandled == true ? Duration.zero : terms.cleanupAge else { return }
+        guard let age = terms.releaseAge else { return }
         terms.releasedAt = age == .zero ? 0 : stamp.timestamp.millisecondsSinceEpoch + UInt64(age / .milliseconds(1))
         if !keeping.othersAwaiting(id, envelope).isEmpty { terms.standing = .held }
     }

@@ -41,7 +41,7 @@ struct EffectCount {
         var preview = SetupPreview()
         preview.isLowerBound = try await !complete(plan.scans)
         mayWait = false
-        let hasAllFanOut = try await complete(plan.optionalScans) && !preview.isLowerBound
+        let hasAllNotices = try await complete(plan.optionalScans) && !preview.isLowerBound
         let counts = found.map { (effect: $0.key, count: $0.value.count) }.sorted { $0.count > $1.count }
         func report(_ kind: SetupPreview.Kind) -> Int {
             let own = counts.filter { $0.effect.kind == kind }
@@ -54,7 +54,7 @@ struct EffectCount {
         preview.repeated = report(.repeated)
         preview.unprotected = report(.unprotected)
         preview.notices = counts.filter { $0.effect.kind == nil }.prefix(Self.listedPerKindMax).map {
-            SetupPreview.Notice("fan-out", $0.effect.sentence(count: $0.count, isLowerBound: !hasAllFanOut))
+            $0.effect.notice(count: $0.count, isLowerBound: !hasAllNotices)
         }
         return preview
     }
@@ -153,12 +153,17 @@ extension MessageEffect {
         case .undelivered(let queue, let other): (report.consumer, report.other) = (queue.text, other?.text)
         case .repeated(let queue, let other): (report.consumer, report.other) = (queue.text, other.text)
         case .unprotected(let recipient): report.recipient = recipient.text
-        case .fannedOut(let queue): report.consumer = queue.text
+        case .fannedOut(let queue), .passed(let queue): report.consumer = queue.text
         }
         return report
     }
 
-    fileprivate func sentence(count: Int, isLowerBound: Bool) -> String {
+    fileprivate func notice(count: Int, isLowerBound: Bool) -> SetupPreview.Notice {
+        let name = if case .passed = self { "already-passed" } else { "fan-out" }
+        return SetupPreview.Notice(name, sentence(count: count, isLowerBound: isLowerBound))
+    }
+
+    private func sentence(count: Int, isLowerBound: Bool) -> String {
         func some(_ noun: String) -> String {
             "\(isLowerBound ? "at least " : "")\(count) \(noun)\(count == 1 ? "" : "s")"
         }
@@ -173,6 +178,9 @@ extension MessageEffect {
             return "Retention or a queue's cleanup could then delete \(some("message")) to \(recipient.text)."
         case .fannedOut(let queue):
             return "The queue \(queue.text) also gets \(some("stored message")) that another queue has already had."
+        case .passed(let queue):
+            return "The queue \(queue.text) is already past \(some("stored message")) that its new filter matches. "
+                + "Only a seek or a new queue would get them."
         }
     }
 }

@@ -1,6 +1,7 @@
 import Consumers
 import HTTPAPI
 import Messaging
+import Replica
 import TandemAPI
 
 /// One way in which changes affect a message.
@@ -10,13 +11,15 @@ enum MessageEffect: Hashable {
     case unprotected(recipient: ExactText)
     /// A further queue gets a message that another one has handled. That harms nothing.
     case fannedOut(to: ExactText)
+    /// A queue's new filter matches a message that no queue has had, but the queue is already past it.
+    case passed(by: ExactText)
 
     var kind: SetupPreview.Kind? {
         switch self {
         case .undelivered: .undelivered
         case .repeated: .repeated
         case .unprotected: .unprotected
-        case .fannedOut: nil
+        case .fannedOut, .passed: nil
         }
     }
 }
@@ -40,11 +43,11 @@ struct EffectJudge {
     private let difference: SetupDifference
     private let caller: Caller
     private let now: Timestamp
-    private let before: KeepingConsumers
-    private let after: KeepingConsumers
+    private let before: RemovalRule
+    private let after: RemovalRule
     private let changes: [ExactText: QueueChange]
-    /// The consumers of the latest recipient before the changes.
-    private var receivers: (recipient: ExactText, consumers: [Consumer]) = ("", [])
+    /// The consumers of the latest recipient, before and after the changes.
+    private var receivers: (recipient: ExactText, before: [Consumer], after: [Consumer]) = ("", [], [])
     /// The messages that count towards each size limit, and are newer than the current one. The policy's key is empty.
     /// Nil unless the messages come newest first.
     private var newer: [ExactText: Amount]?
@@ -53,8 +56,8 @@ struct EffectJudge {
         self.difference = difference
         self.caller = caller
         self.now = now
-        before = KeepingConsumers(difference.before.consumers.state)
-        after = KeepingConsumers(difference.after.consumers.state)
+        before = RemovalRule(difference.before.consumers.state, difference.before.rules)
+        after = RemovalRule(difference.after.consumers.state, difference.after.rules)
         changes = Dictionary(uniqueKeysWithValues: difference.queues.map { ($0.name, $0) })
     }
 
@@ -63,7 +66,12 @@ struct EffectJudge {
     mutating func effects(on message: Message) -> [MessageEffect] {
         let envelope = message.envelope
         let (lost, takers) = handover(of: message.id, envelope)
+        findReceivers(of: ExactText(message.recipient))
         var effects = lost + repetitions(of: message, by: takers)
+        if takers.isEmpty, !hadQueue(message) {
+            let late = receivers.after.filter { changes[$0.name]?.old != nil && $0.settings.filter.matches(message) }
+            effects += late.map { MessageEffect.passed(by: $0.name) }
+        }
         if losesProtection(message, envelope, isAbandoned: !lost.isEmpty) {
             effects.append(.unprotected(recipient: ExactText(message.recipient)))
         }
@@ -77,8 +85,8 @@ struct EffectJudge {
 
     /// A queue that already awaits the message does not take it over, because it has its own job to do.
     private func handover(of id: UInt64, _ envelope: Envelope) -> (lost: [MessageEffect], takers: [ExactText]) {
-        let old = before.awaiting(id, envelope) + before.othersAwaiting(id, envelope)
-        let new = after.awaiting(id, envelope) + after.othersAwaiting(id, envelope)
+        let old = before.keeping.awaiting(id, envelope) + before.keeping.othersAwaiting(id, envelope)
+        let new = after.keeping.awaiting(id, envelope) + after.keeping.othersAwaiting(id, envelope)
         let takers = new.filter { changes[$0] != nil && !old.contains($0) }
         let losers = old.filter { changes[$0] != nil && !new.contains($0) }
         guard takers.isEmpty, !losers.isEmpty else { return ([], takers) }
@@ -86,15 +94,23 @@ struct EffectJudge {
         return (losers.map { .undelivered(by: $0, awaitedBy: other) }, [])
     }
 
-    private mutating func repetitions(of message: Message, by takers: [ExactText]) -> [MessageEffect] {
-        guard !takers.isEmpty else { return [] }
-        let snapshot = difference.before.consumers
-        let recipient = ExactText(message.recipient)
-        if receivers.recipient != recipient {
-            let all = snapshot.consumers(receiving: recipient, limit: Self.receiversMax)
-            receivers = (recipient, all.filter { caller.mayUse(name: $0.name) })
+    private mutating func findReceivers(of recipient: ExactText) {
+        guard receivers.recipient != recipient else { return }
+        let caller = self.caller
+        let lists: [[Consumer]] = [difference.before, difference.after].map { setup in
+            let all = setup.consumers.consumers(receiving: recipient, limit: Self.receiversMax)
+            return all.filter { caller.mayUse(name: $0.name) }
         }
-        let earlier = receivers.consumers.filter { runs(message, in: $0) }.map(\.name)
+        receivers = (recipient, lists[0], lists[1])
+    }
+
+    private func hadQueue(_ message: Message) -> Bool {
+        receivers.before.contains { $0.settings.filter.matches(message) }
+    }
+
+    private func repetitions(of message: Message, by takers: [ExactText]) -> [MessageEffect] {
+        guard !takers.isEmpty else { return [] }
+        let earlier = receivers.before.filter { runs(message, in: $0) }.map(\.name)
         let giver = earlier.first { name in
             changes[name].map { $0.new?.settings.filter.matches(message) != true } ?? false
         }
@@ -123,7 +139,7 @@ struct EffectJudge {
         defer { if !new.isCleaned { addToNewer(message, new) } }
         guard !old.isCleaned, !exceeds(message, old) else { return false }
         if losesRule || isAbandoned || (old.isKept && !new.isKept) { return new.limits.isStricter(than: old.limits) }
-        let isHandledJob = new.isCleaned && after.receive(envelope)
+        let isHandledJob = new.isCleaned && after.keeping.receive(envelope) && hadQueue(message)
         return !isHandledJob && exceeds(message, new)
     }
 
@@ -132,18 +148,18 @@ struct EffectJudge {
         of message: Message,
         _ envelope: Envelope,
         _ setup: Setup,
-        _ consumers: KeepingConsumers,
+        _ removal: RemovalRule,
         onceHandled: Bool
     ) -> Exposure {
-        let rule = setup.rules.rule(for: message.recipient)
-        let isKept = !onceHandled && !consumers.awaiting(message.id, envelope).isEmpty
-        var cleanupAge = consumers.removalAge(of: message.id, envelope, stamp: message.hlc)
-        if let rule { cleanupAge = rule.untilHandled && !rule.isPaused && consumers.receive(envelope) ? .zero : nil }
-        var limits = rule == nil && cleanupAge != nil ? RetentionPolicy() : setup.limits(of: rule, isKept: isKept)
-        guard let cleanupAge, !isKept, onceHandled || consumers.othersAwaiting(message.id, envelope).isEmpty else {
+        let terms = removal.terms(of: message.id, envelope, stamp: message.hlc)
+        let rule = terms.rule
+        let isKept = !onceHandled && terms.standing == .unhandled
+        let isAwaited = terms.standing == .unhandled || terms.standing == .held
+        var limits = terms.cleanupAge == nil ? setup.limits(of: rule, isKept: isKept) : RetentionPolicy()
+        guard let age = terms.releaseAge, terms.standing == .handled || (onceHandled && isAwaited) else {
             return Exposure(rule: rule, isKept: isKept, isCleaned: false, limits: limits)
         }
-        limits.maxAge = UInt64(cleanupAge / .milliseconds(1))
+        limits.maxAge = UInt64(age / .milliseconds(1))
         return Exposure(rule: rule, isKept: false, isCleaned: true, limits: limits)
     }
 

@@ -39,6 +39,7 @@ final class Rehearsal {
         // Only the real request checks the cluster's format.
         dispatcher.writesFourthFormat = true
         dispatcher.writesFifthFormat = true
+        dispatcher.writesSixthFormat = true
     }
 
     /// - Throws: the problem of the first request that would be refused, with its `position`.

@@ -16,16 +16,18 @@ struct ScanPlan {
     private static let takersMax: Int = 50
 
     private(set) var scans: [Scan] = []
-    /// These find only ordinary fan-out.
+    /// These find only notices.
     private(set) var optionalScans: [Scan] = []
 
     private let difference: SetupDifference
     /// No limit above this size is exceeded.
     private let logSize: RetentionPolicy
+    private let cleanedByRules: [MessageFilter]
 
     init(_ difference: SetupDifference, logBytes: UInt64) {
         self.difference = difference
         logSize = RetentionPolicy(maxMessages: difference.before.consumers.log.applied, maxBytes: logBytes)
+        cleanedByRules = difference.after.rules.sorted.filter { $0.untilHandled }.map { $0.filter }
         let moving = difference.queues.filter(\.changesJobs)
         let takers = Array(moving.filter { $0.new != nil }.prefix(Self.takersMax))
         let lastPassed = moving.compactMap(\.old).map { difference.before.consumers.lanes(of: $0).frontier }.max()
@@ -44,6 +46,14 @@ struct ScanPlan {
         }
         scans.append(.stored(gained, after: new.after, through: lastPassed))
         optionalScans.append(.stored(gained, after: max(new.after, lastPassed), through: .max))
+        let passed = difference.after.consumers.lanes(of: new).frontier
+        guard passed > 0 else { return }
+        if queue.old != nil, !queue.isReset { optionalScans.append(.stored(gained, after: 0, through: passed)) }
+        // To these rules, the messages that a queue with `keep` is already past count as handled.
+        guard new.settings.keep, new.settings.filter != queue.old?.settings.filter else { return }
+        for filter in cleanedByRules {
+            if let shared = gained.intersection(filter) { scans.append(.stored(shared, after: 0, through: passed)) }
+        }
     }
 
     private mutating func addLosses(of queue: QueueChange, takers: [QueueChange]) {

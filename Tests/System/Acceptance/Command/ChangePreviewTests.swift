@@ -90,6 +90,22 @@ final class ChangePreviewTests: SecuredClusterTestCase {
         )
     }
 
+    func testAWiderFilterReportsTheMessagesThatItsQueueHasPassed() async throws {
+        try await expect(
+            #"""
+            apply 'queues: {a: {recipient: a, keep: true}}'
+            send 3 x; send 1 a; work a
+            wider='queues: {a: {recipients: [a, x], keep: true}}'
+            apply "$wider" --dry-run; grep -o 'already past 3' errors
+            apply 'rules: {x: {recipient: x, untilHandled: true}}'
+            apply "$wider"
+            """#,
+            prints: "already past 3",
+            "status 1",
+            "delete 3"
+        )
+    }
+
     func testApplyKeepsMessagesProtectedUnlessItIsForced() async throws {
         try await expect(
             #"""

@@ -164,6 +164,8 @@ final class RouteAccessTests: SecuredClusterTestCase {
             if path.hasPrefix("/consumers/") { return }
             // So does SchedulingAccessTests.
             if path.hasPrefix("/recurring") || operation.name == "DELETE /scheduled" { return }
+            // And so does ChangePreviewTests.
+            if path == "/preview" { return }
         }
         for (target, headers) in forms {
             let reply = try await request(api, method, target, headers)

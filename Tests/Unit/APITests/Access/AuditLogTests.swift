@@ -35,7 +35,7 @@ final class AuditLogTests: SecuredTestCase {
         let work = ["lease", "ack", "nack", "release", "extend"].map { "POST /consumers/{name}/\($0)" }
         XCTAssertEqual(
             Set(routine.map { "\($0.method) \($0.path)" }),
-            Set(work + ["POST /messages", "POST /hooks/{name}", "OPTIONS /readyz"])
+            Set(work + ["POST /messages", "POST /hooks/{name}", "POST /preview", "OPTIONS /readyz"])
         )
         XCTAssertEqual(router.routes.filter { $0.method == .get && $0.isAudited }.map(\.path.description), ["/backup"])
         XCTAssertEqual(try post("/messages", user("alice")).outcome, "201")

@@ -57,9 +57,8 @@ final class AuthorizationTests: SecuredTestCase {
         // The handlers check the scopes for these routes.
         let consumers = router.routes.map { "\($0.method) \($0.path)" }.filter { $0.contains("/consumers/{name}") }
         let pending = ["GET /scheduled", "GET /scheduled/{id}", "GET /recurring", "GET /recurring/{name}"]
-        let reads = Set(
-            consumers + pending + ["GET /consumers", "GET /backlogs", "GET /messages", "GET /messages/{id}"]
-        )
+        let others = ["GET /consumers", "GET /backlogs", "GET /messages", "GET /messages/{id}", "POST /preview"]
+        let reads = Set(consumers + pending + others)
         let writes = [
             "POST /messages", "DELETE /messages/{id}", "DELETE /scheduled/{id}", "DELETE /scheduled",
             "PUT /recurring/{name}", "PATCH /recurring/{name}", "DELETE /recurring/{name}", "GET /hooks",
