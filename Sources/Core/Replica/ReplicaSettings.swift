@@ -63,7 +63,7 @@ package struct ReplicaSettings: Sendable {
         package var expiredGracePeriod = Duration.seconds(60)
         package var cleaning = CleaningTuning()
         package var detailedDeadLetters = ConsumerLimits.detailedDeadLetters
-        package var lanesMax: Int = ConsumerLimits.lanesMax
+        package var leasing = LeasingTuning()
         package var bootstrapRetry = Duration.milliseconds(100)
         package var joinRetry = Duration.milliseconds(500)
         package var memberCheck = Duration.milliseconds(200)

@@ -6,6 +6,9 @@ package struct IndexQuery {
     package var recipients: [ExactText]?
     var sender: ExactText?
     package var lane: LaneKey?
+    /// Whether the matches may include the lane's messages of other recipients and senders. That saves a search of
+    /// their lists for each match.
+    package var searchesOnlyLane = false
     var after: UInt64
     var through: UInt64
     var newestFirst: Bool
@@ -63,8 +66,8 @@ package struct IndexQuery {
             return first < cursors.count
         }
         if let laneName, try !require([laneName], in: .received) { return }
-        if let recipients, try !require(recipients, in: .received) { return }
-        if let sender, try !require([sender], in: .sent) { return }
+        if let recipients, !searchesOnlyLane, try !require(recipients, in: .received) { return }
+        if let sender, !searchesOnlyLane, try !require([sender], in: .sent) { return }
         guard !cursors.isEmpty else { return try scan(reader, into: &result) }
         let share = (limit - result.ids.count) / cursors.count
         let last = keys.upperBound

@@ -168,7 +168,7 @@ extension Candidates {
                 let through = found.count > limit ? found[limit - 1].id : last
                 return Candidates(Array(found.prefix(limit)), through: through)
             }
-        case .lanes(let after, let last):
+        case .lanes(let after, let last, _):
             let through = min(last, after + budget)
             var seen: Set<LaneKey> = [.plain]
             let firsts = all.filter { $0.id > after && $0.id <= through && seen.insert($0.lane).inserted }

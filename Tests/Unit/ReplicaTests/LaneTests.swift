@@ -21,7 +21,7 @@ final class LaneTests: LaneTestCase {
     /// Leasing the plain job would move the stored frontier past the group that has no lane yet.
     func testPlainJobWaitsForAnEarlierGroupWhileThereAreTooManyLanes() throws {
         var tuning = ReplicaSettings.Tuning()
-        tuning.lanesMax = 1
+        tuning.leasing.lanesMax = 1
         let queue = try ConsumerFixture(tuning: tuning)
         try send("a1 a2", to: queue)
         XCTAssertEqual(try lease(1, from: queue), "a1")
@@ -33,7 +33,7 @@ final class LaneTests: LaneTestCase {
     func testOneLeaseFillsUpFromAllGroupsAndLeavesAPlainPosition() throws {
         let queue = try ConsumerFixture()
         let ids = try send("a1 a2 a3 b1", to: queue)
-        XCTAssertEqual(try lease(from: queue), "a1 b1 a2 a3")
+        XCTAssertEqual(try lease(7, from: queue), "a1 b1 a2 a3")
         XCTAssertEqual(queue.consumer?.after, ids.last)
         XCTAssertTrue(queue.replica.core.consumers.snapshot.state.lanes.isEmpty)
     }
@@ -114,7 +114,7 @@ final class LaneTests: LaneTestCase {
     func testGroupLimitAppliesToNewJobsRetriesAndResumedLeasesAndCanBeRaised() throws {
         let queue = try ConsumerFixture { ($0.maxLeasedPerGroup, $0.backoff) = (2, [.seconds(10)]) }
         try send("a1 a2 a3 a4 a5 b1", to: queue)
-        XCTAssertEqual(try lease(from: queue), "a1 b1 a2")
+        XCTAssertEqual(try lease(from: queue), "a1 a2 b1")
         try queue.run(.ack(held("b1")))
         try queue.settle(after: .seconds(31))
         XCTAssertEqual(try lease(from: queue), "a3 a4")

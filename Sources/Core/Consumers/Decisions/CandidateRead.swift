@@ -12,8 +12,9 @@ package struct CandidateRead: Hashable, Sendable {
     package enum Selection: Hashable, Sendable {
         /// The first `limit` messages of each span that match the filter.
         case unread([Span], limit: Int)
-        /// The lanes, other than the plain one, that may have matching messages in the range.
-        case lanes(after: UInt64, through: UInt64)
+        /// The lanes, other than the plain one, that may have matching messages in the range. The read may end once it
+        /// has found `limit`.
+        case lanes(after: UInt64, through: UInt64, limit: Int)
         /// Open messages, in ascending order.
         case ids([UInt64])
         /// The records of schedules that are due soon. Such a read has no consumer.
@@ -28,8 +29,6 @@ package struct CandidateRead: Hashable, Sendable {
 
     /// A read may end once its messages have this many bytes.
     package static let bytesMax = 1 << 20
-    /// A read of lanes may end once it has found this many.
-    package static let lanesMax: Int = 1000
 }
 
 /// The result of a `CandidateRead`.
@@ -41,7 +40,8 @@ package struct Candidates: Sendable {
     var schedules: [Schedule?] = []
     /// The results for the first spans, up to the read's size limit.
     var spans: [Candidates] = []
-    /// Every lane with a matching message up to `through`, each with a lower bound for the id of its first one.
+    /// Every lane with a matching message up to `through`, each with a lower bound for the id of its first one, in
+    /// the order of those bounds.
     var lanes: [(lane: LaneKey, first: UInt64)] = []
 
     package init(_ messages: [Message], through: UInt64) { (self.messages, self.through) = (messages, through) }

@@ -19,7 +19,7 @@ package final class ConsumerDispatcher {
         /// The owner starts a turn and calls `sweep` at least this often.
         let sweepInterval: Duration
         package var detailedDeadLetters = ConsumerLimits.detailedDeadLetters
-        package var lanesMax = ConsumerLimits.lanesMax
+        package var tuning = LeasingTuning()
         /// Whether these messages would exceed a recipient's quota. A batch counts only once it is proposed.
         package var exceedsQuota: (_ payloads: [[UInt8]]) -> Bool = { _ in false }
         package var isRevoked: (Creator) -> Bool = { _ in false }
@@ -54,6 +54,7 @@ package final class ConsumerDispatcher {
     let timers: OpenTimers
     private let reader: QueueReader
     private let positions: LanePositions
+    private let delays: GroupDelays
     private let selector: LeaseSelector
     private let leases: Leases
     private let deadLetters: DeadLetters
@@ -76,7 +77,8 @@ package final class ConsumerDispatcher {
         timers = OpenTimers(tracker, attempts, scheduler)
         reader = QueueReader(tracker, removals)
         positions = LanePositions(reader)
-        selector = LeaseSelector(tracker, reader, positions, rates)
+        delays = GroupDelays(context)
+        selector = LeaseSelector(tracker, reader, positions, rates, delays)
         leases = Leases(tracker, attempts, selector)
         deadLetters = DeadLetters(tracker, reader, removals)
         holds = RetentionHolds(reader, positions)
@@ -108,6 +110,7 @@ package final class ConsumerDispatcher {
     package var isBatchFull: Bool { context.batch.isFull }
     package var copiedBytes: CopiedBytes { deadLetters.copiedBytes }
     package var timeouts: LeaseTimeouts { attempts.timeouts }
+    package var brokenInvariant: String? { LeasingInvariants(selector: selector).check(tracker) }
 
     /// How long until `advance` has work; nil if it has none.
     package var idleTime: Duration? {
@@ -115,7 +118,7 @@ package final class ConsumerDispatcher {
         let hasSweepWork = holds.hasWork || deduplicator.hasWork || hooks.hasWork || mover.hasWork || positions.hasWork
         guard !hasSweepWork, !removals.hasWork, !timers.hasWork, !tracker.hasWork else { return .zero }
         guard !formers.hasWork else { return .zero }
-        let untilRetry = lesser(timers.timeUntilDue, lesser(selector.timeUntilDue, rates.timeUntilDue))
+        let untilRetry = lesser(timers.timeUntilDue, lesser(delays.timeUntilDue, rates.timeUntilDue))
         return lesser(untilRetry, lesser(scheduler.timeUntilDue, recurring.timeUntilDue))
     }
 
@@ -126,7 +129,7 @@ package final class ConsumerDispatcher {
         if time.adding(DispatchContext.clockTolerance) < context.now {
             timers.restartIndexing()
             attempts.outages.clockWasSetBack()
-            selector.endDelays(through: .latest, limit: .max)
+            delays.endDelays(through: .latest, limit: .max)
             rates.endLeases(through: .latest, limit: .max)
         }
         // The time is trusted again, so wake the requests that waited to learn whether a message has expired.
@@ -152,7 +155,7 @@ package final class ConsumerDispatcher {
         removals.advance()
         guard timers.continueIndexing() else { return }
         timers.advance()
-        selector.advance()
+        delays.advance()
         rates.advance()
         deduplicator.advance()
         recurring.advance()
@@ -240,7 +243,7 @@ package final class ConsumerDispatcher {
 
     /// Whether the consumer's lease requests wait for a read, or for the turn that follows one.
     package func isReading(for name: ExactText) -> Bool {
-        context.queues[name].map { $0.isReading || $0.lanes.hasUnsavedSearch } ?? false
+        context.queues[name].map { $0.isReading || $0.isDiscovering || $0.lanes.hasUnsavedSearch } ?? false
     }
 
     /// Removes and returns the lease requests that ended without a message.

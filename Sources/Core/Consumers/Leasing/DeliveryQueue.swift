@@ -23,7 +23,7 @@ final class DeliveryQueue {
     private(set) var loaded: [UInt64: Message] = [:]
     /// How many unread messages to prefetch. It grows with demand.
     var prefetch = 1
-    /// How many messages the latest lease request could take or collapse in one group.
+    /// How many messages the latest lease request could take or collapse in one turn of a group.
     var groupBatch: Int = 1
     /// Whether the consumer had `collapse` at the latest lease request.
     var collapses: Bool = false
@@ -31,8 +31,9 @@ final class DeliveryQueue {
     var isMovingDead: Bool = false
     /// How many messages the move task has moved in one second.
     var moveRate: (second: UInt32, count: Int) = (0, 0)
-    /// Whether a `CandidateRead` is running. A queue has at most one.
+    /// Whether a read of messages is running, and one of lanes. A queue has at most one of each.
     var isReading = false
+    var isDiscovering = false
     /// True exactly while the queue is in the list that `DeliveryQueues.nextPending` returns.
     var isPending = false
     /// Whether the queue was used since the last sweep. A sweep removes unused queues.
@@ -65,13 +66,16 @@ final class DeliveryQueue {
         self.queues = queues
     }
 
-    var isUnused: Bool { !wasUsed && waiters.isEmpty && !isReading && !isPending }
+    var isUnused: Bool { !wasUsed && waiters.isEmpty && !isReading && !isDiscovering && !isPending }
     var byteCount: Int { usage.bytes }
     var mayPrefetch: Bool { byteCount < CandidateRead.bytesMax && !queues.isCacheFull }
     /// Whether a lease request may wait for more messages to be read.
     var hasCacheSpace: Bool { byteCount < ConsumerLimits.leaseBytesMax && !queues.isCacheFull }
     /// Each lane's share of `prefetch`.
     var lanePrefetch: Int { max(prefetch / max(lanes.count, 1), groupBatch) }
+
+    /// Whether what a lane has left after its turn would keep the next lanes out of the cache for a long round.
+    func exceedsShare(_ lane: Lane) -> Bool { lane.unread.count * lanes.count > 2 * prefetch && !mayPrefetch }
 
     func load(_ message: Message) {
         usage.bytes +=
@@ -139,6 +143,7 @@ final class DeliveryQueues {
     private var wakesAgain = false
 
     var isEmpty: Bool { names.isEmpty }
+    var all: [DeliveryQueue] { names.compactMap { byName[$0.value] } }
     var hasPending: Bool { !pending.isEmpty || waking.isRunning }
     var isCacheFull: Bool { usage.bytes > 32 << 20 }
 
@@ -177,6 +182,7 @@ final class DeliveryQueues {
         queue.filter = filter
         // The result of a read with the old filter is ignored.
         queue.isReading = false
+        queue.isDiscovering = false
         queue.restart(from: stored, lastMessage: lastMessage)
     }
 

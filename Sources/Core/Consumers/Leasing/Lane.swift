@@ -29,6 +29,8 @@ final class Lane {
     /// The lane has no message between this id and the frontier of its `LaneSet`.
     var lastMatch: UInt64
     var place: Place = .idle
+    /// Whether the lane is among the new ones in `LaneTurns`.
+    var isNew = false
     /// How many messages at the start of `unread` the current `LeasePlan` has taken or skipped.
     var planned: Int = 0
     /// Whether the lane's cursor in the state may be out of date.

@@ -33,7 +33,7 @@ final class LanePositions: DispatcherPart {
         queue.lanes.countsExpired = consumer.settings.keep && context.writesFifthFormat
         let floor = unreadFloor(of: consumer)
         // Before the fourth format, every message is plain.
-        queue.lanes.discover([], through: context.writesFourthFormat ? floor : max(floor, queue.lanes.unobserved))
+        queue.lanes.markDiscovered(through: context.writesFourthFormat ? floor : max(floor, queue.lanes.unobserved))
         refresh(queue.lanes.plain, of: queue.lanes, floor: floor)
         return true
     }
@@ -66,12 +66,18 @@ final class LanePositions: DispatcherPart {
     /// Discovers the lanes of new messages. Returns whether it waits for a read to find more.
     func discoverLanes(of queue: DeliveryQueue) -> Bool {
         let lanes = queue.lanes
-        guard lanes.frontier != .max, lanes.count < context.environment.lanesMax else { return false }
+        guard lanes.frontier != .max, lanes.count < context.environment.tuning.lanesMax else { return false }
         guard context.state.hasSpaceForLanes(of: queue.name) else { return false }
         lanes.discoverArrivals(cachedMax: queue.lanePrefetch)
         guard lanes.needsDiscoveryRead else { return false }
-        reader.read(.lanes(after: lanes.discovered, through: lanes.unobserved), for: queue)
+        reader.readLanes(for: queue)
         return true
+    }
+
+    /// Continues a discovery while the workers are busy, so that their next requests see all priorities.
+    func continueDiscovery(of queue: DeliveryQueue) {
+        guard queue.lanes.discovery.start != nil, !discoverLanes(of: queue) else { return }
+        if !queue.lanes.needsDiscoveryRead { queue.lanes.discovery = LaneDiscovery() }
     }
 
     /// Stores the position of the lanes that have changed.
@@ -82,7 +88,7 @@ final class LanePositions: DispatcherPart {
         let lanes = queue.lanes
         let hasOnlyPlainLane = lanes.count == 0 && context.state.lanes[name] == nil
         if !hasOnlyPlainLane {
-            lanes.discover([], through: leased)
+            lanes.markDiscovered(through: leased)
             saveCursors(of: &consumer, queue, savesFrontier: leased > 0)
         } else if leased > 0 {
             context.write(.advance(name, to: leased, gap: isPassedByRetention(consumer)))
@@ -112,7 +118,7 @@ final class LanePositions: DispatcherPart {
         guard lanes.hasUnsavedSearch || hasPassedMany else { return }
         lanes.hasUnsavedSearch = false
         if context.writesFourthFormat {
-            lanes.discover([], through: end)
+            lanes.markDiscovered(through: end)
             saveCursors(of: &consumer, queue, savesFrontier: end > saved)
         } else if lanes.plain.position > saved {
             savePosition(of: &consumer, queue, leased: lanes.plain.position)

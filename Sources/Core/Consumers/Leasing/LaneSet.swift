@@ -35,9 +35,12 @@ final class LaneSet {
     /// The messages after `unobserved` that are not plain, and whose lanes are not discovered yet, in id order.
     private var arrivals: [Arrival] = []
     private var lastArrival: UInt64 = 0
+    var discovery = LaneDiscovery()
 
     /// For each priority, the lanes whose `place` is `inTurn`, except those that the current `LeasePlan` has visited.
-    var turns: [Deque<Lane>] = Array(repeating: [], count: LaneKey.priorities.count)
+    var turns = [LaneTurns](repeating: LaneTurns(), count: LaneKey.priorities.count)
+    /// Whether a lease has had turns of several messages. Until then, new lanes simply go last.
+    var hasLongTurns = false
     /// The number of lanes in `byGroup` whose `place` is `blocked`.
     private var blockedCount = 0
     /// The priorities in which retries went first in the latest lease, so that unread messages go first in the next.
@@ -82,6 +85,16 @@ final class LaneSet {
     func lanes(of group: ExactText) -> [Lane] { byGroup[group] ?? [] }
 
     subscript(key: LaneKey) -> Lane? { key.isPlain ? plain : lanes(of: key.group).first { $0.key == key } }
+
+    /// Describes a count or list that disagrees with the lanes. See `LeasingInvariants`.
+    var brokenInvariant: String? {
+        let others = all.filter { $0 !== plain }
+        guard others.count == count else { return "the lanes are miscounted" }
+        guard all.count(where: { $0.place == .blocked }) == blockedCount else { return "blocked lanes are miscounted" }
+        guard others.count(where: \.isChanged) == changed.count else { return "a changed lane is not listed once" }
+        let isEvictable = others.allSatisfy { $0.unread.isEmpty || cached[$0.key] === $0 }
+        return isEvictable ? nil : "eviction would miss a lane"
+    }
 
     // MARK: Discovery
 
@@ -129,10 +142,25 @@ final class LaneSet {
         arrivals.removeAll(keepingCapacity: true)
     }
 
-    /// Adds the lanes of all messages between `discovered` and `id`.
-    func discover(_ found: [(lane: LaneKey, first: UInt64)], through id: UInt64) {
-        for (key, first) in found { _ = discover(key, first: first, through: id) }
-        discovered = max(discovered, id)
+    /// Records that the set has the lanes of all unread messages up to `id`.
+    func markDiscovered(through id: UInt64) { discovered = max(discovered, id) }
+
+    /// Adds the lanes that a read has found after `discovered`, or the first of them if too many are new.
+    ///
+    /// - Parameters:
+    ///   - last: the last id that the read has checked.
+    ///   - wanted: the last id that it was asked to check.
+    func completeDiscovery(of found: [(lane: LaneKey, first: UInt64)], through last: UInt64, wanted: UInt64) {
+        let lastAdded = found.filter { self[$0.lane] == nil }.dropFirst(LaneDiscovery.newLanesMax - 1).first
+        let end = lastAdded?.first ?? last
+        for (key, first) in found where first <= end { _ = discover(key, first: first, through: end) }
+        markDiscovered(through: end)
+        if end < wanted {
+            hasUnsavedSearch = true
+            discovery.recordPartialRead(wasTruncated: lastAdded != nil)
+        } else {
+            discovery = LaneDiscovery()
+        }
     }
 
     private func discover(_ key: LaneKey, first: UInt64, through last: UInt64) -> Lane {
@@ -155,9 +183,10 @@ final class LaneSet {
 
     // MARK: Turns
 
-    /// Gives an idle lane the last turn of its priority.
-    func offer(_ lane: Lane) {
+    /// Gives an idle lane the last turn of its priority, among the new lanes unless it returns from a turn.
+    func offer(_ lane: Lane, isReturning: Bool = false) {
         guard lane.place == .idle else { return }
+        lane.isNew = hasLongTurns && !isReturning
         lane.place = .inTurn
         turns[Int(lane.key.priority)].append(lane)
     }
@@ -173,7 +202,7 @@ final class LaneSet {
         for lane in lanes(of: group) where lane.place == .blocked {
             lane.place = .idle
             blockedCount -= 1
-            offer(lane)
+            offer(lane, isReturning: true)
         }
     }
 
@@ -245,6 +274,10 @@ final class LaneSet {
         for lane in cached.values { lane.clearCache() }
         cached = [:]
         uncacheArrivals { _ in true }
+    }
+
+    var cachedBytes: Int {
+        (all.flatMap(\.unread) + arrivals.compactMap(\.message)).reduce(0) { $0 + $1.approximateBytes }
     }
 
     private func uncacheArrivals(where isUncached: (UInt64) -> Bool) {

@@ -1,4 +1,3 @@
-import DequeModule
 import Messaging
 
 /// The messages chosen for one lease request. They stay unread until `commit`, so that the request can still wait for a
@@ -7,6 +6,7 @@ struct LeasePlan {
     let consumer: Consumer
     /// The plan takes no message after this id.
     let lastID: UInt64
+    let turnLength: Int
     private let wanted: Int
     private var newAllowed: Int
     private(set) var messages: [Message] = []
@@ -37,6 +37,7 @@ struct LeasePlan {
         self.lastID = lastID
         self.wanted = wanted
         self.newAllowed = newAllowed
+        turnLength = consumer.settings.turnLength(inLeaseOf: wanted)
     }
 
     var remaining: Int { bytes < ConsumerLimits.leaseBytesMax ? wanted - messages.count : 0 }
@@ -73,7 +74,9 @@ struct LeasePlan {
     }
 
     /// Removes the messages from their lanes, and sends the visited lanes to the end of the turns.
-    func commit(to lanes: LaneSet) {
+    func commit(to queue: DeliveryQueue) {
+        let lanes = queue.lanes
+        if turnLength > 1, lanes.count > 0 { lanes.hasLongTurns = true }
         for key in retried { lanes[key]?.followsRetry = true }
         for (priority, unreadGoesFirst) in nextOrder {
             if unreadGoesFirst {
@@ -88,15 +91,18 @@ struct LeasePlan {
             lane.removeFirst(lane.planned)
             lane.planned = 0
             lanes.markChanged(lane)
+            if queue.exceedsShare(lane) { lane.clearCache() }
         }
         for lane in visited {
             lane.place = .idle
-            if !lane.isFinished { lanes.offer(lane) }
+            if !lane.isFinished { lanes.offer(lane, isReturning: true) }
+            lanes.turns[Int(lane.key.priority)].commitCharges()
         }
     }
 
     func cancel(in lanes: LaneSet) {
         for lane in sources { lane.planned = 0 }
         for lane in visited.reversed() { lanes.turns[Int(lane.key.priority)].prepend(lane) }
+        for level in lanes.turns.indices { lanes.turns[level].cancelCharges() }
     }
 }

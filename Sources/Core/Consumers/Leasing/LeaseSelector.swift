@@ -4,7 +4,7 @@ import Messaging
 /// Chooses the messages for a lease request.
 ///
 /// Higher priorities come first. Within a priority, retries come first, except directly after a lease in which they
-/// did. The lanes take turns with one message each, or with one batch if the consumer has `maxBatchPerGroup`.
+/// did. The lanes take turns of up to `turnLength` messages, or of one batch if the consumer has `maxBatchPerGroup`.
 final class LeaseSelector: DispatcherPart {
     private enum Step {
         case proceed
@@ -16,20 +16,28 @@ final class LeaseSelector: DispatcherPart {
         case read(Lane)
     }
 
-    /// The groups whose first unread message waits for the consumer's `delay`, by the end of that wait.
-    private var delayedGroups = SortedMap<Deadline, ExactText>()
+    /// The first invariant that a plan has broken, if plans are checked.
+    private(set) var brokenPlan: String?
 
     private let tracker: OpenTracker
     private let reader: QueueReader
     private let positions: LanePositions
     private let rates: LeaseRates
+    private let delays: GroupDelays
     private let collapser: Collapser
 
-    init(_ tracker: OpenTracker, _ reader: QueueReader, _ positions: LanePositions, _ rates: LeaseRates) {
+    init(
+        _ tracker: OpenTracker,
+        _ reader: QueueReader,
+        _ positions: LanePositions,
+        _ rates: LeaseRates,
+        _ delays: GroupDelays
+    ) {
         self.tracker = tracker
         self.reader = reader
         self.positions = positions
         self.rates = rates
+        self.delays = delays
         collapser = Collapser(positions)
         super.init(tracker.context)
     }
@@ -41,8 +49,8 @@ final class LeaseSelector: DispatcherPart {
         let newAllowed = newMessagesAllowed(for: consumer)
         var plan = LeasePlan(for: consumer, wanted: wanted, newAllowed: newAllowed, lastID: waiter.lastID)
         guard !consumer.settings.paused, wanted > 0 else { return plan }
-        let isDiscovering = positions.discoverLanes(of: queue)
-        guard !isDiscovering || queue.lanes.discovered >= waiter.horizon else { return nil }
+        let missesLanes = positions.discoverLanes(of: queue) && queue.lanes.discovered < waiter.horizon
+        if missesLanes, waitsForDiscovery(consumer, queue.lanes) { return nil }
 
         var step: Step = .proceed
         for priority in LaneKey.priorities.reversed().lazy.map({ UInt8($0) }) {
@@ -51,19 +59,31 @@ final class LeaseSelector: DispatcherPart {
         }
         switch step {
         case .proceed, .stop:
-            plan.commit(to: queue.lanes)
+            if context.environment.tuning.checksPlans, brokenPlan == nil {
+                brokenPlan = LeasingInvariants(selector: self).check(plan, from: queue.lanes)
+            }
+            plan.commit(to: queue)
             collapser.record(plan.collapsed, of: consumer.name)
             let hasRate = consumer.settings.rate != nil || consumer.settings.ratePerGroup != nil
             if hasRate { rates.record(plan.messages, leasedTo: consumer) }
             if !plan.retried.isEmpty { queue.hasLeasedRetries = true }
             if let lane = plan.searching { reader.readUnread(of: lane, for: queue) }
-            return plan
+            // An empty reply would wrongly say that the undiscovered lanes have no message.
+            return missesLanes && plan.messages.isEmpty ? nil : plan
         case .wait: plan.cancel(in: queue.lanes)
         case .read(let lane):
             plan.cancel(in: queue.lanes)
             reader.readUnread(of: lane, for: queue)
         }
         return nil
+    }
+
+    /// An undiscovered lane may have a higher priority, so requests wait for it, but only for a short time.
+    private func waitsForDiscovery(_ consumer: Consumer, _ lanes: LaneSet) -> Bool {
+        if lanes.discovery.start == nil { lanes.discovery.start = now }
+        // The latest message of a group may be anywhere in the backlog.
+        guard !consumer.settings.collapse else { return true }
+        return !lanes.discovery.isOverdue(after: context.environment.tuning.discoveryWait, at: now)
     }
 
     /// Adds the retries and unread messages of one priority. They take turns, so that neither starves the other.
@@ -132,7 +152,7 @@ final class LeaseSelector: DispatcherPart {
     }
 
     /// Whether the plan may take another message of the group. The parameters are those of `isBlocked`.
-    private func mayLease(_ group: ExactText, of consumer: Consumer, before id: UInt64 = .max, planned: Int) -> Bool {
+    func mayLease(_ group: ExactText, of consumer: Consumer, before id: UInt64 = .max, planned: Int) -> Bool {
         !isBlocked(group, of: consumer, before: id, planned: planned)
             && !isAtRate(group, of: consumer, planned: planned)
     }
@@ -195,6 +215,7 @@ final class LeaseSelector: DispatcherPart {
                     guard !context.isExpiryInDoubt(message) else { return .stop }
                     guard isDue(unread: message, in: plan, lanes) else { continue }
                     plan.add(message, from: source)
+                    if plan.turnLength > 1 { completeTurn(of: lane, in: &plan, lanes) }
                     served.append(lane)
                     continue
                 }
@@ -213,17 +234,35 @@ final class LeaseSelector: DispatcherPart {
         return .proceed
     }
 
+    /// Takes the rest of a turn, as far as the lane has it cached.
+    private func completeTurn(of lane: Lane, in plan: inout LeasePlan, _ lanes: LaneSet) {
+        let group = lane.key.group
+        var count = 1
+        while count < plan.turnLength, plan.takesNew, let message = lane.firstUnplanned {
+            let isWithinLimits = mayLease(group, of: plan.consumer, planned: plan.count(of: group))
+            guard isWithinLimits, isReady(unread: message, in: plan, lanes) else { break }
+            plan.add(message, from: lane)
+            count += 1
+        }
+        lanes.turns[Int(lane.key.priority)].charge(count - 1, to: lane)
+    }
+
     private func addLatest(inGroupOf lane: Lane, to plan: inout LeasePlan, _ queue: DeliveryQueue, horizon: UInt64)
         -> Lane?
     {
         let consumer = plan.consumer
         return collapser.addLatest(inGroupOf: lane, to: &plan, queue, horizon: horizon) {
-            endOfDelay(of: $0, for: consumer) == nil
+            delays.endOfDelay(of: $0, for: consumer) == nil
         }
     }
 
     private func isDue(unread message: Message, in plan: LeasePlan, _ lanes: LaneSet) -> Bool {
-        message.id <= min(lanes.frontier, plan.lastID) && endOfDelay(of: message, for: plan.consumer) == nil
+        message.id <= min(lanes.frontier, plan.lastID) && delays.endOfDelay(of: message, for: plan.consumer) == nil
+    }
+
+    private func isReady(unread message: Message, in plan: LeasePlan, _ lanes: LaneSet) -> Bool {
+        !positions.isUnavailable(message) && !context.isExpiryInDoubt(message)
+            && isDue(unread: message, in: plan, lanes)
     }
 
     /// Sets aside a lane that is finished or blocked, and returns false in that case.
@@ -239,8 +278,8 @@ final class LeaseSelector: DispatcherPart {
         // Count the retries that start a batch, but don't set a lane aside because the plan has filled that batch.
         let planned = min(plan.count(of: group), batchSize(of: consumer) - 1)
         let mayBeDelayed = consumer.settings.delay != nil && !lane.isCollapsing
-        if mayBeDelayed, let first = lane.unread.first, let end = endOfDelay(of: first, for: consumer) {
-            delayedGroups.set(Deadline(end, first.id, consumer.name), group)
+        if mayBeDelayed, let first = lane.unread.first, let end = delays.endOfDelay(of: first, for: consumer) {
+            delays.wake(group, at: Deadline(end, first.id, consumer.name))
         } else if !isBlocked(group, of: consumer, planned: planned), !isAtRate(group, of: consumer) {
             return true
         }
@@ -248,31 +287,6 @@ final class LeaseSelector: DispatcherPart {
         // A failing group may stay blocked for hours, and must not keep the others from using the cache.
         if !queue.mayPrefetch, queue.lanes.count > 1 { lane.clearCache() }
         return false
-    }
-
-    // MARK: Delays
-
-    override var timeUntilDue: Duration? { delayedGroups.timeUntilFirst(from: now) }
-
-    override func advance() { endDelays(through: now, limit: Self.stepsPerTurn) }
-
-    /// When a message has waited for the consumer's `delay`; nil if that time has come.
-    private func endOfDelay(of message: Message, for consumer: Consumer) -> Timestamp? {
-        guard let delay = consumer.settings.delay else { return nil }
-        let end = message.timestamp.adding(delay)
-        // Timestamps never go back. If the clock was ahead or is set back, a group must not wait until it catches up.
-        let isFromTheFuture = message.timestamp > now.adding(max(delay, DispatchContext.clockTolerance))
-        return end <= now || isFromTheFuture ? nil : end
-    }
-
-    func endDelays(through time: Timestamp, limit: Int) {
-        for _ in 0..<limit {
-            guard let group = delayedGroups.first?.value, let end = delayedGroups.popFirst(through: time) else {
-                return
-            }
-            queues[end.consumer]?.lanes.unblock(group)
-            queues.wake(queues[end.consumer])
-        }
     }
 
     // MARK: Retries
@@ -311,9 +325,7 @@ final class LeaseSelector: DispatcherPart {
                     plan.searching = plan.searching ?? behind
                     if plan.messages.count > count { continue }
                 } else if let next = lane.firstUnplanned {
-                    if !positions.isUnavailable(next), !context.isExpiryInDoubt(next),
-                        isDue(unread: next, in: plan, queue.lanes)
-                    {
+                    if isReady(unread: next, in: plan, queue.lanes) {
                         plan.add(next, from: lane)
                         continue
                     }

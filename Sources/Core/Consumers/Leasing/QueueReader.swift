@@ -47,6 +47,17 @@ final class QueueReader: DispatcherPart {
     func read(_ selection: CandidateRead.Selection, for queue: DeliveryQueue) {
         guard !queue.isReading else { return }
         queue.isReading = true
+        start(selection, for: queue)
+    }
+
+    func readLanes(for queue: DeliveryQueue) {
+        guard !queue.isDiscovering else { return }
+        queue.isDiscovering = true
+        let lanes = queue.lanes
+        start(.lanes(after: lanes.discovered, through: lanes.unobserved, limit: lanes.discovery.readLimit), for: queue)
+    }
+
+    private func start(_ selection: CandidateRead.Selection, for queue: DeliveryQueue) {
         let time = (queue.lanes.countsExpired ? nil : trustedNow) ?? Timestamp(millisecondsSinceEpoch: 0)
         let read = CandidateRead(consumer: queue.name, filter: queue.filter, selection: selection, time: time)
         context.reads.append(read)
@@ -63,7 +74,7 @@ final class QueueReader: DispatcherPart {
     func prefetchUnread(for queue: DeliveryQueue) {
         guard !queue.isReading, queue.mayPrefetch, let priority = queue.lanes.turns.lastIndex(where: { !$0.isEmpty })
         else { return }
-        let watched = queue.lanes.turns[priority].prefix(Self.watchedLanesMax)
+        let watched = queue.lanes.turns[priority].upcoming(Self.watchedLanesMax)
         let share = queue.lanePrefetch
         guard 2 * watched.count(where: { $0.runsLow(of: share) }) >= watched.count else { return }
         read(lanesToPrefetch(priority: UInt8(priority), of: queue), for: queue)
@@ -71,7 +82,7 @@ final class QueueReader: DispatcherPart {
 
     private func lanesToPrefetch(priority: UInt8, of queue: DeliveryQueue) -> [Lane] {
         let share = queue.lanePrefetch
-        return queue.lanes.turns[Int(priority)].prefix(Self.spansMax).filter { $0.runsLow(of: share) }
+        return queue.lanes.turns[Int(priority)].upcoming(Self.spansMax).filter { $0.runsLow(of: share) }
     }
 
     func read(_ lanes: [Lane], for queue: DeliveryQueue) {
@@ -80,9 +91,15 @@ final class QueueReader: DispatcherPart {
         read(.unread(spans, limit: max(queue.lanePrefetch, passesMany ? Self.passedPerRead : 0)), for: queue)
     }
 
+    /// Returns the read's queue, unless that no longer wants the result.
+    private func end(_ read: CandidateRead) -> DeliveryQueue? {
+        guard let queue = queues[read.consumer], queue.filter == read.filter else { return nil }
+        if case .lanes = read.selection { queue.isDiscovering = false } else { queue.isReading = false }
+        return queue
+    }
+
     func complete(_ read: CandidateRead, with found: Candidates) {
-        guard let queue = queues[read.consumer], queue.filter == read.filter else { return }
-        queue.isReading = false
+        guard let queue = end(read) else { return }
         queues.wake(queue)
         switch read.selection {
         case .unread(let spans, let limit):
@@ -100,11 +117,10 @@ final class QueueReader: DispatcherPart {
                 queue.lanes.markChanged(lane)
                 queue.lanes.hasUnsavedSearch = true
             }
-        case .lanes(let after, let through):
+        case .lanes(let after, let through, _):
             let isCurrent = after == queue.lanes.discovered && queue.lanes.isRestored
             guard isCurrent else { break }
-            queue.lanes.discover(found.lanes, through: found.through)
-            if found.through < through { queue.lanes.hasUnsavedSearch = true }
+            queue.lanes.completeDiscovery(of: found.lanes, through: found.through, wanted: through)
         case .schedules: break
         case .ids(let ids):
             func isWanted(_ id: UInt64) -> Bool { (context.state.open[queue.name]?[id]?.state ?? .leased) != .leased }
@@ -115,8 +131,7 @@ final class QueueReader: DispatcherPart {
     }
 
     func fail(_ read: CandidateRead) -> [UInt64] {
-        guard let queue = queues[read.consumer], queue.filter == read.filter else { return [] }
-        queue.isReading = false
+        guard let queue = end(read) else { return [] }
         queue.wasUsed = true
         return queue.takeWaiters()
     }

@@ -44,7 +44,8 @@ final class QueueServer: DispatcherPart {
         queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: horizon, worker: worker))
         queue.prefetch = min(queue.prefetch + 2 * max, 2 * ConsumerLimits.batchMax)
         queue.collapses = consumer.settings.collapse
-        queue.groupBatch = queue.collapses ? Collapser.lanePrefetch : min(max, consumer.settings.maxBatchPerGroup ?? 1)
+        let turn = consumer.settings.maxBatchPerGroup ?? consumer.settings.turnLength(inLeaseOf: max)
+        queue.groupBatch = queue.collapses ? Collapser.lanePrefetch : min(max, turn)
         if !mayWait { queue.overdue.append(call) }
     }
 
@@ -75,6 +76,7 @@ final class QueueServer: DispatcherPart {
         deadLetters.serve(queue, of: consumer)
         guard positions.restoreLanes(of: consumer, queue) else { return }
         positions.saveSearch(of: &consumer, queue)
+        positions.continueDiscovery(of: queue)
         if queue.checksHold { holds.releaseHold(of: &consumer, queue) }
         if let task = context.state.moveTasks.running(for: queue.name) { mover.step(task, of: &consumer, queue) }
         let hadWaiters = !queue.waiters.isEmpty

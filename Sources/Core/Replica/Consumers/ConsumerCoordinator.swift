@@ -36,6 +36,8 @@ package final class ConsumerCoordinator: ReplicaComponent {
     var latestState: ConsumerState { session?.proposedState ?? applier.consumers }
     var copiedBytes: CopiedBytes { session?.copiedBytes ?? CopiedBytes() }
     var timeouts: LeaseTimeouts { session?.timeouts ?? LeaseTimeouts() }
+    /// Describes a broken invariant of leasing; nil if all hold. Only the simulator and tests evaluate this.
+    package var brokenInvariant: String? { session?.brokenInvariant }
 
     private var isUnused: Bool { held.isEmpty && session == nil && published.isEmpty && applier.consumers.isEmpty }
 

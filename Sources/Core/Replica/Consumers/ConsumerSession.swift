@@ -78,7 +78,7 @@ final class ConsumerSession: ReplicaComponent {
             sweepInterval: requests.context.settings.tuning.retentionCheck
         )
         environment.detailedDeadLetters = requests.context.settings.tuning.detailedDeadLetters
-        environment.lanesMax = requests.context.settings.tuning.lanesMax
+        environment.tuning = requests.context.settings.tuning.leasing
         environment.zone = requests.context.settings.timeZone
         environment.isRevoked = { $0.isRevoked(by: applier.broker.revocations) }
         environment.exceedsQuota = { [quotas = requests.retention.quotas] in
@@ -105,6 +105,7 @@ final class ConsumerSession: ReplicaComponent {
     var proposedState: ConsumerState? { wasRejected ? nil : dispatcher.state }
     var copiedBytes: CopiedBytes { dispatcher.copiedBytes }
     var timeouts: LeaseTimeouts { dispatcher.timeouts }
+    var brokenInvariant: String? { dispatcher.brokenInvariant }
 
     var proposedCallCount: Int { proposed.reduce(0) { $0 + $1.calls } }
 

@@ -22,14 +22,9 @@ extension MessageReader {
                     return Candidates(found.messages, through: found.scannedThrough)
                 }
             }
-        case .lanes(let after, let through):
+        case .lanes(let after, let through, let limit):
             read(completion) { [self] in
-                let result = try lanes(
-                    matching: wanted.filter,
-                    after: after,
-                    through: through,
-                    limit: CandidateRead.lanesMax
-                )
+                let result = try lanes(matching: wanted.filter, after: after, through: through, limit: limit)
                 return Candidates(lanes: result.found, through: result.through)
             }
         case .schedules(let numbers):

@@ -210,7 +210,7 @@ package final class MessageReader: Sendable {
         let indexed = plan.indexed
         let query = page.query
         var unwanted = 0
-        while !page.isDone, let remaining = page.remaining, remaining.lowerBound <= indexed {
+        searching: while !page.isDone, let remaining = page.remaining, remaining.lowerBound <= indexed {
             guard floor < min(remaining.upperBound, indexed) else { return true }
             guard query.order == .ascending || remaining.upperBound <= indexed else { return true }
             let known = max(remaining.lowerBound, floor + 1)...min(remaining.upperBound, indexed)
@@ -224,6 +224,8 @@ package final class MessageReader: Sendable {
                 now: now
             )
             search.isDeleted = page.isDeleted
+            // Assume that no other queue uses the group's name, until a message shows otherwise.
+            search.searchesOnlyLane = plan.lane?.isPlain == false && unwanted == 0
             guard let matches = try? feeder.view.search(search) else {
                 feeder.recheck()
                 return true
@@ -238,6 +240,7 @@ package final class MessageReader: Sendable {
                 if try !offer(entry, to: &page) {
                     unwanted += 1
                     if unwanted == Self.unwantedMax { return false }
+                    if search.searchesOnlyLane { continue searching }
                 }
             }
             if let last = matches.stoppedAt, !page.isDone {

@@ -161,6 +161,9 @@ final class Oracle {
         if let broken = replica.core.brokenRetentionInvariant {
             violation(.retentionInconsistent, "\(replica.machine.id): \(broken)")
         }
+        if let broken = replica.core.consumers.brokenInvariant {
+            violation(.leasingInconsistent, "\(replica.machine.id): \(broken)")
+        }
         defer { record.role = role }
         guard role == .leader, record.role != .leader else { return }
         replica.world.statistics.elections += 1

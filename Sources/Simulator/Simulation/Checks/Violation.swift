@@ -21,7 +21,7 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
         case realTimeOrder, readIsNoPrefix, staleRead
         // Rules for consumers.
         case leasedTwice, leasedAfterAck, leaseNotAllowed, messageSkipped, notStoredOnce, workerMisled, consumerStalls
-        case expiredEarly, deliveredEarly, attemptMiscounted, deadLetterWrong, formatTooNew
+        case expiredEarly, deliveredEarly, attemptMiscounted, deadLetterWrong, formatTooNew, leasingInconsistent
         // Rules for retention.
         case removedWrongly, survivorChanged, removedReappears, gapUnreported, onlyCopyCut, diskNotFreed, notErased
         case retentionInconsistent, noRest

@@ -49,7 +49,7 @@ extension SimulatedShell {
                 }
                 return Candidates(found, through: through)
             }
-        case .lanes(let after, let last):
+        case .lanes(let after, let last, _):
             // Like the message index, also report lanes whose messages have expired or have another sender.
             let (found, through) = try messages(among: ids(after: after, through: last), limit: 8) {
                 $0.lane != .plain && read.filter.includes(recipient: $0.recipient)

@@ -1,3 +1,4 @@
+import Consumers
 import Messaging
 import Raft
 import Replica
@@ -185,7 +186,9 @@ extension ReplicaSettings {
         tuning.appliedPerTurnMax = 64
         tuning.checkpointEntriesMax = knobs.checkpointAfter
         tuning.detailedDeadLetters = 1
-        tuning.lanesMax = 6
+        tuning.leasing.lanesMax = 6
+        tuning.leasing.discoveryWait = .milliseconds(1)
+        tuning.leasing.checksPlans = true
         tuning.clockTransfer = .seconds(1)
         if knobs.compacts { tuning.retentionCheck = .milliseconds(50) }
         tuning.cleaning = CleaningTuning(world.scenario)

@@ -1,0 +1,100 @@
+import Messaging
+import XCTest
+
+@testable import Consumers
+
+/// The turns of groups in large leases, and leases during the discovery of a large backlog.
+final class LaneTurnTests: XCTestCase {
+    /// Sends a job to the group of each letter.
+    private func send(_ groups: String, times: Int = 1, to queue: DispatchFixture) {
+        for group in String(repeating: groups, count: times) { queue.send(group: String(group)) }
+    }
+
+    private func lease(_ max: Int, from queue: DispatchFixture) throws -> String {
+        try queue.lease(max).map(\.message.lane.group.text).joined()
+    }
+
+    func testTurnTakesAQuarterOfTheLeaseWithinTheLimits() throws {
+        let cases: [(max: Int, turn: Int, configure: (inout ConsumerSettings) -> Void)] = [
+            (7, 1, { _ in }), (12, 3, { _ in }), (200, 25, { _ in }), (100, 2, { $0.maxLeased = 8 }),
+            (100, 3, { $0.maxLeasedPerGroup = 3 }), (100, 1, { $0.ordered = true }),
+        ]
+        for (max, turn, configure) in cases {
+            let queue = try DispatchFixture(configure)
+            send("abc", times: 30, to: queue)
+            let round = "abc".map { String(repeating: $0, count: turn) }.joined()
+            XCTAssertEqual(try lease(max, from: queue).prefix(round.count), round[...])
+        }
+    }
+
+    func testNewGroupDoesNotWaitForARoundOfLongTurns() throws {
+        let queue = try DispatchFixture()
+        send("abcdefghijkl", times: 20, to: queue)
+        XCTAssertEqual(try lease(8, from: queue), "aabbccdd")
+        send("XY", to: queue)
+        XCTAssertEqual(try lease(8, from: queue), "XYeeffgg")
+    }
+
+    func testSteadyFlowOfNewGroupsLeavesOldOnesHalfOfTheJobs() throws {
+        let queue = try DispatchFixture()
+        send("abcdefghijklmnopqrst", times: 12, to: queue)
+        var leased = try lease(8, from: queue)
+        for _ in 0..<20 {
+            send("STUVWXYZ".filter { !hasLane($0, in: queue) }, times: 2, to: queue)
+            leased += try lease(8, from: queue)
+        }
+        XCTAssertEqual(leased.count(where: \.isLowercase), leased.count / 2, accuracy: 4)
+    }
+
+    private func hasLane(_ group: Character, in queue: DispatchFixture) -> Bool {
+        queue.dispatcher.context.queues["q"]?.lanes.lanes(of: ExactText(String(group))).isEmpty == false
+    }
+
+    /// A backlog that takes 20 reads to discover, with an urgent job of the group "U" at its end.
+    private func backlog(readTime: Duration, _ configure: (inout ConsumerSettings) -> Void = { _ in }) throws
+        -> DispatchFixture
+    {
+        let queue = try DispatchFixture(configure)
+        queue.scanBudget = 10
+        queue.readTime = readTime
+        for _ in 0..<199 { queue.send(group: "a", priority: 5) }
+        queue.send(group: "U", priority: 9)
+        return queue
+    }
+
+    func testLeaseWaitsForAQuickDiscovery() throws {
+        XCTAssertEqual(try lease(1, from: backlog(readTime: .milliseconds(1))), "U")
+    }
+
+    func testSlowDiscoveryServesKnownLanesAndContinuesWithoutRequests() throws {
+        let queue = try backlog(readTime: .milliseconds(100))
+        XCTAssertEqual(try lease(1, from: queue), "a")
+        XCTAssertLessThan(queue.readCount, 8)
+        try queue.completeReads()
+        XCTAssertEqual(try lease(1, from: queue), "U")
+    }
+
+    func testLeaseIsNotEmptyWhileAnUndiscoveredGroupHasAJob() throws {
+        let queue = try backlog(readTime: .milliseconds(100)) { $0.ordered = true }
+        queue.send(group: "b")
+        XCTAssertEqual(try (0..<4).map { _ in try lease(1, from: queue) }, ["a", "U", "b", ""])
+    }
+
+    func testCollapsingQueueWaitsForASlowDiscovery() throws {
+        let queue = try backlog(readTime: .milliseconds(100)) { $0.collapse = true }
+        XCTAssertEqual(try (0..<3).flatMap { _ in try queue.lease(1).map(\.lease.id) }, [200, 199])
+    }
+
+    func testOneReadAddsABoundedNumberOfLanesAndSkipsNone() {
+        let lanes = LaneSet(nil, lastMessage: 9000, usage: CacheUsage())
+        // The lanes share their lower bounds in threes, and can be separated only where the bound changes.
+        let found = (0..<UInt64(2500)).map {
+            (lane: LaneKey(group: ExactText("\($0)"), priority: 4), first: $0 / 3 + 1)
+        }
+        for count in [1002, 2004, 2500] {
+            lanes.completeDiscovery(of: found.filter { $0.first > lanes.discovered }, through: 9000, wanted: 9000)
+            XCTAssertEqual(lanes.count, count)
+        }
+        XCTAssertEqual(lanes.frontier, .max)
+    }
+}
