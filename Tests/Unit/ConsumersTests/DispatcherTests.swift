@@ -101,7 +101,7 @@ final class DispatcherTests: XCTestCase {
 
     func testSchedulesOfOneRecipientLeaveSpaceForOthers() throws {
         let dispatcher = dispatcher()
-        dispatcher.writesFourthFormat = false
+        dispatcher.features = []
         func schedule(to recipient: String) -> Result<ConsumerResult, ConsumerError> {
             let draft = Draft(sender: "s", recipient: recipient, content: megabyte)
             return run(.schedule([(draft, .after(.seconds(60)))]), on: dispatcher)
@@ -232,7 +232,7 @@ extension ConsumerDispatcher {
             sweepInterval: .seconds(1)
         )
         self.init(state, environment: environment)
-        writesFourthFormat = true
+        features = .extendedConsumers
     }
 
     func begin(at time: Timestamp) {

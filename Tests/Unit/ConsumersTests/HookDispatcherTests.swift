@@ -16,7 +16,7 @@ final class HookDispatcherTests: XCTestCase {
         )
         environment.isRevoked = { $0.subject == subject }
         let dispatcher = ConsumerDispatcher(state, environment: environment)
-        dispatcher.writesFourthFormat = true
+        dispatcher.features = .extendedConsumers
         dispatcher.begin(at: Timestamp(millisecondsSinceEpoch: 1))
         return dispatcher
     }
@@ -31,7 +31,7 @@ final class HookDispatcherTests: XCTestCase {
     /// Decides and applies a request, and returns its error.
     private func decide(_ request: ConsumerRequest, inFourthFormat: Bool = true) throws -> ConsumerError? {
         let dispatcher: ConsumerDispatcher = makeDispatcher()
-        dispatcher.writesFourthFormat = inFourthFormat
+        dispatcher.features = inFourthFormat ? .extendedConsumers : []
         _ = dispatcher.decide(request, for: 1)
         let batch: ConsumerBatch = try commit(dispatcher)
         guard case .failure(let error) = batch.replies.first?.result else { return nil }

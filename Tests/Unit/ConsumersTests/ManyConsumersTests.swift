@@ -129,9 +129,9 @@ final class ManyConsumersTests: XCTestCase {
         pushed.push = ConsumerSettings.Push(url: "http://localhost/", secrets: ["secret"])
         for name in createQueues(1000) { state.apply(.create(ExactText("p" + name.text), pushed), at: 1) }
         let dispatcher = makeDispatcher(lastMessage: 0)
-        dispatcher.writesFourthFormat = false
+        dispatcher.features = []
         XCTAssertFalse(dispatcher.decide(.consumer("new", .put(Self.settings(of: "new"))), for: 1))
-        dispatcher.writesFourthFormat = true
+        dispatcher.features = .extendedConsumers
         XCTAssertTrue(dispatcher.decide(.consumer("new", .put(Self.settings(of: "new"))), for: 2))
         XCTAssertFalse(dispatcher.decide(.consumer("push", .put(pushed)), for: 3))
         XCTAssertTrue(dispatcher.decide(.consumer("pq10000", .remove), for: 4))
@@ -181,10 +181,10 @@ final class ManyConsumersTests: XCTestCase {
         let dispatcher = makeDispatcher(lastMessage: 100)
         dispatcher.context.log.keepHoldsLog = true
         // Before the fourth format, a queue needs no read to discover its lanes.
-        dispatcher.writesFourthFormat = false
+        dispatcher.features = []
         for name in idle + ["busy"] { _ = dispatcher.context.activate(try XCTUnwrap(state[name])) }
         settle(dispatcher)
-        dispatcher.writesFourthFormat = true
+        dispatcher.features = .extendedConsumers
         send(200, to: "other", on: dispatcher)
         dispatcher.sweep()
         dispatcher.advance()

@@ -36,7 +36,7 @@ final class RecurringDispatcherTests: XCTestCase {
                 $0.count > quotas[Command.draft(ofOwn: $0[0]).recipient] ?? .max
             }
             let dispatcher = ConsumerDispatcher(state, environment: environment)
-            dispatcher.writesFourthFormat = true
+            dispatcher.features = .extendedConsumers
             dispatcher.begin(at: time)
             return dispatcher
         }

@@ -33,8 +33,7 @@ final class DispatchFixture {
         )
         environment.tuning.checksPlans = true
         let dispatcher = ConsumerDispatcher(state, environment: environment)
-        dispatcher.writesFourthFormat = true
-        dispatcher.writesFifthFormat = true
+        dispatcher.features = .all
         return dispatcher
     }
 

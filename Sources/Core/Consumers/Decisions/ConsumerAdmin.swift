@@ -18,7 +18,7 @@ final class ConsumerAdmin: DispatcherPart {
         try check(settings, replacing: nil)
         var consumer = Consumer(name: name, created: context.environment.stamp(), settings: settings, after: after)
         // A start of 0 takes no space. Others are stored only where they may matter, to keep mailboxes small.
-        if context.writesFifthFormat { consumer.start = start == .after(0) ? 0 : settings.keep ? after : nil }
+        if context.allows(.safeQueues) { consumer.start = start == .after(0) ? 0 : settings.keep ? after : nil }
         return define(consumer, replacing: nil)
     }
 
@@ -76,18 +76,19 @@ final class ConsumerAdmin: DispatcherPart {
     private func check(_ settings: ConsumerSettings, replacing previous: ConsumerSettings?) throws(ConsumerError) {
         try settings.validate()
         let changesFilter = previous.map { $0.filter != settings.filter } ?? false
-        if !context.writesFifthFormat, let previous, changesFilter { throw .consumerDiffers(previous) }
-        if !context.writesFifthFormat, let setting = settings.settingOfFifthFormat {
+        if !context.allows(.safeQueues), let previous, changesFilter { throw .consumerDiffers(previous) }
+        if !context.allows(.safeQueues), let setting = settings.settingOfFifthFormat {
             throw .invalid(field: setting, rule: "requires data format 5; upgrade every node")
         }
-        if !context.writesSixthFormat, settings.timeout != nil {
+        if !context.allows(.runningJobs), settings.timeout != nil {
             throw .invalid(field: "timeout", rule: "requires data format 6; upgrade every node")
         }
-        if !context.writesFourthFormat, let setting = settings.settingOfFourthFormat {
+        if !context.allows(.extendedConsumers), let setting = settings.settingOfFourthFormat {
             throw .invalid(field: setting, rule: "requires data format 4; upgrade every node")
         }
         if settings.keep, previous?.keep != true {
-            let limit = context.writesFourthFormat ? ConsumerLimits.keepingMax : ConsumerLimits.keepingMaxOfThirdFormat
+            let limit =
+                context.allows(.extendedConsumers) ? ConsumerLimits.keepingMax : ConsumerLimits.keepingMaxOfThirdFormat
             try require(context.state.keeping.count, below: limit, with: "keep")
         }
         if settings.push != nil, previous?.push == nil {

@@ -88,20 +88,10 @@ package final class ConsumerDispatcher {
 
     // MARK: Turns
 
-    /// Whether all members can read the fourth format.
-    package var writesFourthFormat: Bool {
-        get { context.writesFourthFormat }
-        set { context.writesFourthFormat = newValue }
-    }
-
-    package var writesFifthFormat: Bool {
-        get { context.writesFifthFormat }
-        set { context.writesFifthFormat = newValue }
-    }
-
-    package var writesSixthFormat: Bool {
-        get { context.writesSixthFormat }
-        set { context.writesSixthFormat = newValue }
+    /// What all members can read.
+    package var features: ConsumerFeatures {
+        get { context.features }
+        set { context.features = newValue }
     }
 
     /// The state after all decisions so far.

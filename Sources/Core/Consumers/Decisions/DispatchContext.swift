@@ -25,14 +25,14 @@ final class DispatchContext {
     /// The last entry of the log, including uncommitted ones.
     var lastIndex: UInt64 = 0
     var erasure = ErasureWatch()
-    var writesFourthFormat = false
-    var writesFifthFormat = false
-    var writesSixthFormat = false
+    var features: ConsumerFeatures = []
 
     init(_ state: ConsumerState, environment: ConsumerDispatcher.Environment) {
         self.state = state
         self.environment = environment
     }
+
+    func allows(_ feature: ConsumerFeatures) -> Bool { features.contains(feature) }
 
     /// Adds a change to the batch, and applies it to the state.
     ///
@@ -44,7 +44,7 @@ final class DispatchContext {
 
     /// Adds to the totals of a `keep` consumer.
     func count(_ departures: Departures, for name: ExactText) {
-        guard writesFifthFormat, !departures.isEmpty, state.keeping[name] != nil else { return }
+        guard allows(.safeQueues), !departures.isEmpty, state.keeping[name] != nil else { return }
         write(.count(name, departures.occurring(at: now)))
     }
 
@@ -52,11 +52,11 @@ final class DispatchContext {
     var nextMessageID: UInt64 { lastIndex + 1 + UInt64(batch.messageCount) }
 
     /// Writes a change of the history, if the format has one.
-    func remember(_ change: HistoryChange) { if writesSixthFormat { write(.history(change)) } }
+    func remember(_ change: HistoryChange) { if allows(.runningJobs) { write(.history(change)) } }
 
     /// Starts to record the outcomes of a consumer's messages, if there is space.
     func beginHistory(of name: ExactText) {
-        guard writesSixthFormat, state.history.exits.lists[name] == nil else { return }
+        guard allows(.runningJobs), state.history.exits.lists[name] == nil else { return }
         guard state.monitored[name] != nil || state.history.exits.acceptsAnyConsumer else { return }
         guard state.hasSpaceForHistory, let consumer = self[name] else { return }
         remember(.begin(name, unknownThrough: state.lastPassed(by: consumer), lastIndex: lastIndex))
@@ -72,7 +72,7 @@ final class DispatchContext {
 
     /// Adds to the totals of moves, which don't require `keep`.
     func countMoves(_ departures: Departures, for name: ExactText) {
-        if writesSixthFormat, !departures.isEmpty { write(.count(name, departures.occurring(at: now))) }
+        if allows(.runningJobs), !departures.isEmpty { write(.count(name, departures.occurring(at: now))) }
     }
 
     /// Makes the cleaner begin an erasure that covers this batch. The cleaner does so for every `unschedule`, also in

@@ -30,10 +30,11 @@ final class LanePositions: DispatcherPart {
             queues.wake(queue)
             return false
         }
-        queue.lanes.countsExpired = consumer.settings.keep && context.writesFifthFormat
+        queue.lanes.countsExpired = consumer.settings.keep && context.allows(.safeQueues)
         let floor = unreadFloor(of: consumer)
         // Before the fourth format, every message is plain.
-        queue.lanes.markDiscovered(through: context.writesFourthFormat ? floor : max(floor, queue.lanes.unobserved))
+        let mayHaveLanes = context.allows(.extendedConsumers)
+        queue.lanes.markDiscovered(through: mayHaveLanes ? floor : max(floor, queue.lanes.unobserved))
         refresh(queue.lanes.plain, of: queue.lanes, floor: floor)
         return true
     }
@@ -117,7 +118,7 @@ final class LanePositions: DispatcherPart {
         let hasPassedMany = lanes.plain.isFinished && end >= saved + Self.unsavedIDsMax
         guard lanes.hasUnsavedSearch || hasPassedMany else { return }
         lanes.hasUnsavedSearch = false
-        if context.writesFourthFormat {
+        if context.allows(.extendedConsumers) {
             lanes.markDiscovered(through: end)
             saveCursors(of: &consumer, queue, savesFrontier: end > saved)
         } else if lanes.plain.position > saved {

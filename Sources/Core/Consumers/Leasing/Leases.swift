@@ -21,7 +21,7 @@ final class Leases: DispatcherPart {
         let frontier = context.frontier(of: consumer)
         let stamp = context.environment.stamp()
         let until = now.adding(duration ?? consumer.settings.lease)
-        let worker = context.writesSixthFormat ? worker : nil
+        let worker = context.allows(.runningJobs) ? worker : nil
         let limit = consumer.settings.timeout.map(now.adding)
         let opened = messages.map { message in
             let previous = message.id > frontier ? nil : context.state.open[name]?[message.id]
@@ -67,7 +67,7 @@ final class Leases: DispatcherPart {
             attempts.rejected($0, of: consumer, reason: reason, delay: delay, isDead: isDead)
         }
         tracker.update(messages, of: consumer.name)
-        guard let detail, !detail.isEmpty, !messages.isEmpty, context.writesSixthFormat else { return }
+        guard let detail, !detail.isEmpty, !messages.isEmpty, context.allows(.runningJobs) else { return }
         let text = detail.truncatedInTheMiddle(toBytes: ConsumerLimits.detailBytesMax)
         guard context.hasSpace(for: text.utf8.count), context.state.hasSpaceForHistory else { return }
         context.batch.add(detail: text, for: messages.map(\.id), of: consumer.name)

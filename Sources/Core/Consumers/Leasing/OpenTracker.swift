@@ -84,7 +84,7 @@ final class OpenTracker: DispatcherPart {
 
     // MARK: Dead letters
 
-    override var hasWork: Bool { !packable.isEmpty && context.writesFourthFormat }
+    override var hasWork: Bool { !packable.isEmpty && context.allows(.extendedConsumers) }
 
     func hasDeadLetters(_ name: ExactText) -> Bool {
         index.dead[name] != nil || context.state.open[name]?.packed.dead.isEmpty == false
@@ -107,7 +107,7 @@ final class OpenTracker: DispatcherPart {
 
     /// Packs the oldest dead letters of one consumer.
     override func advance() {
-        guard context.writesFourthFormat, let name = packable.first?.key else { return }
+        guard context.allows(.extendedConsumers), let name = packable.first?.key else { return }
         // Don't pack if the consumer has `deadTo`, because the moved copies need the failure reasons.
         guard hasExcessDetails(name), let dead = index.dead[name], context.state[name]?.settings.deadTo == nil else {
             packable.remove(name)

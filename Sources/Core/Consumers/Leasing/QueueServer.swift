@@ -39,7 +39,7 @@ final class QueueServer: DispatcherPart {
     {
         let queue = context.activate(consumer)
         queue.hasWorkers = true
-        if !consumer.isWatched, context.writesFifthFormat { context.write(.noteWorkers(consumer.name)) }
+        if !consumer.isWatched, context.allows(.safeQueues) { context.write(.noteWorkers(consumer.name)) }
         let horizon = context.log.lastMessage
         queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: horizon, worker: worker))
         queue.prefetch = min(queue.prefetch + 2 * max, 2 * ConsumerLimits.batchMax)

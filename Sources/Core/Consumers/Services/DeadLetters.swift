@@ -154,7 +154,7 @@ final class DeadLetters: DispatcherPart {
             copy.recipient = recipient.text
             let expires = message.expires.map { max($0, retention.moment(since: restart ?? message.timestamp)) }
             copy.expires = expires.map(Expiry.at)
-            if context.writesFourthFormat {
+            if context.allows(.extendedConsumers) {
                 copy.dead = DeadLetter(
                     consumer: queue.name.text,
                     id: id,
@@ -163,7 +163,7 @@ final class DeadLetters: DispatcherPart {
                     reason: open.visibleReason
                 )
             }
-            if context.writesSixthFormat { copy.dead?.scheduled = message.scheduled }
+            if context.allows(.runningJobs) { copy.dead?.scheduled = message.scheduled }
             let copyID = context.nextMessageID
             let watched = MovedCopy(id: copyID, source: queue.name, recipient: recipient, end: expires ?? .latest)
             context.remember(.watchCopy(watched))
@@ -173,7 +173,7 @@ final class DeadLetters: DispatcherPart {
         }
         guard !moved.isEmpty else { return }
         tracker.close(moved, of: queue.name)
-        if context.writesFourthFormat { context.write(.moved(queue.name, moved)) }
+        if context.allows(.extendedConsumers) { context.write(.moved(queue.name, moved)) }
         context.countMoves(Departures(moved: UInt64(moved.count)), for: queue.name)
     }
 
@@ -182,7 +182,7 @@ final class DeadLetters: DispatcherPart {
         -> Int
     {
         guard !copies.contains(where: { removals.wasCarried($0.id, after: readAt) }) else { throw .outdatedRead }
-        guard context.writesFourthFormat else {
+        guard context.allows(.extendedConsumers) else {
             throw .invalid(field: "moved", rule: "requires data format 4; upgrade every node")
         }
         // A returned copy has a new id, so it would count as its group's latest message.
@@ -200,7 +200,7 @@ final class DeadLetters: DispatcherPart {
             draft.recipient = origin.recipient
             // Workers of every release store a job's result under `scheduled`, where its sender looks for it.
             let senderID = origin.scheduled ?? origin.id
-            if context.writesSixthFormat { draft.scheduled = senderID }
+            if context.allows(.runningJobs) { draft.scheduled = senderID }
             context.remember(.link(context.nextMessageID, job: senderID))
             context.batch.send([Command.unstampedPayload(of: draft)])
         }

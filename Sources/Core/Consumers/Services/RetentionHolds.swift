@@ -56,7 +56,7 @@ final class RetentionHolds: DispatcherPart {
         }
         guard !round.isRunning else { return }
         if isSharedHoldUsed, let shared = sharedHold { context.write(.releaseHolds(from: shared, through: last)) }
-        if context.writesFourthFormat, last > 0 { sharedHold = last }
+        if context.allows(.extendedConsumers), last > 0 { sharedHold = last }
         isSharedHoldUsed = false
         target = nil
     }

@@ -125,9 +125,7 @@ final class ConsumerSession: ReplicaComponent {
         let submitted = requests.waiting.submittedCount
         observeApplied()
         while let first = proposed.first, first.index <= observed { proposed.removeFirst() }
-        dispatcher.writesFourthFormat = node.membership.format.allows(.extendedConsumers)
-        dispatcher.writesFifthFormat = node.membership.format.allows(.safeQueues)
-        dispatcher.writesSixthFormat = node.membership.format.allows(.runningJobs)
+        dispatcher.features = ConsumerFeatures(node.membership.format)
         let clock = applier.clock
         dispatcher.setTime(clock.time, trusted: clock.trustedTime, latest: clock.latestTime, isAvailable: isAvailable)
         dispatcher.begin(log: LogExtent(applier.broker), lastIndex: node.lastIndex.rawValue)
@@ -336,5 +334,14 @@ final class ConsumerSession: ReplicaComponent {
     func failRead(_ token: UInt64, _ reason: NotAccepted) {
         guard let read = reads.removeValue(forKey: token)?.read else { return }
         for id in dispatcher.fail(read) { calls.removeValue(forKey: id)?.completion(.notAccepted(reason)) }
+    }
+}
+
+extension ConsumerFeatures {
+    fileprivate init(_ format: Format) {
+        self = []
+        if format.allows(.extendedConsumers) { insert(.extendedConsumers) }
+        if format.allows(.safeQueues) { insert(.safeQueues) }
+        if format.allows(.runningJobs) { insert(.runningJobs) }
     }
 }
