@@ -37,7 +37,7 @@ final class DispatchFixture {
         return dispatcher
     }
 
-    func failOver() { dispatcher = makeDispatcher(dispatcher.state) }
+    func failOver() throws { dispatcher = makeDispatcher(try ConsumerState(decoding: dispatcher.state.encoded[...])) }
 
     @discardableResult
     func send(group: String?, priority: Int? = nil) -> Message {

@@ -27,6 +27,33 @@ final class LaneTurnTests: XCTestCase {
         }
     }
 
+    func testGroupsGetEqualSharesIfTheirTurnsDoNotFitTheLease() throws {
+        for (groups, max) in [("abcde", 13), ("abc", 12), ("ab", 15)] {
+            let queue = try DispatchFixture()
+            send(groups, times: 100, to: queue)
+            let leased = try (0..<12).map { _ in try lease(max, from: queue) }.joined()
+            for group in groups {
+                XCTAssertEqual(leased.count { $0 == group }, 12 * max / groups.count, accuracy: 3, leased)
+            }
+        }
+    }
+
+    func testNewGroupLimitCountsTheRunningJobsAlsoAfterARestart() throws {
+        let queue = try DispatchFixture()
+        send("ab", times: 4, to: queue)
+        XCTAssertEqual(try lease(3, from: queue), "aba")
+        let state = queue.dispatcher.state
+        var consumer = try XCTUnwrap(state["q"])
+        XCTAssertEqual(state.open["q"]?.groups.isEmpty, true)
+        XCTAssertEqual(ConsumerSnapshot(state).activeGroups(of: consumer).map { $0.leased }, [2, 1])
+
+        consumer.settings.maxLeasedPerGroup = 2
+        try queue.run(.put(consumer.settings))
+        XCTAssertEqual(try lease(3, from: queue), "b")
+        try queue.failOver()
+        XCTAssertEqual(try lease(3, from: queue), "")
+    }
+
     func testNewGroupDoesNotWaitForARoundOfLongTurns() throws {
         let queue = try DispatchFixture()
         send("abcdefghijkl", times: 20, to: queue)

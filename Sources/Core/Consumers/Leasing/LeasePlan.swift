@@ -17,6 +17,8 @@ struct LeasePlan {
     private var countByGroup: [ExactText: Int] = [:]
     /// The lanes that were removed from the turns, in order.
     var visited: [Lane] = []
+    /// The latest turn, if turns are long. `progress` is 0 unless the plan became full before its end.
+    var lastTurn: (lane: Lane, progress: Int)?
     /// The lanes whose `planned` is not zero.
     private var sources: [Lane] = []
     /// The expired messages that the plan has passed.
@@ -91,13 +93,26 @@ struct LeasePlan {
             lane.removeFirst(lane.planned)
             lane.planned = 0
             lanes.markChanged(lane)
-            if queue.exceedsShare(lane) { lane.clearCache() }
+            if progress(of: lane) == 0, queue.exceedsShare(lane) { lane.clearCache() }
         }
-        for lane in visited {
-            lane.place = .idle
-            if !lane.isFinished { lanes.offer(lane, isReturning: true) }
-            lanes.turns[Int(lane.key.priority)].commitCharges()
-        }
+        // The next plan continues the round where this one ends. Otherwise the same lanes would get the extra or the
+        // short turn of every lease.
+        let next = visited.lastIndex { $0 === lastTurn?.lane }.map { $0 + 1 } ?? 0
+        for place in visited.indices { endVisit(of: visited[(next + place) % visited.count], in: lanes) }
+    }
+
+    private func progress(of lane: Lane) -> Int {
+        guard let lastTurn, lastTurn.lane === lane, !lane.isFinished else { return 0 }
+        return lastTurn.progress
+    }
+
+    private func endVisit(of lane: Lane, in lanes: LaneSet) {
+        let level = Int(lane.key.priority)
+        lanes.turns[level].commitCharges()
+        lane.turnProgress = progress(of: lane)
+        guard lane.turnProgress == 0 else { return lanes.turns[level].prepend(lane) }
+        lane.place = .idle
+        if !lane.isFinished { lanes.offer(lane, isReturning: true) }
     }
 
     func cancel(in lanes: LaneSet) {

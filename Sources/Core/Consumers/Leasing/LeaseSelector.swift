@@ -215,7 +215,7 @@ final class LeaseSelector: DispatcherPart {
                     guard !context.isExpiryInDoubt(message) else { return .stop }
                     guard isDue(unread: message, in: plan, lanes) else { continue }
                     plan.add(message, from: source)
-                    if plan.turnLength > 1 { completeTurn(of: lane, in: &plan, lanes) }
+                    if plan.turnLength > 1 { completeTurn(of: lane, isFirst: isFirstTurn, in: &plan, lanes) }
                     served.append(lane)
                     continue
                 }
@@ -235,16 +235,19 @@ final class LeaseSelector: DispatcherPart {
     }
 
     /// Takes the rest of a turn, as far as the lane has it cached.
-    private func completeTurn(of lane: Lane, in plan: inout LeasePlan, _ lanes: LaneSet) {
+    private func completeTurn(of lane: Lane, isFirst: Bool, in plan: inout LeasePlan, _ lanes: LaneSet) {
         let group = lane.key.group
-        var count = 1
+        let start = 1 + (isFirst ? lane.turnProgress : 0)
+        var count = start
         while count < plan.turnLength, plan.takesNew, let message = lane.firstUnplanned {
             let isWithinLimits = mayLease(group, of: plan.consumer, planned: plan.count(of: group))
             guard isWithinLimits, isReady(unread: message, in: plan, lanes) else { break }
             plan.add(message, from: lane)
             count += 1
         }
-        lanes.turns[Int(lane.key.priority)].charge(count - 1, to: lane)
+        lanes.turns[Int(lane.key.priority)].charge(count - start, to: lane)
+        let isInterrupted = count < plan.turnLength && !plan.takesNew
+        plan.lastTurn = (lane, isInterrupted ? count : 0)
     }
 
     private func addLatest(inGroupOf lane: Lane, to plan: inout LeasePlan, _ queue: DeliveryQueue, horizon: UInt64)

@@ -17,7 +17,8 @@ extension ConsumerSnapshot {
 
     /// The groups that have leased or waiting messages. The empty name stands for the messages without a group.
     package func activeGroups(of consumer: Consumer) -> [(group: ExactText, leased: Int, waiting: Int)] {
-        guard let open = state.open[consumer.name] else { return [] }
+        guard var open = state.open[consumer.name] else { return [] }
+        open.trackGroups(true)
         let ungrouped: (key: ExactText, value: GroupActivity) = ("", open.activity(of: ""))
         let all: [(key: ExactText, value: GroupActivity)] = [ungrouped] + open.groups
         return all.filter { !$0.value.isEmpty }.map { ($0.key, $0.value.leased, $0.value.waiting.count) }

@@ -187,6 +187,8 @@ package struct ConsumerState: Sendable {
         consumer.settings = defined.settings
         consumer.start = defined.start
         set(consumer.name, consumer)
+        guard open[defined.name] != nil else { return }
+        updateOpen(defined.name, affecting: { _ in [] }, { $0.trackGroups(defined.settings.groupLimit != nil) })
     }
 
     /// Applies a retention directive.
@@ -294,6 +296,7 @@ package struct ConsumerState: Sendable {
         let mayLoseDetails = history.details.byConsumer[name] == nil ? [] : open[name].map(affected) ?? []
         var growth = 0
         open.update(name, default: OpenMessages()) { messages in
+            if messages.isEmpty { messages.trackGroups(table[name]?.settings.groupLimit != nil) }
             growth -= size(messages)
             locator.update(&messages, of: name, affecting: affected, body)
             growth += size(messages)

@@ -31,6 +31,8 @@ struct OpenMessages: Sendable {
     /// Both are derived from the detailed messages. An idle group has no entry.
     private var ungrouped = GroupActivity()
     private(set) var groups = SortedMap<ExactText, GroupActivity>()
+    /// Whether `groups` is maintained. That adds to the cost of each job, so only a `groupLimit` turns it on.
+    private var tracksGroups = false
 
     var isEmpty: Bool { detailed.isEmpty && packed.isEmpty }
     var firstID: UInt64? { lesser(detailed.first?.key, packed.firstID) }
@@ -44,6 +46,18 @@ struct OpenMessages: Sendable {
 
     subscript(id: UInt64) -> OpenMessage? { detailed[id] ?? (packed.isEmpty ? nil : packed[id]) }
 
+    /// Visits every detailed message if it turns the tracking on.
+    mutating func trackGroups(_ isTracking: Bool) {
+        guard isTracking != tracksGroups else { return }
+        tracksGroups = isTracking
+        groups = SortedMap()
+        guard isTracking else { return }
+        for (_, message) in detailed where message.state != .dead && !message.lane.group.text.isEmpty {
+            countInGroup(message, 1)
+        }
+    }
+
+    /// A named group appears idle unless groups are tracked.
     func activity(of group: ExactText) -> GroupActivity {
         group.text.isEmpty ? ungrouped : groups[group] ?? GroupActivity()
     }
@@ -97,9 +111,12 @@ struct OpenMessages: Sendable {
             detailedCounts.dead += sign
             return
         }
-        let group = message.lane.group
-        guard !group.text.isEmpty else { return ungrouped.count(message, sign) }
-        groups.update(group, default: GroupActivity()) { activity in
+        guard !message.lane.group.text.isEmpty else { return ungrouped.count(message, sign) }
+        if tracksGroups { countInGroup(message, sign) }
+    }
+
+    private mutating func countInGroup(_ message: OpenMessage, _ sign: Int) {
+        groups.update(message.lane.group, default: GroupActivity()) { activity in
             activity.count(message, sign)
             return !activity.isEmpty
         }
