@@ -65,7 +65,7 @@ def main():
     reads.add_argument("--rounds", type=int, default=5, help="the figures are medians of this many rounds (5)")
     reads.add_argument("--stored", type=int, help="instead, compare a page among this many messages and among 100000")
     groups = kinds.add_parser("routing", help="groups, priorities and filtered consumers")
-    groups.add_argument("table", nargs="*", help="backlog, drain, filters (all)")
+    groups.add_argument("table", nargs="*", help="backlog, first-lease, drain, filters (all)")
     groups.add_argument("--rounds", type=int, default=5, help="the figures are medians of this many rounds (5)")
     cost = kinds.add_parser("cost", help="instructions per write, job and page, counted with valgrind")
     cost.add_argument("row", nargs="*", help='rows that contain one of these texts, such as "batches" (all)')

@@ -43,6 +43,27 @@ def backlog(rounds: int) -> Iterator[str]:
             yield f"| {size:,} | {first:.1f}, {spans[0]} | {spans[1]} | {memory / 1e6:,.0f} |"
 
 
+def first_lease(rounds: int) -> Iterator[str]:
+    """Each round has a new consumer, which knows none of the groups."""
+    jobs, groups = 4_000_000, 10_000
+    yield f"| {jobs:,} jobs in {groups:,} groups | first lease: p50, max (ms) |"
+    yield "|---|---|"
+    with Tandem() as cluster:
+        data.store_jobs(cluster.url, jobs, groups)
+        for kind in ("unordered", "ordered"):
+            times = []
+            for _ in range(rounds):
+                wait_until_idle(cluster)
+                data.create_queue(cluster.url, ordered=kind == "ordered")
+                with data.Client(cluster.url) as client:
+                    start = time.monotonic()
+                    if not client.call("POST", "/consumers/jobs/lease", {"max": 100})["deliveries"]:
+                        raise Failure("the first lease was empty")
+                    times.append((time.monotonic() - start) * 1000)
+                    client.call("DELETE", "/consumers/jobs")
+            yield f"| {kind} | {statistics.median(times):.0f}, {max(times):.0f} |"
+
+
 def drain(programs: loads.Programs, seconds: int, rounds: int) -> Iterator[str]:
     """Each measurement has a new consumer, which takes the first part of the same backlog."""
     yield f"| groups, {loads.WORKERS} workers; jobs/s | 1 at a time | ordered | batches of 100 | ordered |"
@@ -87,7 +108,12 @@ def filters(seconds: int, rounds: int) -> Iterator[str]:
 
 
 def tables(programs: loads.Programs, wanted: list[str], seconds: int, rounds: int) -> Iterator[str]:
-    known = {"backlog": backlog(rounds), "drain": drain(programs, seconds, rounds), "filters": filters(seconds, rounds)}
+    known = {
+        "backlog": backlog(rounds),
+        "first-lease": first_lease(rounds),
+        "drain": drain(programs, seconds, rounds),
+        "filters": filters(seconds, rounds),
+    }
     for name in wanted or known:
         if name not in known:
             raise Failure(f"there is no table {name!r}; choose from {', '.join(known)}")

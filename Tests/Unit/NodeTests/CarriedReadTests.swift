@@ -78,6 +78,27 @@ final class CarriedReadTests: XCTestCase {
         }
     }
 
+    func testLaneOfASharedGroupHasOnlyItsOwnMessagesBeforeAndAfterCompaction() throws {
+        cluster = try LocalCluster(1)
+        try cluster.startAll()
+        let survivors = try fill()
+        let replica = try XCTUnwrap(cluster.primary().running?.replica)
+        let lane = try XCTUnwrap(survivors.first?.lane)
+        for isCompacted in [false, true] {
+            if isCompacted { try removeNoise(leaving: survivors.count, on: cluster.nodes) }
+            let last = replica.status.appliedIndex
+            try cluster.eventually("the index is complete") {
+                replica.reader.view?.position.rawValue ?? 0 >= last ? true : nil
+            }
+            for filter in [MessageFilter(recipient: "user 0"), MessageFilter(recipient: "user 1", sender: "sender 4")] {
+                var query = MessageQuery(filter, after: 0, through: last, limit: 3)
+                query.lane = lane
+                let expected = survivors.filter { $0.lane == lane && filter.matches($0) }.prefix(3)
+                XCTAssertEqual(try replica.reader.page(query).messages.map(\.id), expected.map(\.id))
+            }
+        }
+    }
+
     func testNodeStartedFromASnapshotServesCompactedMessagesToEveryKindOfRead() throws {
         cluster = try LocalCluster(3)
         try cluster.startAll()

@@ -12,6 +12,8 @@ private struct NaiveSelector {
     let settings: ConsumerSettings
     /// In id order, from 1.
     var jobs: [Job] = []
+    /// The group of each lease since the last failover. The periods of the rates outlast a run.
+    var granted: [ExactText] = []
 
     subscript(id: UInt64) -> State {
         get { jobs[Int(id) - 1].state }
@@ -21,11 +23,13 @@ private struct NaiveSelector {
     /// The jobs that may come next in a lease that has these jobs so far.
     func leasable(after batch: [UInt64]) -> [Job] {
         guard jobs.count(where: { $0.state == .leased }) < settings.maxLeased else { return [] }
+        guard granted.count < settings.rate?.count ?? .max else { return [] }
         let pending = jobs.filter { $0.state != .closed }
         return Dictionary(grouping: pending, by: \.group).values.flatMap { leasable(in: $0, after: batch) }
     }
 
     private func leasable(in group: [Job], after batch: [UInt64]) -> [Job] {
+        guard granted.count(where: { $0 == group[0].group }) < settings.ratePerGroup?.count ?? .max else { return [] }
         let leased = group.filter { $0.state == .leased }
         if settings.ordered {
             let isLocked = leased.contains { !batch.contains($0.id) }
@@ -62,6 +66,8 @@ final class NaiveSelectorTests: XCTestCase {
             $0.maxBatchPerGroup = $0.ordered ? pick(nil, 3) : nil
             $0.maxLeasedPerGroup = pick(nil, 1, 3)
             $0.maxLeased = pick(9, 1000)
+            $0.rate = pick(nil, nil, nil, LeaseRate(20, per: .seconds(3600)))
+            $0.ratePerGroup = pick(nil, nil, nil, LeaseRate(5, per: .seconds(3600)))
         }
         queue.scanBudget = pick(3, 1000)
         queue.readTime = pick(.zero, .zero, .seconds(1))
@@ -75,7 +81,10 @@ final class NaiveSelectorTests: XCTestCase {
                     naive.jobs.append((job.id, job.lane.group, job.lane.priority, .unread))
                 }
             case 2...5: held += try lease(pick(1, 3, 12, 100), from: queue, &naive, seed: seed)
-            case 6: try pick(true, false) ? queue.failOver() : queue.completeReads()
+            case 6 where pick(true, false): try queue.completeReads()
+            case 6:
+                try queue.failOver()
+                naive.granted = []
             case _ where !held.isEmpty:
                 let lease = held.remove(at: Int(random.next(below: UInt64(held.count))))
                 let state: NaiveSelector.State = pick(.closed, .closed, .closed, .due, .due, pick(.due, .delayed))
@@ -110,6 +119,7 @@ final class NaiveSelectorTests: XCTestCase {
             let passed = naive.leasable(after: []).filter { $0.priority > naive.urgency(of: job) }
             if queue.readTime == .zero { XCTAssertEqual(passed.map(\.id), [], "\(context): \(job) goes first") }
             naive[id] = .leased
+            naive.granted.append(job.group)
         }
         return leases
     }
