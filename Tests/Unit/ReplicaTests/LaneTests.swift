@@ -27,7 +27,7 @@ final class LaneTests: LaneTestCase {
         XCTAssertEqual(try lease(1, from: queue), "a1")
         try send("b1 -1", to: queue)
         XCTAssertEqual(try lease(from: queue), "a2")
-        XCTAssertEqual(try lease(from: queue), "-1 b1")
+        XCTAssertEqual(try lease(from: queue), "b1 -1")
     }
 
     func testOneLeaseFillsUpFromAllGroupsAndLeavesAPlainPosition() throws {

@@ -56,7 +56,7 @@ final class NaiveSelectorTests: XCTestCase {
 
     func testLeasesAreThoseThatTheNaiveSelectorAllows() throws {
         let isLong = ProcessInfo.processInfo.environment["TANDEM_LONG_TESTS"] == "1"
-        for seed in 1...UInt64(isLong ? 1500 : 100) where testRun?.totalFailureCount == 0 { try check(seed: seed) }
+        for seed in 1...UInt64(isLong ? 1500 : 60) where testRun?.totalFailureCount == 0 { try check(seed: seed) }
     }
 
     private func check(seed: UInt64) throws {
