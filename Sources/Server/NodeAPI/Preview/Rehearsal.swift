@@ -37,9 +37,7 @@ final class Rehearsal {
         )
         dispatcher = ConsumerDispatcher(setup.consumers.state, environment: environment)
         // Only the real request checks the cluster's format.
-        dispatcher.writesFourthFormat = true
-        dispatcher.writesFifthFormat = true
-        dispatcher.writesSixthFormat = true
+        dispatcher.features = .all
     }
 
     /// - Throws: the problem of the first request that would be refused, with its `position`.
