@@ -344,7 +344,7 @@ def test_a_stopped_worker_releases_its_job(sandbox, gateways, queue):
 
 
 def test_commands_say_that_a_gateway_cannot_count(sandbox, gateways, queue):
-    file = sandbox.write("tandem.yaml", f"queues: {{{queue.name}: {{recipient: {queue.name}}}}}")
+    file = sandbox.write("tandem.yaml", f"queues: {{{queue.name}: {{recipient: {queue.name}, attempts: 0}}}}")
     apply = ["apply", "-f", file]
     for command, found in ([*apply, "--dry-run"], 404), (apply, 200), (["queue", "remove", queue.name], 404):
         status, errors = sandbox.attempt(TANDEM, *command, f"--url={gateways[0].url}")
