@@ -13,6 +13,8 @@ package enum RaftEvent: Hashable, Sendable {
     case undelivered(to: NodeID, lane: RPCRequest.Lane)
     /// The peer's host refused the connection.
     case refused(NodeID)
+    /// The network's round-trip time to a peer, which sizes its window of appends. Zero closes the window.
+    case roundTrip(Duration, to: NodeID)
     /// A client proposes entries.
     case propose(Proposal)
     /// A client retries a write that is already committed and applied here. The result reports the number of copies,

@@ -122,6 +122,7 @@ package final class RaftNode {
         case .removed(let sender): handleRemoval(from: sender)
         case .undelivered(let peer, let lane): lost(to: peer, lane: lane)
         case .refused(let peer): refused(by: peer)
+        case .roundTrip(let time, let peer): leadership?.peers.first { $0.id == peer }?.window.roundTrip = time
         case .propose(let proposal): propose(proposal)
         case .confirm(let ticket, let indexes, let copies): confirm(ticket, indexes, copies: copies)
         case .read(let ticket): read(ticket)

@@ -17,6 +17,8 @@ package struct RaftSettings: Hashable, Sendable {
     package var catchUpFactor: Int
     /// The maximum number of appends in flight to one peer. An HTTP connection carries one at a time.
     package var appendsInFlightMax: Int
+    /// A peer may have one append in flight for each such part of its round-trip time. Zero always allows the maximum.
+    package var appendSpacing: Duration
     /// The maximum bytes of uncommitted proposals. Further proposals are rejected.
     package var uncommittedBytesMax: Int
     /// The maximum bytes of committed payload kept in memory, for applying and for lagging peers. It exceeds the
@@ -40,7 +42,8 @@ package struct RaftSettings: Hashable, Sendable {
         appendBytesMax: Int = 1 << 20,
         appendEntriesMax: Int = 1024,
         catchUpFactor: Int = 4,
-        appendsInFlightMax: Int = 1,
+        appendsInFlightMax: Int = 16,
+        appendSpacing: Duration = .microseconds(500),
         uncommittedBytesMax: Int = 64 << 20,
         retainedBytesMax: Int = 32 << 20,
         degradeAfter: Duration = .seconds(1),
@@ -57,6 +60,7 @@ package struct RaftSettings: Hashable, Sendable {
         self.appendEntriesMax = appendEntriesMax
         self.catchUpFactor = catchUpFactor
         self.appendsInFlightMax = appendsInFlightMax
+        self.appendSpacing = appendSpacing
         self.uncommittedBytesMax = uncommittedBytesMax
         self.retainedBytesMax = retainedBytesMax
         self.degradeAfter = degradeAfter
@@ -66,6 +70,9 @@ package struct RaftSettings: Hashable, Sendable {
     /// The maximum time that a candidate waits for votes. Votes are persisted first, and a write to a slow disk can
     /// exceed an election timeout.
     package var voteTimeout: Duration { electionTimeout * 10 }
+
+    /// How long a leader waits for the reply to an append before it probes the peer.
+    package var appendTimeout: Duration { electionTimeout * 2 }
 
     /// How much longer an idle leader waits between heartbeats than a busy one.
     var idlePause: Duration { max(.zero, idleHeartbeatInterval - heartbeatInterval) }

@@ -161,6 +161,7 @@ package final class ReplicaCore: ReplicaComponent {
         if consumers.endTurn() { advance() }
         begin(.responses)
         requests.endTurn()
+        receiver.endTurn()
         checkHistory()
         if let fault = node.fault { context.fail(fault.description) }
     }
@@ -168,7 +169,8 @@ package final class ReplicaCore: ReplicaComponent {
     /// When the next turn is due if no input arrives first.
     package var nextDeadline: Instant {
         guard !applier.hasBacklog, !requests.needsTurn else { return now }
-        return min(nodeDeadline, requests.waiting.nextDeadline ?? nodeDeadline, consumers.nextDeadline)
+        let deadline = min(nodeDeadline, consumers.nextDeadline)
+        return min(deadline, requests.waiting.nextDeadline ?? deadline, receiver.early.deadline ?? deadline)
     }
 
     /// Shuts down: rejects all waiting requests, and saves a checkpoint for the next boot.

@@ -31,7 +31,7 @@ final class LateReplyTests: XCTestCase {
     }
 
     func testAppendThatOvertookItsPredecessorIsResentAtOnce() {
-        let node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 4))
+        let node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 4, appendSpacing: .zero))
         Fixture.elect(node)
         node.receive(accepted(2), from: "b")
         for ticket in 1...2 as ClosedRange<UInt64> {
@@ -47,7 +47,7 @@ final class LateReplyTests: XCTestCase {
 
     /// A9: an append that was reported lost is acknowledged while the leader probes the peer.
     func testA9NextIndexStaysAboveMatchIndexAfterALateAcknowledgement() {
-        let node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 4))
+        let node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 4, appendSpacing: .zero))
         Fixture.elect(node)
         node.receive(accepted(2), from: "b")
         for ticket in 1...3 as ClosedRange<UInt64> {
@@ -99,7 +99,7 @@ final class LateReplyTests: XCTestCase {
 
     /// F8: entries in flight to the witness count as sent, and the backup needs all of them to rejoin.
     func testF8BackupStaysOutOfSyncWhileItLacksEntriesSentToWitness() {
-        let settings = RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 2)
+        let settings = RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 2, appendSpacing: .zero)
         var network = Network(voters: ["a", "b"], witnesses: ["w"], settings: settings)
         network.elect("a")
         network.run(for: .milliseconds(200))

@@ -126,7 +126,7 @@ final class LeaderRemovalTests: XCTestCase {
 
     /// By the time a learns from its successor that its entry committed, a is a learner, so its copy does not count.
     func testE6DemotedLeaderDoesNotCountItsOwnCopy() {
-        let settings = RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 2)
+        let settings = RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 2, appendSpacing: .zero)
         var network = Network(voters: ["a", "b"], settings: settings)
         network.elect("a")
         network.run(for: .milliseconds(200))

@@ -230,7 +230,7 @@ final class LogPitfallTests: XCTestCase {
 
     /// A12: all appends in the window are lost silently. After a heartbeat reply, an empty append restarts replication.
     func testA12EmptyAppendRestartsReplicationIfAllAppendsInFlightAreLost() {
-        let node = Fixture.node(settings: RaftSettings(appendsInFlightMax: 2))
+        let node = Fixture.node(settings: RaftSettings(appendsInFlightMax: 2, appendSpacing: .zero))
         Fixture.elect(node)
         node.receive(accepted(2), from: "b")
         for ticket in 1...4 as ClosedRange<UInt64> {

@@ -22,7 +22,35 @@ final class PeerLaneTests: XCTestCase {
     }
 
     private func finish(_ number: UInt64) -> UInt64? {
-        lane.finish(number, now: Instant(nanoseconds: 0), inFlightMax: 1)?.number
+        lane.finish(number, now: Instant(nanoseconds: 0), inFlightMax: 1).first?.number
+    }
+
+    /// Offers an append of one entry to a lane with a window of three.
+    private func mayAppend(_ index: LogIndex, as number: UInt64) -> Bool {
+        let entry = Entry(id: EntryID(term: 1, index: index), kind: .command, payload: [], after: .empty)
+        let previous = EntryID(term: 1, index: index.previous)
+        let append = AppendEntries(term: 1, previous: previous, entries: [entry], commit: 0)
+        return lane.maySend(message(number, .appendEntries(append)), now: .zero, inFlightMax: 3, timeout: nil)
+    }
+
+    private func finishAppend(_ number: UInt64) -> [UInt64] {
+        lane.finish(number, now: .zero, inFlightMax: 3).map(\.number)
+    }
+
+    func testConsecutiveAppendsAreQueuedWithoutAGap() {
+        let sent = (1...5 as ClosedRange<UInt64>).map { mayAppend(LogIndex($0), as: $0) }
+        XCTAssertEqual(sent, [true, true, true, false, false])
+        XCTAssertEqual(finishAppend(3), [4])
+        XCTAssertEqual(finishAppend(1), [5])
+    }
+
+    func testRetriedAppendsWaitForTheirOriginals() {
+        XCTAssertTrue(mayAppend(1, as: 1))
+        XCTAssertTrue(mayAppend(2, as: 2))
+        XCTAssertFalse(mayAppend(1, as: 3))
+        XCTAssertFalse(mayAppend(2, as: 4))
+        XCTAssertEqual(finishAppend(1), [])
+        XCTAssertEqual(finishAppend(2), [3, 4])
     }
 
     func testOneRequestIsInFlightAndOnlyTheNewestIsQueued() {

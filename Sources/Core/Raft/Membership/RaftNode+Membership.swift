@@ -103,7 +103,7 @@ extension RaftNode {
         let lag = peer.match.distance(to: log.lastIndex)
         // Dissertation §4.2.1: the last round "lasts less than an election timeout".
         let isRecent = peer.catchUp.currentAsOf.map { now < $0 + settings.electionTimeout } ?? false
-        let window = settings.appendEntriesMax * settings.appendsInFlightMax
+        let window = settings.appendEntriesMax * peer.window.size(settings)
         guard isAvailable(peer), lag == 0 || (isRecent && lag <= window) else { throw .lagging(learner, entries: lag) }
         // If the learner reuses a removed member's name, wait until every voter has that removal. A voter that lacks it
         // would not vote for the new incarnation.

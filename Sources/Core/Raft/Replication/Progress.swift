@@ -4,7 +4,7 @@
 /// 1. `match < next`, and `match` never decreases within a term.
 /// 2. Every entry up to `match` is durable on the peer and equals the leader's. Only an acknowledgement proves this.
 /// 3. In `probing`, at most one append is in flight and `next` is fixed until its reply, because the entries between
-///    `match` and `next` are unverified. In `replicating`, at most `appendsInFlightMax` are in flight, and every entry
+///    `match` and `next` are unverified. In `replicating`, `window` limits the appends in flight, and every entry
 ///    below `next` is matched or in flight.
 final class Progress {
     enum Phase: String, Sendable {
@@ -22,6 +22,9 @@ final class Progress {
         /// The last entry of the append. The append is acknowledged once `match` reaches it.
         let last: LogIndex
         let sent: Instant
+        var bytes = 0
+        /// The bytes that were in flight when the append was sent.
+        var bytesAhead = 0
     }
 
     let id: NodeID
@@ -46,6 +49,7 @@ final class Progress {
     private(set) var confirmedRound: UInt64 = 0
     /// The highest commit index sent to the peer.
     var toldCommit: LogIndex = .zero
+    var window = AppendWindow()
     var catchUp = CatchUp()
     var history = HistoryAgreement()
 
@@ -89,18 +93,18 @@ final class Progress {
     // MARK: Sending
 
     /// Whether an append from `next` through at most `limit` may be sent now.
-    func canSend(through limit: LogIndex, inFlightMax: Int) -> Bool {
+    func canSend(through limit: LogIndex, _ settings: RaftSettings, now: Instant) -> Bool {
         guard !isPaused else { return false }
         switch phase {
         case .probing: return next <= limit && flights.isEmpty
-        case .replicating: return next <= limit && flights.count < inFlightMax
+        case .replicating: return next <= limit && window.opening(after: flights, settings).map { $0 <= now } == true
         case .lacking: return flights.isEmpty
         }
     }
 
-    func sent(through last: LogIndex, now: Instant) {
+    func sent(through last: LogIndex, bytes: Int, now: Instant) {
         precondition(last >= next || isNextEmpty, "an append through \(last) does not carry \(next)")
-        flights.append(InFlightAppend(last: last, sent: now))
+        flights.append(InFlightAppend(last: last, sent: now, bytes: bytes, bytesAhead: flights.bytes))
         isNextEmpty = false
         if phase == .replicating { next = last.next }
     }
@@ -123,7 +127,8 @@ final class Progress {
     // MARK: Replies
 
     /// Records that the peer's log is durable through `index`. A8: a stale reply never lowers `match`.
-    func accepted(_ index: LogIndex) {
+    func accepted(_ index: LogIndex, _ settings: RaftSettings, now: Instant) {
+        if let newest = flights.last(where: { $0.last <= index }) { window.acknowledged(newest, settings, now: now) }
         match = max(match, index)
         next = max(next, match.next)
         flights.removeAll { $0.last <= index }

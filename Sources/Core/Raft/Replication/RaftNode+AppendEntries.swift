@@ -9,7 +9,7 @@ extension RaftNode {
         for peer in leading.peers {
             while let allowed = sendLimit(for: peer, leading),
                 case let limit = relaxationForWithheldChange(leading)?.limit(for: peer, allowed) ?? allowed,
-                peer.canSend(through: limit, inFlightMax: settings.appendsInFlightMax)
+                peer.canSend(through: limit, settings, now: now)
             {
                 announcements.append(nextRequest(to: peer, through: limit))
                 if peer.kind == .witness { leading.backup?.sentToWitness(through: limit) }
@@ -47,7 +47,7 @@ extension RaftNode {
             if peer.kind == .witness { append.entries = append.entries.map(\.withoutPayload) }
         }
         let last = append.entries.last?.index ?? previous
-        peer.sent(through: last, now: now)
+        peer.sent(through: last, bytes: append.entries.reduce(0) { $0 + $1.payload.count }, now: now)
         peer.toldCommit = max(peer.toldCommit, min(commit, last))
         return .request(.appendEntries(append), to: peer.id)
     }
@@ -174,7 +174,7 @@ extension RaftNode {
         case .accepted(let match):
             // Ignore an acknowledgement of entries that this log does not have. No correct peer sends one.
             guard match <= log.lastIndex else { return }
-            leadership?.peers[place].accepted(match)
+            leadership?.peers[place].accepted(match, settings, now: now)
             leadership?.peers[place].catchUp.reached(match, of: log.lastIndex, now: now)
             leadership?.copiesMayHaveGrown = true
             advanceLeaderCommit()

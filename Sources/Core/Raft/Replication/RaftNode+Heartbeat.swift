@@ -8,6 +8,10 @@ extension RaftNode {
         if leadership.peers.contains(where: { needsCommitNotice($0) }) {
             deadline = min(deadline, leadership.nextCommitNotice)
         }
+        for peer in leadership.peers where peer.next <= log.lastIndex {
+            guard let opening = peer.window.opening(after: peer.flights, settings), opening > now else { continue }
+            deadline = min(deadline, opening)
+        }
         deadline = min(deadline, transferDeadline ?? deadline)
         return min(deadline, backupDeadline(leadership) ?? deadline)
     }
@@ -148,7 +152,7 @@ extension RaftNode {
         }
         leadership?.peers[place].heard(now: now, pausing: reply.round == leading.round ? leading.pause : .zero)
         leadership?.peers[place].confirmed(reply.round)
-        leadership?.peers[place].recoverIfStalled(for: settings.electionTimeout * 2, now: now)
+        leadership?.peers[place].recoverIfStalled(for: settings.appendTimeout, now: now)
         confirmReads()
     }
 }

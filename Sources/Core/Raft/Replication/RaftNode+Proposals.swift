@@ -56,6 +56,8 @@ extension RaftNode {
 
     package var lastIndex: LogIndex { log.lastIndex }
 
+    package var lastEntry: EntryID { log.lastEntry }
+
     var isQuorumAvailable: Bool {
         guard let leadership, undecidedDifference == nil else { return false }
         return leadership.peers.count { $0.isVoter && isAvailable($0) } + (isVoter ? 1 : 0) >= quorum

@@ -1,6 +1,6 @@
 /// Something that older releases can't read. A cluster uses a feature only if its format allows it.
 package enum Feature: Hashable, Sendable {
-    case expiry, idempotencyKeys, retention, idleHeartbeats, binaryAppends
+    case expiry, idempotencyKeys, retention, idleHeartbeats, binaryAppends, pipelinedAppends
     case messageFields, revocations, consumers
     case groups, compaction, retentionRules, retentionOptions, recurringMessages, hooks, deduplication, moveTasks
     /// The newer consumer settings and records, such as filters by attribute, lanes and packed dead letters.
@@ -21,6 +21,7 @@ package enum Feature: Hashable, Sendable {
         case .retention: (.second, "Retention")
         case .idleHeartbeats: (.second, "A longer heartbeat interval")
         case .binaryAppends: (.second, "Binary replication")
+        case .pipelinedAppends: (.sixth, "Pipelined replication")
         case .messageFields: (.third, "A message with JSON content or attributes")
         case .revocations: (.third, "Revocation")
         case .consumers: (.third, "A consumer, scheduled message or deletion")

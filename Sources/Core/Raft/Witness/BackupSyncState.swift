@@ -152,7 +152,7 @@ struct BackupSyncState: Hashable, Sendable {
     private func mayTakeOver(_ backup: Progress, _ around: Conditions) -> Bool {
         // Skip the backoff if the witness is unavailable, because nothing can commit without the backup then.
         guard !isGone(backup, around), around.now >= nextTransfer || !around.isWitnessAvailable else { return false }
-        let window = around.settings.appendEntriesMax * around.settings.appendsInFlightMax
+        let window = around.settings.appendEntriesMax * backup.window.size(around.settings)
         guard backup.match.distance(to: around.lastIndex) <= window else { return false }
         return backup.match > matchWhenDegraded || backup.match >= around.lastIndex
     }

@@ -56,6 +56,9 @@ package struct ClockOffsets {
         return derived.offsets[peer]
     }
 
+    /// The network's round-trip time; zero if it was never measured.
+    func roundTrip(to peer: NodeID) -> Duration { .microseconds(measured[peer]?.roundTrip ?? 0) }
+
     /// Like `offset(of:now:)`, but only from exchanges with `peer`, so that it depends on no third clock.
     func measuredOffset(of peer: NodeID, now: Instant) -> Int64? { measured[peer]?.estimate(now: now) }
 }

@@ -13,6 +13,8 @@ struct OffsetEstimator {
 
     private var samples: [Sample] = []
     private var estimated: Int64 = 0
+    /// The shortest recent round trip in microseconds. Unlike the average, it does not grow with the nodes' load.
+    private(set) var roundTrip: Int64 = 0
 
     private static let samplesMax = 32
     /// Exchanges older than this are ignored, because clocks drift and are set.
@@ -27,6 +29,7 @@ struct OffsetEstimator {
         samples.removeAll { now.since($0.at) > Self.age }
         let fast = samples.sorted { $0.roundTrip < $1.roundTrip }.prefix(max(1, samples.count / 4))
         estimated = fast.map(\.offset).sorted()[fast.count / 2]
+        roundTrip = fast[0].roundTrip
     }
 
     /// The shortest recent round trip in microseconds. Nil at first, because the first exchanges include handshakes.

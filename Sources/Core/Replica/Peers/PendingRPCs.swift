@@ -16,8 +16,12 @@ struct PendingRPCs {
     private var waiting: [Waiting] = []
     private var lastToken: UInt64 = 0
 
-    /// The limit per peer. A peer has at most three requests in flight, but some that timed out may remain here.
-    private static let waitingMax = 4
+    private let appendsInFlightMax: Int
+
+    /// How many requests a peer's lane may have here beyond its usual limit: votes, and requests that timed out.
+    private static let surplusMax = 3
+
+    init(appendsInFlightMax: Int) { self.appendsInFlightMax = appendsInFlightMax }
 
     /// - Parameter knowsBoot: whether the sender has recorded this node's latest boot.
     mutating func wait(for request: InboundRPC, knowsBoot: Bool) -> ReplyToken {
@@ -33,7 +37,8 @@ struct PendingRPCs {
         let line = waiting.indices.filter {
             waiting[$0].request.from.id == request.from.id && waiting[$0].request.request.lane == request.request.lane
         }
-        if line.count > Self.waitingMax {
+        let inFlightMax = request.request.lane == .append ? appendsInFlightMax : 1
+        if line.count > inFlightMax + Self.surplusMax {
             waiting.remove(at: line[0]).request.respond(.unavailable("superseded by newer requests from the same peer"))
         }
         return token

@@ -9,7 +9,8 @@ package final class RPCReceiver: ReplicaComponent {
     private let peers: RPCSender
     private let disk: DiskSpaceMonitor
     private let members: MembershipMonitor
-    private(set) var pending = PendingRPCs()
+    private(set) var pending: PendingRPCs
+    private(set) var early = EarlyAppends()
     /// When this node last heard from a leader.
     package private(set) var leaderHeardAt: Instant?
     package private(set) var primaryProgress = PrimaryProgress()
@@ -20,9 +21,17 @@ package final class RPCReceiver: ReplicaComponent {
         self.peers = peers
         self.disk = disk
         self.members = members
+        pending = PendingRPCs(appendsInFlightMax: peers.settings.raft.appendsInFlightMax)
     }
 
     func receive(_ request: InboundRPC, isLogSynced: Bool) {
+        admit(request, isLogSynced: isLogSynced)
+        while let next = early.takeNext(after: node.lastIndex) { admit(next, isLogSynced: isLogSynced) }
+    }
+
+    func endTurn() { early.rejectOverdue(now: now) }
+
+    private func admit(_ request: InboundRPC, isLogSynced: Bool) {
         let sender = request.from
         let isMember = node.membership.recognizes(sender)
         if let url = request.url {
@@ -61,6 +70,7 @@ package final class RPCReceiver: ReplicaComponent {
             primaryProgress.observe(commit, from: request.from.id, now: now)
         }
         if let reason = reasonToRefuse(request, isLogSynced) { return request.respond(.unavailable(reason)) }
+        if early.hold(request, for: node, now: now) { return }
         let token = pending.wait(for: request, knowsBoot: request.recordedBoot == context.boots.latest)
         context.step(.request(request.request, from: request.from, epoch: request.epoch, token: token))
         if node.leader == request.from.id { leaderHeardAt = now }
@@ -76,8 +86,8 @@ package final class RPCReceiver: ReplicaComponent {
             let messages = append.entries.filter { $0.kind.holdsClientData }
             let bytes = messages.reduce(0) { $0 + $1.payload.count + Entry.overhead }
             // The reported space excludes writes in progress, so on a nearly full disk it is reliable only after a
-            // sync.
-            let isSpaceKnown = disk.diskSpace.acceptsProposals || isLogSynced
+            // sync, which must include any append of this turn.
+            let isSpaceKnown = disk.diskSpace.acceptsProposals || isLogSynced && node.status.durable >= node.lastIndex
             return bytes == 0 || isSpaceKnown && disk.diskSpace.fits(bytes) ? nil : "this node's disk is full"
         case .installSnapshot:
             // Validate the snapshot before it replaces this node's log.
@@ -92,7 +102,8 @@ package final class RPCReceiver: ReplicaComponent {
     }
 
     func rejectAll() {
-        for waiting in pending.takeAll() { waiting.request.respond(.unavailable("this node is stopping")) }
+        let requests = pending.takeAll().map(\.request) + early.takeAll()
+        for request in requests { request.respond(.unavailable("this node is stopping")) }
     }
 
     func send(_ reply: RPCReply, _ token: ReplyToken, in epoch: Epoch) {

@@ -76,8 +76,9 @@ package final class RPCSender: ReplicaComponent {
         // route then ignores the result.
         let time = channel?[report.lane].age(of: report.number, now: now)
         let limit = inFlightMax(report.lane)
-        if let channel, let next = channel[report.lane].finish(report.number, now: now, inFlightMax: limit) {
-            transmit(next, on: channel)
+        if let channel {
+            let released = channel[report.lane].finish(report.number, now: now, inFlightMax: limit)
+            for message in released { transmit(message, on: channel) }
         }
         if let channel, let time, report.isAnswered {
             channel.route.answered(at: report.url)
@@ -143,10 +144,22 @@ package final class RPCSender: ReplicaComponent {
         duplicateSince = nil
         formats[peer] = inbound.reads
         learnAddresses(inbound.addresses)
-        if let exchange = inbound.exchange { clock.record(exchange, with: peer) }
+        if let exchange = inbound.exchange {
+            clock.record(exchange, with: peer)
+            updateWindow(after: inbound)
+        }
         recordContact(peer, hlc: inbound.hlc)
         reachability.recordDisk(of: peer, isFull: inbound.diskFull, roomBytes: inbound.roomBytes)
         context.step(.reply(inbound.reply, from: inbound.from, epoch: inbound.epoch))
+    }
+
+    private func updateWindow(after inbound: InboundReply) {
+        guard node.role == .leader else { return }
+        // An earlier release rejects appends that arrive out of order, and a full disk takes only one at a time.
+        let mayPipeline = inbound.reads.allows(.pipelinedAppends) && !inbound.diskFull
+        // The limit covers an exchange during which a clock was set.
+        let roundTrip = min(clock.state.offsets.roundTrip(to: inbound.from.id), settings.raft.appendTimeout)
+        context.step(.roundTrip(mayPipeline ? roundTrip : .zero, to: inbound.from.id))
     }
 
     /// - Parameter request: nil for a reply.

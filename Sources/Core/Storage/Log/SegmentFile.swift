@@ -39,10 +39,16 @@ final class SegmentFile: Sendable {
         do throws(StorageError) {
             file = try disk.open(temporary, creating: true)
             var written = 0
+            var chunk: [UInt8] = []
             while written < header.capacity {
                 let end = min(written + chunkBytes, header.capacity)
-                var chunk = Array(content[min(written, content.count)..<min(end, content.count)])
-                chunk.appendZeros(end - written - chunk.count)
+                // Reuse a chunk of zeros, so that each write does not allocate and clear a new one.
+                let isReusable = chunk.count == end - written && written - chunk.count >= content.count
+                if !isReusable {
+                    chunk.removeAll(keepingCapacity: true)
+                    chunk += content[min(written, content.count)..<min(end, content.count)]
+                    chunk.appendZeros(end - written - chunk.count)
+                }
                 try file.write(chunk, at: written)
                 written = end
                 if written < header.capacity, written >= content.count, skipsFilling() {

@@ -10,6 +10,7 @@ package struct Knobs: Hashable, Sendable {
     package var appendEntriesMax = 1024
     package var catchUpFactor = 1
     package var appendsInFlightMax = 1
+    package var appendSpacing = 0
     package var uncommittedBytesMax = 64 << 20
     package var retainedBytesMax = 16 << 20
     package var degradeAfter = 1_000_000
@@ -93,7 +94,7 @@ package struct Knobs: Hashable, Sendable {
         ("idleHeartbeat", \.idleHeartbeat), ("idleAfter", \.idleAfter),
         ("appendEntriesMax", \.appendEntriesMax), ("appendsInFlightMax", \.appendsInFlightMax),
         ("uncommittedBytesMax", \.uncommittedBytesMax), ("retainedBytesMax", \.retainedBytesMax),
-        ("degradeAfter", \.degradeAfter), ("catchUpFactor", \.catchUpFactor),
+        ("degradeAfter", \.degradeAfter), ("catchUpFactor", \.catchUpFactor), ("appendSpacing", \.appendSpacing),
         ("segmentBytes", \.segmentBytes), ("firstSegmentBytes", \.firstSegmentBytes), ("reserveBytes", \.reserveBytes),
         ("trimAfter", \.trimAfter), ("keepMessages", \.keepMessages), ("checkpointAfter", \.checkpointAfter),
         ("scrub", \.scrub), ("compaction", \.compaction),

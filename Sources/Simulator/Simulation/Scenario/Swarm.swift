@@ -60,7 +60,8 @@ package struct Swarm {
         knobs.appendEntriesMax = random.pick([1, 3, 16, 1024])
         // Appends of a single entry stay that small for a lagging peer too, because they expose the most races.
         knobs.catchUpFactor = knobs.appendEntriesMax == 1 ? 1 : 4
-        knobs.appendsInFlightMax = random.pick([1, 1, 1, 2, 4, 8])
+        let windows: [(Int, Int)] = [(1, 0), (1, 0), (16, 500), (2, 0), (4, 100), (16, 0)]
+        (knobs.appendsInFlightMax, knobs.appendSpacing) = random.pick(windows)
         knobs.retainedBytesMax = random.pick([0, 1000, 4000, 16 << 20])
         knobs.uncommittedBytesMax = random.pick([1000, 10_000, 64 << 20])
         knobs.degradeAfter = random.pick([100_000, 300_000, 1_000_000])

@@ -140,6 +140,7 @@ extension RaftSettings {
             appendEntriesMax: knobs.appendEntriesMax,
             catchUpFactor: knobs.catchUpFactor,
             appendsInFlightMax: knobs.appendsInFlightMax,
+            appendSpacing: .microseconds(knobs.appendSpacing),
             uncommittedBytesMax: knobs.uncommittedBytesMax,
             retainedBytesMax: knobs.retainedBytesMax,
             degradeAfter: .microseconds(knobs.degradeAfter)

@@ -46,6 +46,7 @@ struct Soak {
             appendBytesMax: 1 << Int(6 + random.next(below: 10)),
             appendEntriesMax: Int(1 + random.next(below: 20)),
             appendsInFlightMax: Int(1 + random.next(below: 4)),
+            appendSpacing: .zero,
             uncommittedBytesMax: 1 << Int(10 + random.next(below: 10)),
             retainedBytesMax: Int(random.next(below: 2) * random.next(below: 4000)),
             degradeAfter: .milliseconds(Int(50 + random.next(below: 300)))

@@ -1,0 +1,29 @@
+import Raft
+import XCTest
+
+@testable import Simulation
+
+/// Clusters with a round trip of 40 ms, whose jitter reorders the appends. The simulated time makes the speed exact.
+final class DistanceTests: XCTestCase {
+    private func writes(_ nodes: String, window: Int, release: Format = .latest) throws -> Double {
+        var knobs = Knobs()
+        (knobs.delayMin, knobs.delayMax) = (16_000, 24_000)
+        (knobs.appendsInFlightMax, knobs.appendSpacing) = (window, 500)
+        (knobs.clients, knobs.thinkMax, knobs.readPermille, knobs.copiesPermille) = (8, 2000, 0, 0)
+        knobs.duration = 2_000_000
+        let world = World(Scenario(seed: 1, topology: try XCTUnwrap(Topology(nodes)), knobs: knobs))
+        for machine in world.machines { machine.reads = release }
+        XCTAssertEqual(world.run(), [], nodes)
+        return Double(world.statistics.acknowledged)
+    }
+
+    func testPipeliningSpeedsUpConcurrentWrites() throws {
+        for nodes in ["3", "2+w"] {
+            XCTAssertGreaterThan(try writes(nodes, window: 16) / writes(nodes, window: 1), 1.15, nodes)
+        }
+    }
+
+    func testEarlierReleaseGetsOneAppendAtATime() throws {
+        XCTAssertEqual(try writes("3", window: 16, release: .fifth), try writes("3", window: 1, release: .fifth))
+    }
+}
