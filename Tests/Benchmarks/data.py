@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import http.client
 import json
+import random
 from collections.abc import Callable
 from typing import Any
 
@@ -63,6 +64,16 @@ def store(url: str, count: int, fields: Callable[[int], str]) -> tuple[int, int]
     return ends[0], ends[-1]
 
 
+def grow_log(url: str) -> None:
+    """Stores 13 MB, after which a node preallocates its first segment of the full 64 MiB.
+
+    That would dominate a short measurement. The writes are small, because large ones make a node skip the work.
+    """
+    with Client(url) as client:
+        for _ in range(330):
+            client.call("POST", "/messages", {"sender": "a", "recipient": "warm-up", "content": "x" * 40_000})
+
+
 def store_pages(url: str, total: int = READER_MESSAGES) -> tuple[int, int]:
     """Stores ten messages for each reader, spread evenly among `total` messages, and waits until they are listed."""
     spacing = total // READER_MESSAGES
@@ -79,10 +90,15 @@ def store_pages(url: str, total: int = READER_MESSAGES) -> tuple[int, int]:
     return ids
 
 
-def store_jobs(url: str, count: int, groups: int = 0) -> None:
-    """Stores jobs for the consumer `jobs`. The groups alternate."""
+def store_jobs(url: str, count: int, groups: int = 0, *, is_random: bool = False) -> None:
+    """Stores jobs for the consumer `jobs`. The groups take turns, unless they are drawn at random."""
     names = '"sender":"a","recipient":"jobs"'
-    store(url, count, lambda number: f'{names},"group":"group{number % groups}"' if groups else names)
+    generator = random.Random(1)
+
+    def group(number: int) -> int:
+        return generator.randrange(groups) if is_random else number % groups
+
+    store(url, count, lambda number: f'{names},"group":"group{group(number)}"' if groups else names)
 
 
 def create_queue(url: str, **settings: object) -> None:

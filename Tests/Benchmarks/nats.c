@@ -6,7 +6,7 @@
 
 #include "clients.h"
 
-static const char *url;
+static char *url;
 static int partitions, batch;
 
 static jsCtx *context(jsOptions *options) {
@@ -74,7 +74,13 @@ static void make_stream(void) {
         if (now() > deadline) die(natsStatus_GetText(status));
     }
     // The replicas elect their leader first.
-    nats_Sleep(1000);
+    jsStreamInfo *info = NULL;
+    for (const double deadline = now() + 30; !info || !info->Cluster || !info->Cluster->Leader; nats_Sleep(100)) {
+        const natsStatus status = js_GetStreamInfo(&info, to, stream.Name, NULL, NULL);
+        if (now() > deadline) die(status == NATS_OK ? "the stream has no leader" : natsStatus_GetText(status));
+    }
+    // Clients connect to the leader, as they do for Tandem. The port of the server nN ends in N.
+    url[strlen(url) - 1] = info->Cluster->Leader[1];
 }
 
 static void publish_ahead(void) {

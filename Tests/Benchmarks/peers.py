@@ -21,13 +21,14 @@ import loads
 from postgres import Postgres
 from rabbit import Rabbit
 from security import Plain, Secured
-from servers import Etcd, Floor, Nats, Nchan, Redis, Tandem, wait_until_idle
+from servers import Etcd, Failure, Floor, Link, Nats, Nchan, Redis, Tandem, wait_until_idle
 
 STREAMS = 1000
 # Streams are open, and the first events through them, before the load begins.
 STREAMS_SECONDS = 3
 HANDSHAKE_SECONDS = 1
 GROUPS = 10_000
+WARM_UP_SECONDS = 1
 
 Load = Callable[[], loads.Speed]
 
@@ -52,9 +53,42 @@ class Peers:
                 lambda: self.tandem_queue(100, GROUPS),
                 {"no groups": lambda: self.tandem_queue(100)},
             ),
+            f"work queue, 100 jobs in {GROUPS} random groups": (
+                lambda: self.tandem_queue(100, GROUPS, is_random=True),
+                {"no groups": lambda: self.tandem_queue(100)},
+            ),
             "latest 10": (self.tandem_pages, {"PostgreSQL": self.postgres_pages}),
             "1000 event streams": (self.tandem_streams, {"nchan": self.nchan_streams}),
+            "10 ms apart, 1 sender": self.distant_senders(1),
+            "10 ms apart, 8 senders": self.distant_senders(8),
+            "10 ms apart, 64 senders": self.distant_senders(64),
+            "10 ms apart with TLS and jitter, 64 senders": (
+                lambda: self.with_jitter(64),
+                {"1 sender": lambda: self.with_jitter(1)},
+            ),
+            "100 ms apart, 64 senders of batches": (
+                lambda: self.tandem(64, batch=100, link=self.link(100)),
+                {"no distance": lambda: self.tandem(64, batch=100)},
+            ),
         }
+
+    def link(self, round_trip_ms: float, jitter: float = 0) -> Link:
+        return Link(self.programs.compiled("relay"), round_trip_ms, jitter)
+
+    def distant_senders(self, clients: int) -> tuple[Load, dict[str, Load]]:
+        peers: dict[str, Load] = {
+            "etcd": lambda: self.etcd(clients, self.link(10)),
+            "NATS with fsync": lambda: self.nats(clients, fsync=True, link=self.link(10)),
+        }
+        return lambda: self.tandem(clients, link=self.link(10)), peers
+
+    def with_jitter(self, clients: int) -> loads.Speed:
+        return self.tandem(clients, link=self.link(10, jitter=0.2), mode=Secured)
+
+    def warmed_up(self, load: Callable[[int], loads.Speed]) -> loads.Speed:
+        """Discards a first run, during which a new cluster fills its caches and opens its connections."""
+        load(WARM_UP_SECONDS)
+        return load(self.seconds)
 
     def all_peers(self, clients: int) -> dict[str, Load]:
         return {
@@ -97,9 +131,24 @@ class Peers:
         with Postgres(standbys=0, port=14551) as server:
             return server.pages(64, self.seconds)
 
-    def tandem(self, clients, voters=3, batch=1):
-        with Tandem(voters) as cluster:
-            return loads.tandem(cluster.url, clients, self.seconds, batch=batch)
+    def tandem(self, clients, voters=3, batch=1, link=None, mode=Plain):
+        with mode(voters, link=link) as cluster:
+            # Over a link, this would take longer than the measurement.
+            if not link:
+                data.grow_log(cluster.url)
+                wait_until_idle(cluster)
+            term = cluster.status(cluster.url)["term"]
+
+            def load(seconds):
+                # This write waits for those that the warm-up left in flight.
+                with contextlib.closing(cluster.connect(cluster.url)) as connection:
+                    cluster.write(connection, copies=voters)
+                return loads.tandem(cluster.url, clients, seconds, batch=batch, token=cluster.token)
+
+            speed = self.warmed_up(load)
+            if link and cluster.status(cluster.url)["term"] != term:
+                raise Failure("the distant nodes held an election during the measurement")
+            return speed
 
     def connected(self, mode):
         """Takes the rate from the primary's log once all 64 clients are connected, so that handshakes don't count."""
@@ -124,25 +173,26 @@ class Peers:
 
     def floor(self, clients):
         with Floor(self.programs.compiled("floor")) as cluster:
-            return loads.tandem(cluster.url, clients, self.seconds)
+            return self.warmed_up(lambda seconds: loads.tandem(cluster.url, clients, seconds))
 
-    def etcd(self, clients):
-        with Etcd() as cluster:
-            return loads.http(cluster.url, loads.ETCD, clients, self.seconds)
+    def etcd(self, clients, link=None):
+        with Etcd(link) as cluster:
+            return self.warmed_up(lambda seconds: loads.http(cluster.url, loads.ETCD, clients, seconds))
 
-    def nats(self, clients, fsync=False):
-        with Nats(fsync) as cluster:
-            return self.programs.run("nats", cluster.url, clients, self.seconds)
+    def nats(self, clients, fsync=False, link=None):
+        with Nats(fsync, link) as cluster:
+            return self.warmed_up(lambda seconds: self.programs.run("nats", cluster.url, clients, seconds))
 
-    def tandem_queue(self, batch, groups=0):
+    def tandem_queue(self, batch, groups=0, is_random=False):
         with Tandem() as cluster:
-            if Tandem.binary == self.baseline:
+            if subprocess.check_output([Tandem.binary, "--version"], text=True).startswith("0.3."):
                 # 0.3.0 has no `queue create`.
                 data.create_queue(cluster.url, keep=True)
             else:
                 create = [Tandem.binary, "queue", "create", "jobs", "--max-leased=100000", f"--url={cluster.url}"]
                 subprocess.run(create, check=True, stdout=subprocess.DEVNULL)
-            data.store_jobs(cluster.url, self.backlog(batch), groups)
+            data.store_jobs(cluster.url, self.backlog(batch), groups, is_random=is_random)
+            wait_until_idle(cluster)
             return self.programs.drain("tandem", cluster.url, batch, self.backlog(batch))
 
     def nats_queue(self, protocol, batch, jobs, fsync=False):
@@ -157,7 +207,7 @@ class Peers:
 
     def redis(self):
         with Redis() as pair:
-            return self.programs.run("redis", pair.port, 256, self.seconds)
+            return self.warmed_up(lambda seconds: self.programs.run("redis", pair.port, 256, seconds))
 
     def tandem_streams(self):
         with Tandem(1) as node:

@@ -1,6 +1,7 @@
 """Clusters of Tandem and of comparable systems on this machine, each in a folder of its own that goes with it."""
 
 import contextlib
+import dataclasses
 import json
 import os
 import pathlib
@@ -34,12 +35,34 @@ def is_listening(port):
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
+@dataclasses.dataclass(frozen=True)
+class Link:
+    """The distance between the nodes of a cluster. Its clients are next to the leader."""
+
+    relay: pathlib.Path
+    round_trip_ms: float
+    # The share by which each delay varies, up and down.
+    jitter: float = 0
+
+
 class Servers:
     """Processes that end, and a folder that goes, with the `with` block."""
 
-    def __init__(self):
+    def __init__(self, link: Link | None = None):
+        self.link = link
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="tandem-benchmark-"))
-        self.processes = {}
+        self.processes: dict[str, subprocess.Popen[bytes]] = {}
+        if link:
+            spread = link.round_trip_ms * link.jitter
+            (self.folder / "link").symlink_to(f"{link.round_trip_ms - spread},{2 * spread}")
+
+    def peer_port(self, port: int) -> int:
+        """The port at which the other nodes reach the node that listens on `port`."""
+        return port + 50 if self.link else port
+
+    def start_relay(self, port: int) -> None:
+        if self.link:
+            self.run(f"relay-{port}", self.link.relay, self.folder, self.peer_port(port), port)
 
     def __enter__(self):
         try:
@@ -84,16 +107,20 @@ class Tandem(Servers):
 
     binary: pathlib.Path
 
-    def __init__(self, voters=3, port=14100):
-        super().__init__()
+    def __init__(self, voters=3, port=14100, link=None):
+        super().__init__(link)
         names = "abcdefg"[:voters]
-        self.urls = {name: f"http://127.0.0.1:{port + place}" for place, name in enumerate(names)}
-        members = [f"--voter={name}={url}" for name, url in self.urls.items()] if voters > 1 else []
-        self.members = members
+        self.ports = {name: port + place for place, name in enumerate(names)}
+        self.urls = {name: f"http://127.0.0.1:{port}" for name, port in self.ports.items()}
+        self.peer_urls = {name: f"http://127.0.0.1:{self.peer_port(port)}" for name, port in self.ports.items()}
+        self.members = [f"--voter={name}={url}" for name, url in self.peer_urls.items()] if voters > 1 else []
 
     def launch(self, name, *flags):
         address = self.urls[name].split("//")[1]
         options = [f"--id={name}", f"--listen={address}", f"--data={self.folder / name}", "--log-level=warning"]
+        if self.link:
+            timeout = max(150, 10 * self.link.round_trip_ms)
+            options += [f"--advertise={self.peer_urls[name]}", f"--election-timeout={timeout:.0f}ms"]
         self.run(name, self.binary, "serve", *options, *self.members, *flags)
 
     def status(self, url):
@@ -102,8 +129,9 @@ class Tandem(Servers):
     def start(self):
         for name, url in self.urls.items():
             # The load must never reach a node that this run did not start.
-            if is_listening(int(url.rsplit(":", 1)[1])):
+            if is_listening(self.ports[name]):
                 raise Failure(f"{url} is in use; stop the program that listens there")
+            self.start_relay(self.ports[name])
             self.launch(name)
         self.primary = self.wait(self.find_primary)
         self.url = self.urls[self.primary]
@@ -137,7 +165,7 @@ class Floor(Servers):
 class Etcd(Servers):
     def start(self):
         ports = {"n1": (14381, 14384), "n2": (14382, 14385), "n3": (14383, 14386)}
-        members = ",".join(f"{name}=http://127.0.0.1:{peers}" for name, (_, peers) in ports.items())
+        members = ",".join(f"{name}=http://127.0.0.1:{self.peer_port(peers)}" for name, (_, peers) in ports.items())
         for name, (clients, peers) in ports.items():
             options = {
                 "name": name,
@@ -145,10 +173,11 @@ class Etcd(Servers):
                 "listen-client-urls": f"http://127.0.0.1:{clients}",
                 "advertise-client-urls": f"http://127.0.0.1:{clients}",
                 "listen-peer-urls": f"http://127.0.0.1:{peers}",
-                "initial-advertise-peer-urls": f"http://127.0.0.1:{peers}",
+                "initial-advertise-peer-urls": f"http://127.0.0.1:{self.peer_port(peers)}",
                 "initial-cluster": members,
                 "log-level": "error",
             }
+            self.start_relay(peers)
             self.run(name, "etcd", *[f"--{option}={value}" for option, value in options.items()])
         self.urls = [f"http://127.0.0.1:{clients}" for clients, _ in ports.values()]
         self.url = self.wait(self.find_leader)
@@ -165,8 +194,8 @@ class Nats(Servers):
     url = "nats://127.0.0.1:14421"
     numbers: tuple[int, ...] = (1, 2, 3)
 
-    def __init__(self, fsync=False):
-        super().__init__()
+    def __init__(self, fsync=False, link=None):
+        super().__init__(link)
         self.fsync = fsync
 
     def start(self):
@@ -183,8 +212,10 @@ class Nats(Servers):
 
     def launch(self) -> None:
         sync = ", sync_interval: always" if self.fsync else ""
-        routes = ", ".join(f"nats://127.0.0.1:1462{number}" for number in self.numbers)
+        peers = {number: f"127.0.0.1:{self.peer_port(14620 + number)}" for number in self.numbers}
+        routes = ", ".join(f"nats://{peer}" for peer in peers.values())
         for number in self.numbers:
+            self.start_relay(14620 + number)
             settings = self.folder / f"{number}.conf"
             settings.write_text(
                 f"""
@@ -192,7 +223,9 @@ class Nats(Servers):
                 listen: "127.0.0.1:1442{number}"
                 http: "127.0.0.1:1452{number}"
                 jetstream {{ store_dir: "{self.folder}/{number}", max_mem: 1G, max_file: 10G{sync} }}
-                cluster {{ name: benchmark, listen: "127.0.0.1:1462{number}", routes: [ {routes} ] }}
+                cluster {{
+                  name: benchmark, listen: "127.0.0.1:1462{number}", advertise: "{peers[number]}", routes: [ {routes} ]
+                }}
                 """
             )
             self.run(f"n{number}", "nats-server", "-c", settings)
