@@ -76,7 +76,9 @@ final class FlowControlTests: XCTestCase {
     }
 
     func testLeaderSendsOneAppendAtATimeWhileProbingAFollower() {
-        let node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3, appendSpacing: .zero))
+        let node = Fixture.node(
+            settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3, appendSpacing: .zero)
+        )
         Fixture.elect(node)
         for _ in 0..<5 { propose([1], to: node) }
         XCTAssertEqual(node.persistAll(now: .zero).appends(to: "b"), [], "the no-op is still unanswered")
@@ -116,7 +118,10 @@ final class FlowControlTests: XCTestCase {
 
     /// After a restart no entries are in memory. The shell reads one append at a time, and chooses its length.
     func testEntriesNotInMemoryAreReadFromDisk() {
-        let node = Fixture.node(terms: [1, 1, 1, 1], settings: RaftSettings(appendsInFlightMax: 4, appendSpacing: .zero))
+        let node = Fixture.node(
+            terms: [1, 1, 1, 1],
+            settings: RaftSettings(appendsInFlightMax: 4, appendSpacing: .zero)
+        )
         Fixture.elect(node)
         node.receive(
             .appendEntries(.init(term: 2, outcome: .conflict(rejected: 4, hint: EntryID(term: 1, index: 1)))),

@@ -31,7 +31,9 @@ final class LateReplyTests: XCTestCase {
     }
 
     func testAppendThatOvertookItsPredecessorIsResentAtOnce() {
-        let node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 4, appendSpacing: .zero))
+        let node = Fixture.node(
+            settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 4, appendSpacing: .zero)
+        )
         Fixture.elect(node)
         node.receive(accepted(2), from: "b")
         for ticket in 1...2 as ClosedRange<UInt64> {
@@ -47,7 +49,9 @@ final class LateReplyTests: XCTestCase {
 
     /// A9: an append that was reported lost is acknowledged while the leader probes the peer.
     func testA9NextIndexStaysAboveMatchIndexAfterALateAcknowledgement() {
-        let node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 4, appendSpacing: .zero))
+        let node = Fixture.node(
+            settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 4, appendSpacing: .zero)
+        )
         Fixture.elect(node)
         node.receive(accepted(2), from: "b")
         for ticket in 1...3 as ClosedRange<UInt64> {

@@ -232,7 +232,9 @@ final class SnapshotTests: XCTestCase {
 
     /// The peer's window is full, and its next entry is compacted before it replies.
     func testPeerWithFullWindowGetsSnapshotAfterCompaction() {
-        let node = Fixture.node(settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3, appendSpacing: .zero))
+        let node = Fixture.node(
+            settings: RaftSettings(appendEntriesMax: 1, appendsInFlightMax: 3, appendSpacing: .zero)
+        )
         Fixture.elect(node)
         for peer in ["b", "c"] as [NodeID] { node.receive(appended(2), from: peer) }
         for ticket in UInt64(1)...8 {

@@ -36,6 +36,8 @@ class UpgradeTestCase: ChaosTestCase {
         let nodes = try WanderingNodes(ports: ids.count)
         started = nodes
         self.ids = ids
+        // At this distance, a current primary pipelines its appends to the nodes that support it.
+        if ids == Self.three { nodes.link = "4,4" }
         if secured { flags = try nodes.secure(with: released) }
         for (place, id) in ids.enumerated() {
             flags += [id == "w" ? "--witness" : "--voter", "\(id)=\(nodes.url(place))"]

@@ -12,6 +12,10 @@ final class WanderingNodes {
     private var clients: [TandemClient] = []
     /// Set once the nodes use TLS and tokens.
     private var adminToken: String?
+    /// Slows the links of the nodes that start from now on. `Tests/Tools/slow-link` explains the value.
+    var link: String?
+
+    private static let slowLink = URL(fileURLWithPath: #filePath + "/../../../../Tools/slow-link").standardized.path
 
     init(ports count: Int) throws {
         ports = try PortReservation(count: count)
@@ -53,8 +57,9 @@ final class WanderingNodes {
         program: String? = nil
     ) async throws -> NodeProcess {
         let name = data ?? id
+        let command: [String] = (link.map { [Self.slowLink, $0] } ?? []) + [program ?? binary, "serve"]
         let process = try await NodeProcess.start(
-            [program ?? binary, "serve", "--id", id, "--listen", "127.0.0.1:\(ports.ports[place])"]
+            command + ["--id", id, "--listen", "127.0.0.1:\(ports.ports[place])"]
                 + ["--data", self.data(name).path] + flags,
             log: directory.appendingPathComponent("\(name).log").path
         )
