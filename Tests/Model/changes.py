@@ -21,6 +21,8 @@ COUNTS = {
     "undelivered": r"deliver (\d+) unhandled",
     "repeated": r"would repeat (\d+)",
 }
+# On a slow machine, a count may end early.
+LOWER_BOUND = r"(deliver|repeat|delete) at least|could not check"
 
 
 def is_movable(consumer: Consumer) -> bool:
@@ -63,13 +65,17 @@ class Changes(Driver):
         self.call("GET", "/readyz")
         racing = {m for m in model.messages.values() if m.is_at_risk or model.may_have_expired(m) or not m.is_stored}
         racing |= {job.message for _, job, _ in before if job.doubts}
+        protected = set(filter(model.is_protected, model.stored())) - racing
         follow()
+        # A limit may remove these at once, so the model can't tell whether a queue without `keep` took them over.
+        racing |= {m for m in model.stored() if model.is_beyond_limit(m, certain=False)}
         pending = {job for each in model.consumers.values() for job in each.having(*PENDING)}
         gained = pending - {job for _, job, _ in before}
         taken = {job.message for job in gained}
         dropped = [(each, job.message) for each, job, state in before if state in PENDING and job not in pending]
         lost = [(each, message) for each, message in dropped if message not in taken | racing]
         exposed = {message for each, message in lost if each.keeps and model.is_finished(message)}
+        exposed |= {m for m in protected if not model.is_protected(m) and model.is_beyond_limit(m, certain=True)}
         handed_on = {
             job.message
             for each, job, state in before
@@ -83,7 +89,8 @@ class Changes(Driver):
         }
         for kind, pattern in COUNTS.items():
             announced = sum(map(int, re.findall(pattern, warnings)))
-            require_within(bounds[kind], announced, kind, f"the number that the command has announced as {kind}")
+            allowed = (0, bounds[kind][1]) if re.search(LOWER_BOUND, warnings) else bounds[kind]
+            require_within(allowed, announced, kind, f"the number that the command has announced as {kind}")
         self.reconfigured()
 
     def remove(self) -> None:
