@@ -107,6 +107,11 @@ package final class MemoryBudget: Sendable {
 
     package var waiterCount: Int { state.withLock { $0.waiters.reduce(0) { $0 + $1.count } } }
 
+    /// Whether a reservation of this share is waiting, so that a further one would have to wait too.
+    package func hasWaiter(for use: Use, of share: MemoryShare) -> Bool {
+        state.withLock { state in state.waiters[use.rawValue].contains { $0.share === share } }
+    }
+
     /// Reserves memory if it is available now.
     package func reserve(_ bytes: Int, for use: Use, share: MemoryShare? = nil) -> MemoryReservation? {
         guard claim(bytes, for: use, share: share, holding: 0) else { return nil }

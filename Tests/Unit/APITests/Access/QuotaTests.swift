@@ -1,5 +1,6 @@
 import APITestSupport
 import HTTPTypes
+import MessageQueries
 import Messaging
 import Replica
 import Security
@@ -256,33 +257,50 @@ final class QuotaTests: SecuredTestCase {
         XCTAssertEqual(try read(as: "1", of: "blog"), "200")
     }
 
+    private func unreadPage(_ name: String) throws -> FakeExchange {
+        let head = try Request.reading(
+            .get,
+            "/messages?recipient=\(name)&limit=2",
+            headers: user(name),
+            body: [],
+            transport: .tls
+        )
+        let attachment = router.admit(head).attachment
+        let exchange = FakeExchange(
+            Request(
+                method: .get,
+                target: head.target,
+                path: head.path,
+                query: head.query,
+                transport: .tls,
+                attachment: attachment
+            )
+        )
+        router.handle(exchange)
+        return exchange
+    }
+
+    func testPagesBehindUnreadOnesAreReadInFullOnlyOnceTheyHaveMemory() throws {
+        configuration.server.memory = MemoryBudget(limit: 80 << 20)
+        configuration.server.memoryWait = .seconds(60)
+        for _ in 1...3 { replica.store(from: "alice", to: "eve", String(repeating: "x", count: 200_000)) }
+        let head = try Request.reading(.get, "/messages", headers: user("eve"), body: [], transport: .tls)
+        let share = try XCTUnwrap(router.authorizer).authenticate(head).memoryShare
+        var unread = configuration.server.memory.reserve(10 << 20, for: .responses, share: share)
+        let pages = try ["eve", "eve", "eve"].map(unreadPage)
+        XCTAssertEqual(replica.read(\.pageReadings).map(\.bytesMax), [8 << 20, 256 << 10, 256 << 10])
+
+        XCTAssertNotNil(unread.take())
+        eventually { pages.allSatisfy { $0.response != nil } }
+        XCTAssertEqual(pages.map(\.outcome), ["200", "200", "200"])
+        XCTAssertEqual(replica.read(\.pageReadings).dropFirst(3).map(\.bytesMax), [8 << 20, 8 << 20, 8 << 20])
+    }
+
     func testUnreadPagesHoldOnlyTheShareOfTheirSubject() throws {
         configuration.server.memory = MemoryBudget(limit: 800_000)
         configuration.server.memoryWait = .milliseconds(1)
         for name in ["eve", "bob"] { replica.store(from: "alice", to: name, String(repeating: "x", count: 60_000)) }
-        func page(_ name: String) throws -> FakeExchange {
-            let head = try Request.reading(
-                .get,
-                "/messages?recipient=\(name)",
-                headers: user(name),
-                body: [],
-                transport: .tls
-            )
-            let attachment = router.admit(head).attachment
-            let exchange = FakeExchange(
-                Request(
-                    method: .get,
-                    target: head.target,
-                    path: head.path,
-                    query: head.query,
-                    transport: .tls,
-                    attachment: attachment
-                )
-            )
-            router.handle(exchange)
-            return exchange
-        }
-        let pages = try ["eve", "eve", "bob"].map(page)
+        let pages = try ["eve", "eve", "bob"].map(unreadPage)
         eventually { pages[1].response != nil }
         XCTAssertEqual(pages.map(\.outcome), ["200", "overloaded", "200"])
         XCTAssertEqual(try usage(by: "memoryBytes").count, 2)

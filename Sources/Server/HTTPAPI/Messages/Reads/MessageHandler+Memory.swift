@@ -23,19 +23,30 @@ extension MessageHandler {
     ) {
         let memory = configuration.server.memory
         guard size > MemoryBudget.exemptBytesMax else { return exchange.respond(render()) }
-        let share = caller.memoryShare
-        guard let reservation = granted ?? memory.reserve(size, for: .responses, share: share) else {
-            // The dropped read was work too.
-            if let token = caller.token, share != nil {
-                _ = authorizer?.charge(token, sentBytes: size)
-            }
-            return memory.reserve(size, for: .responses, share: share, within: configuration.server.memoryWait) {
-                reservation in
-                guard let reservation else { return exchange.refuse(Problem(Refusal.overloaded)) }
-                readAgain(reservation)
-            }
+        guard let reservation = granted ?? memory.reserve(size, for: .responses, share: caller.memoryShare) else {
+            return awaitMemory(size, afterDropping: size, for: exchange, of: caller, readAgain: readAgain)
         }
         exchange.respond(render().holding(reservation))
+    }
+
+    func isAwaitingMemory(_ caller: Caller) -> Bool {
+        caller.memoryShare.map { configuration.server.memory.hasWaiter(for: .responses, of: $0) } ?? false
+    }
+
+    func awaitMemory(
+        _ size: Int,
+        afterDropping readBytes: Int,
+        for exchange: any Responder,
+        of caller: Caller,
+        readAgain: @escaping @Sendable (MemoryReservation) -> Void
+    ) {
+        // The dropped read was work too.
+        if let token = caller.token, caller.memoryShare != nil { _ = authorizer?.charge(token, sentBytes: readBytes) }
+        let server = configuration.server
+        server.memory.reserve(size, for: .responses, share: caller.memoryShare, within: server.memoryWait) {
+            guard let reservation = $0 else { return exchange.refuse(Problem(Refusal.overloaded)) }
+            readAgain(reservation)
+        }
     }
 }
 

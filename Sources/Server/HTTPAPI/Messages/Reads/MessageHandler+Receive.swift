@@ -20,6 +20,10 @@ package struct MessageRead: Sendable {
 
 /// `GET /messages`.
 extension MessageHandler {
+    /// How much of a page is read for a subject whose earlier response still waits for memory. A larger page would be
+    /// dropped anyway, so a client that never reads its responses can't keep the disk threads busy.
+    private static let probeBytes = 256 << 10
+
     /// - Parameter mayStream: whether `Accept` alone may select a stream.
     package func parse(_ call: RoutedRequest, mayStream: Bool = true) throws(Problem) -> MessageRead {
         var selection = try MessageSelection(call.query, limitMax: configuration.listLimitMax, now: source.time)
@@ -92,9 +96,16 @@ extension MessageHandler {
         let (selection, exchange) = (read.selection, read.exchange)
         var query = selection.query(through: view.through, listLimit: configuration.listLimit)
         query.allowsEncoded = !selection.embedsJSON && selection.previewBytes == nil
+        let bytesMax = query.bytesMax
+        let isProbe = granted == nil && isAwaitingMemory(read.caller)
+        if isProbe { query.bytesMax = Self.probeBytes }
         source.page(query) { [self] result in
             defer { turn?.end() }
             switch result {
+            case .success(let page) where isProbe && page.more && page.approximateBytes >= Self.probeBytes:
+                awaitMemory(bytesMax, afterDropping: page.approximateBytes, for: exchange, of: read.caller) {
+                    self.page(read, in: view, granted: $0)
+                }
             case .success(let page):
                 // Only a client that resumes from an id can miss removed messages.
                 if let last = page.forgottenThrough, selection.missesMessages {
