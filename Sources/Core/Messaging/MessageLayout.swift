@@ -1,4 +1,4 @@
-import Coding
+package import Coding
 
 /// The positions of the fields in a message's payload, for reading them without decoding the message.
 struct MessageLayout {
@@ -19,6 +19,13 @@ struct MessageLayout {
 }
 
 extension Command {
+    /// The position of the recipient's name; nil unless the payload is a message that never expires.
+    package static func recipientRange(ofLasting payload: [UInt8]) throws(ByteCodingError) -> Range<Int>? {
+        guard let layout = try MessageLayout(payload) else { return nil }
+        if layout.content.upperBound < payload.count, try expires(payload) { return nil }
+        return layout.recipient
+    }
+
     /// Reads the message in a range of some storage, and returns its payload with an empty content. Nil if a read
     /// fails, or if the range holds something else.
     package static func payloadWithoutContent(in range: Range<Int>, read: (Range<Int>) -> [UInt8]?) -> [UInt8]? {

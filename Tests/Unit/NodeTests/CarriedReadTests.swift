@@ -99,6 +99,38 @@ final class CarriedReadTests: XCTestCase {
         }
     }
 
+    func testSearchOfTheUsageLedgerFindsAllStoredMessagesOrGivesUp() throws {
+        cluster = try LocalCluster(1)
+        try cluster.startAll()
+        let survivors = try fill()
+        let node = try cluster.primary()
+        let replica = try XCTUnwrap(node.running?.replica)
+        let original = try replica.reader.snapshot().contents
+        func search(in contents: LogContents, limit: Int = 1000) -> [UInt64]? {
+            let filter = MessageFilter(recipient: "user 1")
+            let last = survivors.last?.id ?? 0
+            return IndexedSearch(reader: replica.reader).ids(
+                matching: filter,
+                in: contents,
+                through: last,
+                limit: limit
+            )
+        }
+        let expected = survivors.filter { $0.recipient == "user 1" }.map(\.id)
+        var deleted = IDSet()
+        deleted.insert(expected[0])
+        replica.reader.hide(deleted)
+        XCTAssertEqual(search(in: original), expected)
+        XCTAssertNil(search(in: original, limit: expected.count - 1))
+
+        try removeNoise(leaving: survivors.count, on: [node])
+        XCTAssertNil(search(in: original))
+        let carried = try cluster.eventually("the pass has ended") { () -> [UInt64]? in
+            (try? replica.reader.snapshot()).flatMap { search(in: $0.contents) }
+        }
+        XCTAssertEqual(carried, expected)
+    }
+
     func testNodeStartedFromASnapshotServesCompactedMessagesToEveryKindOfRead() throws {
         cluster = try LocalCluster(3)
         try cluster.startAll()

@@ -1,4 +1,5 @@
 import Consumers
+import Foundation
 import Messaging
 import Raft
 import SimulatedDisk
@@ -8,11 +9,14 @@ import XCTest
 @testable import Replica
 
 extension CompactionTests {
+    /// Preallocated space that the log can still use does not count.
+    private var usedBytes: Int { replica.disk.usedBytes - replica.directory.diskSpace.certainBytes }
+
     func reportSpace() {
-        guard reportsSpace, case let space = replica.directory.diskSpace, space != replica.core.disk.diskSpace else {
-            return
-        }
-        replica.turn(.diskSpace(space))
+        guard let peak = peakBytes else { return }
+        peakBytes = max(peak, usedBytes)
+        let space = replica.directory.diskSpace
+        if space != replica.core.disk.diskSpace { replica.turn(.diskSpace(space)) }
     }
 
     /// As in a real node, a block and a run are much smaller than a segment.
@@ -25,9 +29,8 @@ extension CompactionTests {
 
     /// Leaves this much space for the log, beyond the low-water mark.
     func limitDisk(toSpare bytes: Int) {
-        let preallocated = replica.directory.diskSpace.certainBytes
-        replica.disk.setCapacity(replica.disk.usedBytes - preallocated + StorageSettings().lowWaterBytes + bytes)
-        reportsSpace = true
+        peakBytes = 0
+        replica.disk.setCapacity(usedBytes + StorageSettings().lowWaterBytes + bytes)
         reportSpace()
     }
 
@@ -62,7 +65,8 @@ extension CompactionTests {
     }
 
     func testPassOverLiveMessagesGrowsTheLogByLessThanItsReserve() throws {
-        for seed in 1...UInt64(12) {
+        let seeds: UInt64 = ProcessInfo.processInfo.environment["TANDEM_LONG_TESTS"] == nil ? 12 : 96
+        for seed in 1...seeds {
             var random = SplitMix64(seed: seed)
             let segmentBytes = 65536 << Int(random.next(below: 4))
             let largest = [600, segmentBytes / 8, segmentBytes * 2 / 3, segmentBytes * 3 / 2][Int(seed % 4)]
@@ -71,19 +75,23 @@ extension CompactionTests {
             for number in 0..<min(300, 16 * segmentBytes / largest) {
                 let size = largest - Int(random.next(below: UInt64(largest / 3)))
                 let draft = Draft(sender: "alice", recipient: "audit", content: String(repeating: "x", count: size))
-                propose([draft], key: seed > 6 ? IdempotencyKey("key-\(number)") : nil)
+                propose([draft], key: seed % 12 > 5 ? IdempotencyKey("key-\(number)") : nil)
                 if number.isMultiple(of: batch) { try settle() }
             }
             try send(to: "chat")
             try perform(.deleteMessage(XCTUnwrap(broker.lastID)))
             try run(for: 2)
-            func usedBytes() -> Int { -replica.directory.diskSpace.certainBytes + replica.disk.usedBytes }
-            let bound = usedBytes() + replica.core.disk.passGrowth
+            let before = usedBytes
+            let growth = replica.core.disk.passGrowth
+            // The disk is full, and the workers have used all the space for their records.
+            let reserve = 2 * replica.core.disk.carryHeadroom
+            limitDisk(toSpare: reserve)
             let last = broker.appliedIndex
             try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 86_400_000)))
             try run(for: 8)
             XCTAssertGreaterThanOrEqual(replica.directory.log.summary.base.index.rawValue, last, "seed \(seed)")
-            XCTAssertLessThanOrEqual(usedBytes(), bound, "seed \(seed)")
+            XCTAssertLessThanOrEqual(try XCTUnwrap(peakBytes) - before, reserve, "seed \(seed)")
+            XCTAssertLessThanOrEqual(usedBytes - before, growth, "seed \(seed)")
         }
     }
 
@@ -104,16 +112,36 @@ extension CompactionTests {
         try setRule("chat") { $0.limits.maxAge = 1000 }
         try run(for: 12, step: 6)
         XCTAssertEqual(broker.messageCount, 660)
-        var space = replica.directory.diskSpace
-        space.proposalBytes = 40_000
-        while replica.core.disk.hasSpaceForClients {
-            space.proposalBytes -= 200
-            replica.turn(.diskSpace(space))
-        }
+        pretendDiskIsFull()
         XCTAssertFalse(replica.core.disk.isReserveLow)
         XCTAssertFalse(try accepts(1, to: "chat"))
         try run(for: 4)
         XCTAssertLessThan(broker.messageCount, 610)
+    }
+
+    func testFullDiskIsFreedAlthoughLessThanASegmentIsGarbage() throws {
+        try start(format: .latest, segmentBytes: 32 << 10) { $0.sampleCount = 256 }
+        holdTime = .zero
+        for _ in 1...30 { try send(20, to: "audit") }
+        try send(40, to: "chat")
+        try setRule("chat") { $0.limits.maxAge = 1000 }
+        try run(for: 12, step: 6)
+        XCTAssertEqual(broker.messageCount, 640)
+        let last = broker.appliedIndex
+        pretendDiskIsFull()
+        try run(for: 20)
+        XCTAssertEqual(broker.messageCount, 600)
+        XCTAssertGreaterThanOrEqual(replica.directory.log.summary.base.index.rawValue, last)
+        let rest = broker.appliedIndex
+        try run(for: 60, step: 10)
+        XCTAssertEqual(broker.appliedIndex, rest, "an idle cleaner writes nothing")
+    }
+
+    /// Reports too little space for messages, but all of the reserve.
+    private func pretendDiskIsFull() {
+        var space = replica.directory.diskSpace
+        space.proposalBytes = replica.core.disk.carryHeadroom + replica.core.disk.recordHeadroom / 8 * 7
+        replica.turn(.diskSpace(space))
     }
 
     /// The segments to free hold blocks, so carrying the messages in id order would only use up the reserve.

@@ -1,4 +1,5 @@
 import Consumers
+import Foundation
 import Messaging
 import Raft
 import SimulatedDisk
@@ -102,7 +103,9 @@ extension CompactionTests {
         let later = (Draft(sender: "alice", recipient: "jobs", content: ""), Expiry.after(.seconds(3600)))
         try perform(.schedule([later, later]))
         try run(for: 4)
+        let earlier = try ledger
         try setQuota("jobs", 1)
+        XCTAssertTrue(try advanced(earlier).recount.isIdle)
         try assertLedgerIsExact()
         XCTAssertEqual(replica.core.cleaning.overbookedRecipients, ["jobs"])
     }
@@ -134,6 +137,77 @@ extension CompactionTests {
         try run(for: 30)
         XCTAssertGreaterThan(replica.directory.log.summary.base.index.rawValue, 10)
         XCTAssertTrue(try ledgerAfterRestart().recount.isIdle)
+    }
+
+    func testRestartDoesNotRepeatARecount() throws {
+        try start(format: .latest) { $0.readBytes = 4000 }
+        try fillInboxes(200)
+        try setRule("user.") { ($0.isPrefix, $0.limits.maxAge) = (true, 3_600_000) }
+        try run(for: 10)
+        XCTAssertTrue(try ledgerAfterRestart().recount.isIdle)
+    }
+
+    func testWriteWaitsForItsQuotaWhileTheLedgerLoads() throws {
+        try setQuota("jobs", 2)
+        try send(2, to: "jobs")
+        let old: ReplicaOnPaper = replica
+        try old.directory.close()
+        let storage = StorageSettings(preparesInBackground: false)
+        let directory = try DataDirectory.open(on: old.disk, node: "a", incarnation: Incarnation(1), settings: storage)
+        replica = try ReplicaOnPaper(directory, on: old.disk, settings: old.core.settings, now: old.now)
+        replica.core.campaign()
+        var updates: [DiskWork] = []
+        for second in 0..<12 {
+            if second == 3 { propose([Draft(sender: "alice", recipient: "jobs", content: "third")]) }
+            replica.turn(after: .seconds(1))
+            try replica.writeAll()
+            while let work = replica.shell.work.popLast() {
+                if case .updateUsage = work {
+                    updates.append(work)
+                } else {
+                    replica.turn(.diskWork(work.run(in: directory) {}))
+                }
+            }
+        }
+        replica.shell.work = updates
+        try run(for: 2)
+        XCTAssertEqual(try stored().count, 2)
+        XCTAssertEqual(replica.core.retention.quotas.refusedWrites, 1)
+    }
+
+    func testMessagesOfOneBatchAndRecipientCanDifferInStanding() throws {
+        try createQueue("jobs") { ($0.recipient, $0.sender) = ("jobs", "bob") }
+        let chat = Draft(sender: "alice", recipient: "chat", content: "hello")
+        var expiring = chat
+        expiring.expires = .after(.seconds(3600))
+        propose(
+            ["alice", "bob"].map { Draft(sender: $0, recipient: "jobs", content: "") } + [chat, chat, expiring, chat]
+        )
+        try replica.writeAll()
+        try perform(.deleteMessage(XCTUnwrap(broker.lastID)))
+        try assertLedgerIsExact()
+    }
+
+    /// Version 0.4.0 saved this ledger. The queue `jobs` has filled its quota of five jobs, and `chat` has no limit.
+    /// One message of each expires.
+    func testLedgerOfTheLastReleaseKeepsItsQuotasWhileTheRestIsCountedAgain() throws {
+        let saved = """
+            AgwAJkVbv6IBAAAAAAAAAAAAAAIAAAAAAAAABABjaGF0CgAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAABMAAAAAAAAA
+            OqoSAQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAEAGpvYnMFAAAAAAAAAAUAAAAAAAAArgAA
+            AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
+            AAAAAAIAAAAAAAAAAMCBxKIBAAAEAGNoYXQCAQAAAAAAAAAuAAAAAAAAAADAgcSiAQAABABqb2JzAAEAAAAAAAAALgAAAAAAAAACHAAAAAAA
+            AAAAAAAAAAAAAAAAAAAAAAAAHAAAAAAAAAAAAAJEW7+iAQQAAAABAAAAAAAAAAIAAAAAAAAAAwAAAAAAAAAEAAAAAAAAAAAAAAADPAAAAAEB
+            AAAAHwAAPQRqb2JzQAL+aUFbv6IBAS8HoIYBCQEAAAAEAGpvYnMAAAAAAAAAAAAAAAAAAAAAAAAAAAVlAAAAAAAAAAAAAAAAAAAAAAAAAAAA
+            AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAABAAAAAQBxBABqb2JzAgEAAAAAAAAAAAUAAAAAAAAAAAAAAAAA
+            AAA=
+            """
+        let bytes = try XCTUnwrap(Data(base64Encoded: saved, options: .ignoreUnknownCharacters))
+        let ledger = try UsageLedger(decoding: Array(bytes))
+        XCTAssertEqual(ledger.rule(of: "jobs")?.limits.maxMessages, 5)
+        XCTAssertEqual(ledger.tallies["jobs"]?[.unhandled].messages, 5)
+        XCTAssertEqual(ledger.deadlines.map(\.key.key), ["jobs"])
+        XCTAssertFalse(ledger.recount.covers("jobs"))
+        XCTAssertTrue(ledger.recount.covers("chat"))
     }
 
     func testSampleSkipsTheContentOfLargeMessages() throws {

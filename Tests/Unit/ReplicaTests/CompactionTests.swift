@@ -10,8 +10,8 @@ import XCTest
 /// The cleaner on a single node, with the disk work run by hand.
 final class CompactionTests: XCTestCase {
     var replica: ReplicaOnPaper!
-    /// Whether the replica learns how much space its disk has left.
-    var reportsSpace = false
+    /// The most space that was in use on a limited disk. Nil if the replica does not learn how much is left.
+    var peakBytes: Int?
     /// How long a write may wait for a primary. It is zero for a forwarded one.
     var holdTime = Duration.seconds(5)
     /// Whether the usage ledger can find a recipient's messages, as with a message index.

@@ -47,6 +47,20 @@ final class RealDiskTests: StorageTestCase {
         try again.close()
     }
 
+    func testDeallocationFreesBlocksAndKeepsTheContents() throws {
+        let disk = try RealDisk(path: path)
+        let file = try disk.open("segment", creating: true)
+        defer { file.close() }
+        let contents = [UInt8](repeating: 7, count: 5000) + [UInt8](repeating: 0, count: 1 << 20)
+        try file.write(contents, at: 0)
+        try file.sync()
+        file.deallocate(zeros: 5000..<contents.count)
+        XCTAssertTrue(try file.read(at: 0, count: file.size()) == contents)
+        var status = stat()
+        XCTAssertEqual(stat(path + "/segment", &status), 0)
+        XCTAssertLessThan(Int(status.st_blocks) * 512, contents.count / 2)
+    }
+
     /// Like a killed process, this leaves no seal and releases the lock implicitly.
     func testWritesSurviveIfTheDirectoryIsReopenedWithoutBeingClosed() throws {
         var model = LogModel()

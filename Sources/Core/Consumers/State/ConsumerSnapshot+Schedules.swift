@@ -11,6 +11,13 @@ package struct SchedulePage: Sendable {
     package var more = false
 }
 
+extension ConsumerState {
+    /// The numbers of up to `limit` pending schedules that may match. This visits all schedules in memory.
+    package func scheduleNumbers(near filter: MessageFilter, limit: Int) -> [UInt64] {
+        schedules.numbers(for: filter.recipient, after: 0, limit: limit)
+    }
+}
+
 // These queries read the log, and `scheduledCount` scans all schedules. Do not run them in a replica's turn.
 extension ConsumerSnapshot {
     /// The maximum number of schedule records that `scheduledCount` reads.

@@ -88,6 +88,14 @@ package struct KeepingConsumers: Sendable {
         return isFound
     }
 
+    /// False if no consumer keeps or removes any message of this recipient, not even under a former filter.
+    package func mayClaim(_ recipient: ExactText) -> Bool {
+        var isFound = include(recipient, byName: false) || state.hasCleanup(for: recipient)
+        let envelope = Envelope(sender: "", recipient: recipient.text)
+        state.receivers.formersByRecipient.forEach(matching: envelope) { _ in isFound = true }
+        return isFound
+    }
+
     /// The `keep` consumers for which the message is unread or open.
     package func awaiting(_ id: UInt64, _ envelope: Envelope) -> [ExactText] {
         awaiting(id, envelope, in: state.receivers.keeping, keep: true)

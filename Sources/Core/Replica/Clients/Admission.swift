@@ -18,7 +18,9 @@ protocol AdmittedWrite {
 extension AdmittedWrite {
     /// The new `holdUntil` of a request that waits for the usage. A forwarded request may not wait for a primary, but
     /// it must wait for the usage, or a quota would judge it by outdated counts.
-    func usageDeadline(now: Instant) -> Instant { hasAwaitedUsage ? holdUntil : max(holdUntil, now + .seconds(1)) }
+    func usageDeadline(now: Instant) -> Instant {
+        hasAwaitedUsage && now < holdUntil ? holdUntil : max(holdUntil, now + .seconds(1))
+    }
 }
 
 /// The checks that every client's write passes on the primary before it is proposed.
@@ -48,7 +50,7 @@ struct Admission {
             return .refuse(.notKnownToAll(feature))
         }
         let hasTime = requests.now < write.holdUntil
-        let mayAwaitUsage = mayWait && (hasTime || !write.hasAwaitedUsage)
+        let mayAwaitUsage = mayWait && (hasTime || !write.hasAwaitedUsage || requests.retention.usage.isLoading)
         switch requests.retention.quotas.check(write.payloadsUnderQuota, requests.applier, mayWait: mayAwaitUsage) {
         case .fits: break
         case .unknown: return .awaitUsage

@@ -16,7 +16,7 @@ package struct CleaningTuning: Sendable {
     package var sampleCount: Int = 256
     package var sampleInterval: Duration = .seconds(10)
     /// The number of recipients above which the `UsageLedger` pools those that need no tally of their own.
-    package var talliesMax: Int = 50_000
+    package var talliesMax: Int = 200_000
     /// How long the key of a removed message is remembered.
     package var keyWindow: Duration = .seconds(600)
     /// The same for the ID of a webhook's delivery.
@@ -85,7 +85,7 @@ package struct CleaningRun: Sendable {
 
     /// The minimum fractions of garbage at which a part of the log is compacted. `cheapShare` always applies,
     /// `usualShare` once the log exceeds 1.5 times its live size, `urgentShare` when disk space is short, and
-    /// `lastShare` if nothing else frees a full disk. Freeing one byte then writes at most 1/7, 2, 7 and 63 bytes.
+    /// `lastShare` when the disk is full. Freeing one byte then writes at most 1/7, 2, 7 and 63 bytes.
     private static let cheapShare: Double = 7.0 / 8
     private static let usualShare: Double = 1.0 / 3
     private static let urgentShare: Double = 1.0 / 8
@@ -112,7 +112,8 @@ package struct CleaningRun: Sendable {
         if steps.contains(.sample) || (enforcesPolicy && judge.isOverBudget) {
             let estimate = try GarbageEstimate(log, judge: judge, sampleCount: tuning.sampleCount)
             result.estimate = estimate
-            result.target = max(result.target, passTarget(estimate, slack: log.largestSegmentBytes) ?? 0)
+            let target = passTarget(estimate, slack: log.largestSegmentBytes) ?? lastResort(estimate, in: log)
+            result.target = max(result.target, target ?? 0)
         }
 
         // 2. Remove the oldest messages if they fall outside the policy's limits.
@@ -157,10 +158,9 @@ package struct CleaningRun: Sendable {
             // Free one segment at a time. Carrying only some of its survivors would take the space that acks need.
             let end = log.endOfSegment(after: contents.cutThrough, through: broker.appliedIndex)
             let fits = try survivors(through: end, in: log, judge, fitIn: spareBytes)
-            let awaitsTrim = log.possibleBeginning(through: LogIndex(contents.cutThrough)) != nil
             last = min(last, end)
             sweep.mayCarry = allowance.mayCarry && fits
-            result.lacksSpace = !fits && !awaitsTrim
+            result.lacksSpace = !fits && !awaitsTrim(log)
         }
         try sweep.compact(through: last)
         result.take(sweep)
@@ -195,6 +195,21 @@ package struct CleaningRun: Sendable {
             withGarbageShare: Self.cheapShare,
             atLeast: estimate.hasRemovableContent ? 0 : slack
         )
+    }
+
+    /// Frees any space at any cost while the disk is full. Otherwise a small queue beside much live data would drain,
+    /// but never accept a job again. Each such pass removes messages or finishes a segment, so the passes end.
+    private func lastResort(_ estimate: GarbageEstimate, in log: SegmentedLog) -> UInt64? {
+        guard allowance.isDiskFull, steps.contains(.sample), !awaitsTrim(log) else { return nil }
+        // The entries that are cut take space until the rest of their segment is cut too.
+        let end = log.endOfSegment(after: contents.cutThrough, through: broker.appliedIndex)
+        let isPartlyCut = log.bytes(after: 0, through: contents.cutThrough) > log.largestSegmentBytes / 64
+        if isPartlyCut, end < broker.appliedIndex { return end }
+        return estimate.hasRemovableContent ? estimate.longestPrefix(withGarbageShare: 0) : nil
+    }
+
+    private func awaitsTrim(_ log: SegmentedLog) -> Bool {
+        log.possibleBeginning(through: LogIndex(contents.cutThrough)) != nil
     }
 
     // MARK: The policy

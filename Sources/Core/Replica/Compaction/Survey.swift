@@ -34,7 +34,8 @@ struct Survey: Sendable {
         version = ledger.version
         hasRemovedText = ledger.lastErasableRecord > broker.floor
 
-        var unruled: [(key: ExactText, tally: Tally)] = []
+        var unruled = Tally()
+        var protected: [(key: ExactText, tally: Tally)] = []
         for (key, tally) in ledger.tallies {
             let rule = ledger.rule(of: key)
             hasRemovedMessages = hasRemovedMessages || tally.hasGarbage(under: rule)
@@ -42,11 +43,18 @@ struct Survey: Sendable {
             if let rule {
                 check(key, tally, under: rule)
             } else if broker.hasPolicyLimits, Pool.isKey(key) || !ledger.state.consumers.hasCleanup(for: key) {
-                unruled.append((key, tally))
+                unruled.add(tally)
+                unruled.version = max(unruled.version, tally.version)
+                if tally[.unhandled].bytes > 0, !Pool.isKey(key) { protected.append((key, tally)) }
             }
         }
         keepLargest()
-        checkPolicy(ledger.state, unruled)
+        // Without exemptions, the policy finds its cutoff from the number of all messages.
+        let countLimit = RetentionPolicy(maxMessages: broker.retention?.maxMessages)
+        if ledger.state.exemptsFromPolicy, unruled.kept(under: nil).exceeds(countLimit) {
+            add(LimitScan.Limit(countLimit), for: .unruled, version: unruled.version)
+        }
+        if !broker.keepHoldsLog { checkShares(of: protected) }
     }
 
     // MARK: The report
@@ -104,17 +112,8 @@ struct Survey: Sendable {
         }
     }
 
-    private mutating func checkPolicy(_ state: ReplicatedState, _ unruled: [(key: ExactText, tally: Tally)]) {
-        let broker = state.broker
-        guard let policy = broker.retention else { return }
-        // Without exemptions, the policy finds its cutoff from the number of all messages.
-        let countLimit = RetentionPolicy(maxMessages: policy.maxMessages)
-        if state.exemptsFromPolicy, unruled.reduce(Amount(), { $0 + $1.tally.kept(under: nil) }).exceeds(countLimit) {
-            add(LimitScan.Limit(countLimit), for: .unruled, version: unruled.map(\.tally.version).max() ?? 0)
-        }
-
-        let protected = unruled.filter { $0.tally[.unhandled].bytes > 0 && !Pool.isKey($0.key) }
-        guard !broker.keepHoldsLog, let most = policy.maxBytes,
+    private mutating func checkShares(of protected: [(key: ExactText, tally: Tally)]) {
+        guard let most = terms.policy?.maxBytes,
             let share = Self.fairShare(of: Int(clamping: most / 2), among: protected.map { $0.tally[.unhandled].bytes })
         else { return }
         for (recipient, tally) in protected where tally[.unhandled].bytes > share {

@@ -28,7 +28,7 @@ package final class DiskSpaceMonitor: ReplicaComponent {
     private var ackHeadroom = 0
     /// A segment and a half, because the survivors of a segment are carried before the trim that frees it. Small
     /// segments get a margin for snapshots, and for free space that is too small for another segment.
-    private var carryHeadroom: Int { segmentBytes / 4 * 3 + min(segmentBytes / 2, 2 << 20) + passGrowth / 2 }
+    var carryHeadroom: Int { segmentBytes / 4 * 3 + min(segmentBytes / 2, 2 << 20) + passGrowth / 2 }
     /// How much more disk space the log can take after a pass that removes nothing. Carries have headers, can need
     /// more segments than the original entries, and add a stub for each idempotency key.
     var passGrowth: Int { logBytes / 64 + segmentOverhead + keysWithoutStub * KeyStub.byteCount }

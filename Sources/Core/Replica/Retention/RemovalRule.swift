@@ -48,7 +48,7 @@ package struct RemovalTerms: Sendable {
 package final class RemovalRule: Sendable {
     let rules: RetentionRules
     package let keeping: KeepingConsumers
-    private let hasClaims: Bool
+    let hasClaims: Bool
 
     package init(_ consumers: ConsumerState, _ rules: RetentionRules) {
         self.rules = rules

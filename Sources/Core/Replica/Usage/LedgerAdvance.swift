@@ -101,15 +101,19 @@ struct LedgerAdvance {
             let gapEnd = runs.first?.first?.index.previous ?? last
             let entries =
                 try next > gapEnd ? runs.removeFirst() : log.entries(from: next, through: gapEnd, bytesMax: 1 << 20)
-            for position in entries.indices where entries[position].index == next {
-                try read(entries[position])
-                next = next.next
+            // A run can begin with entries that the ledger already has.
+            var id = next.rawValue
+            for entry in entries.drop(while: { $0.index < next }) {
+                try read(entry, id: id)
+                id += 1
             }
+            next = LogIndex(id)
         }
     }
 
-    private mutating func read(_ entry: Entry) throws {
-        let id = entry.index.rawValue
+    private mutating func read(_ entry: Entry, id: UInt64) throws {
+        let isStoredMessage = if case .command = entry.kind { !entry.payloadElsewhere } else { false }
+        if isStoredMessage, !newRules.deleted.contains(id), try changes.addIfPlain(entry.payload) { return }
         if entry.kind == .directive { return note(try Directive(payload: entry.payload), at: id) }
         guard entry.kind.holdsClientData, !entry.payloadElsewhere else { return }
         if entry.kind == .record, Carry.isCarry(entry.payload) {

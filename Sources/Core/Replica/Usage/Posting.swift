@@ -12,6 +12,7 @@ struct Posting: Equatable {
 
 /// Turns the `RemovalTerms` of stored items into postings, under one version of the state.
 final class PostingRules {
+    let deleted: IDSet
     private let consumers: ConsumerState
     private let removal: RemovalRule
     private let hasShares: Bool
@@ -25,6 +26,7 @@ final class PostingRules {
     init(_ state: ReplicatedState, precision: Int) {
         self.precision = precision
         consumers = state.consumers
+        deleted = state.consumers.deleted
         removal = RemovalRule(state.consumers, state.broker.compaction.rules)
         hasShares = state.broker.retention?.maxBytes != nil
         stepMax = max(1, (state.broker.compaction.options.eraseWithin ?? .max) / 8)
@@ -37,7 +39,7 @@ final class PostingRules {
             return Posting(recipient: ExactText(schedule.recipient), standing: .scheduled, bytes: payload.count)
         }
         var posting = Posting(recipient: ExactText(envelope.recipient), standing: .finished, bytes: payload.count)
-        guard !consumers.deleted.contains(id) else { return posting }
+        guard !deleted.contains(id) else { return posting }
         let stamp = try Command.messageStamp(of: payload)
         let terms = removal.terms(of: id, envelope, stamp: stamp)
         posting.standing = terms.standing
@@ -48,6 +50,13 @@ final class PostingRules {
         guard end < .max else { return posting }
         posting.deadline = roundedUp(end, lifetime: end - min(end, stamp.timestamp.millisecondsSinceEpoch))
         return posting
+    }
+
+    /// Whether the recipient's other messages have the same posting, apart from its size, unless they expire or are
+    /// deleted.
+    func isPlain(_ posting: Posting) -> Bool {
+        guard posting.standing == .unclaimed, posting.deadline == nil else { return false }
+        return !removal.hasClaims || !removal.keeping.mayClaim(posting.recipient)
     }
 
     /// The pool that may count a recipient's messages; nil if a decision needs its own tally.

@@ -23,7 +23,7 @@ struct Revision {
     /// How much more the listed messages may cost to read.
     private var bytesLeft: Int
 
-    private static let idsPerSearchMax = 10_000
+    private static let idsMax = 10_000
 
     init(
         of ledger: UsageLedger,
@@ -70,8 +70,9 @@ struct Revision {
         guard !recipients.isEmpty || !pools.isEmpty else { return }
         let count = recipients.reduce(0) { $0 + (ledger.tallies[$1]?.stored.messages ?? 0) }
         // A search does not find the records of scheduled messages, which may have to leave their pool.
-        let isSearchable = count <= Self.idsPerSearchMax && pools.allSatisfy { $0[.scheduled] == .zero }
-        if isSearchable, listMessages(matching: filter) { return }
+        let hasSchedules = pools.contains { $0[.scheduled] != .zero }
+        let records = hasSchedules ? ledger.state.consumers.scheduleNumbers(near: filter, limit: Self.idsMax) : []
+        if count + records.count < Self.idsMax, listMessages(matching: filter, and: records) { return }
         staleRecipients.formUnion(recipients)
         hasStalePools = hasStalePools || !pools.isEmpty
     }
@@ -83,14 +84,14 @@ struct Revision {
     }
 
     /// Returns false if the messages are unknown or too many. Those that the new state has removed are not needed.
-    private mutating func listMessages(matching filter: MessageFilter) -> Bool {
+    private mutating func listMessages(matching filter: MessageFilter, and records: [UInt64]) -> Bool {
         guard bytesLeft > 0 else { return false }
         let contents = LogContents(new.broker)
-        let found = search?.ids(matching: filter, in: contents, through: ledger.basis, limit: Self.idsPerSearchMax)
+        let found = search?.ids(matching: filter, in: contents, through: ledger.basis, limit: Self.idsMax)
         // A search that fails has read a lot, so it is the last one.
-        bytesLeft -= found.map(reader.bytes(ofScattered:)) ?? bytesLeft
+        bytesLeft -= found.map { reader.bytes(ofScattered: $0 + records) } ?? bytesLeft
         guard let found, bytesLeft > 0 else { return false }
-        ids.formUnion(found)
+        ids.formUnion(found + records)
         return true
     }
 }

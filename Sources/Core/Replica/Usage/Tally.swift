@@ -22,62 +22,37 @@ struct Amount: AdditiveArithmetic, Hashable, Sendable {
 
 /// The stored messages of one recipient, or of a `Pool`.
 struct Tally: Sendable {
-    private var unhandled = Amount()
-    private var handled = Amount()
-    private var unclaimed = Amount()
-    private var finished = Amount()
-    private var scheduled = Amount()
-    private var held = Amount()
-    private var rejected = Amount()
+    /// One for each `Standing`.
+    private var amounts = InlineArray<7, Amount>(repeating: .zero)
     /// No counted message has a lower id.
     var firstID = UInt64.max
     /// The ledger's `version` when the amounts last changed.
     var version: UInt64 = 0
 
-    var isEmpty: Bool { Standing.allCases.allSatisfy { self[$0] == .zero } }
+    var isEmpty: Bool { amounts.indices.allSatisfy { amounts[$0] == .zero } }
 
     subscript(standing: Standing) -> Amount {
-        get {
-            switch standing {
-            case .unhandled: unhandled
-            case .handled: handled
-            case .unclaimed: unclaimed
-            case .finished: finished
-            case .scheduled: scheduled
-            case .held: held
-            case .rejected: rejected
-            }
-        }
-        set {
-            switch standing {
-            case .unhandled: unhandled = newValue
-            case .handled: handled = newValue
-            case .unclaimed: unclaimed = newValue
-            case .finished: finished = newValue
-            case .scheduled: scheduled = newValue
-            case .held: held = newValue
-            case .rejected: rejected = newValue
-            }
-        }
+        get { amounts[Int(standing.rawValue)] }
+        set { amounts[Int(standing.rawValue)] = newValue }
     }
 
-    var stored: Amount { Standing.allCases.reduce(.zero) { $0 + self[$1] } }
+    var stored: Amount { amounts.indices.reduce(.zero) { $0 + amounts[$1] } }
     /// See `Standing.yieldsSpace`.
-    var yielding: Amount { held + rejected }
+    var yielding: Amount { self[.held] + self[.rejected] }
 
     /// The messages that count towards the size limits of the recipient's rule. The yielding ones don't, so that they
     /// never cause a refusal or the removal of another message.
     func kept(under rule: RetentionRule?) -> Amount {
-        unhandled + unclaimed + (rule?.removesHandled == true ? .zero : handled)
+        self[.unhandled] + self[.unclaimed] + (rule?.removesHandled == true ? .zero : self[.handled])
     }
 
     /// Whether compaction would remove a message, even without a size limit.
     func hasGarbage(under rule: RetentionRule?) -> Bool {
-        finished.messages > 0 || (rule?.removesHandled == true && handled.messages > 0)
+        self[.finished].messages > 0 || (rule?.removesHandled == true && self[.handled].messages > 0)
     }
 
     mutating func add(_ other: Tally) {
-        for standing in Standing.allCases { self[standing] += other[standing] }
+        for position in amounts.indices { amounts[position] += other.amounts[position] }
         firstID = min(firstID, other.firstID)
     }
 }

@@ -31,8 +31,26 @@ struct UsageLedger: Sendable {
         /// How many of the tallies the ledger does not have yet.
         fileprivate var newCount = 0
         fileprivate let talliesMax: Int
+        /// A cache of the slots whose postings are plain, by a hash of the recipient; -1 for none. With it, most
+        /// messages of a batch need no decoding. See `PostingRules.isPlain`.
+        fileprivate var plainSlots = [Int32](repeating: -1, count: 1 << 14)
 
         init(talliesMax: Int) { self.talliesMax = talliesMax }
+
+        fileprivate static func bucket(of name: some Sequence<UInt8>) -> Int {
+            Int(name.reduce(0 as UInt64) { ($0 ^ UInt64($1)) &* 0x9E37_79B9_7F4A_7C15 } >> 50)
+        }
+
+        /// Counts a message that is not deleted, if an earlier one of its recipient was plain. Returns whether it did.
+        mutating func addIfPlain(_ payload: [UInt8]) throws -> Bool {
+            guard let range = try Command.recipientRange(ofLasting: payload) else { return false }
+            let name = payload[range]
+            let slot = Int(plainSlots[Self.bucket(of: name)])
+            guard slot >= 0, tallies[slot].key.text.utf8.elementsEqual(name) else { return false }
+            tallies[slot].change[.unclaimed] += Amount(messages: 1, bytes: payload.count)
+            bytes += payload.count
+            return true
+        }
 
         fileprivate mutating func slot(for key: ExactText) -> Int {
             if let slot = slots[key] { return slot }
@@ -102,7 +120,9 @@ struct UsageLedger: Sendable {
 
     /// Adds a posting that `rules` has made to `changes`. A sign of -1 cancels one that `changes` already has.
     func post(_ posting: Posting, of id: UInt64, sign: Int = 1, by rules: PostingRules, to changes: inout Changes) {
-        add(posting, of: id, sign: sign, to: &changes, in: slot(for: posting.recipient, rules, &changes))
+        let slot = slot(for: posting.recipient, rules, &changes)
+        add(posting, of: id, sign: sign, to: &changes, in: slot)
+        if rules.isPlain(posting) { changes.plainSlots[Changes.bucket(of: posting.recipient.text.utf8)] = Int32(slot) }
     }
 
     /// Adds the reversal of a posting that the ledger has counted.
@@ -132,7 +152,8 @@ struct UsageLedger: Sendable {
             let entry = Deadline(time: deadline, key: changes.tallies[slot].key, standing: standing)
             changes.deadlines[entry, default: .zero] += amount
         }
-        changes.tallies[slot].change.add(amount, to: standing, id: id)
+        changes.tallies[slot].change[standing] += amount
+        changes.tallies[slot].change.firstID = min(changes.tallies[slot].change.firstID, id)
         changes.bytes += posting.bytes
     }
 
@@ -197,13 +218,6 @@ struct UsageLedger: Sendable {
             return !tally.isEmpty
         }
         finishedCount += finished
-    }
-}
-
-extension Tally {
-    fileprivate mutating func add(_ amount: Amount, to standing: Standing, id: UInt64) {
-        self[standing] += amount
-        firstID = min(firstID, id)
     }
 }
 

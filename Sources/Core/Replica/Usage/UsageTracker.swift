@@ -44,6 +44,8 @@ final class UsageTracker: ReplicaComponent {
 
     var ledger: UsageLedger? { books?.ledger }
     var basis: UInt64 { books?.ledger.basis ?? 0 }
+    /// Whether the first update since the node started is in flight. Until it ends, every recipient looks empty.
+    var isLoading: Bool { isUpdating && !hasFailed && books == nil }
     /// False if the ledger shows that no stored message has expired.
     var mayHaveExpired: Bool { hasFailed || (ledger.map { $0.finishedCount > 0 || !$0.recount.isIdle } ?? true) }
     private var tuning: CleaningTuning { settings.tuning.cleaning }

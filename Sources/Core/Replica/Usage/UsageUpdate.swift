@@ -12,7 +12,7 @@ package struct UsageUpdate: Sendable {
         /// The last entry that the ledger includes. A forced promotion or a snapshot can replace it.
         fileprivate var last: (id: EntryID, chain: ChainValue)
         fileprivate var saved = Saved()
-        /// Whether there is no file, although a restart would have much to count.
+        /// Whether a restart would have much to count, because the file is missing or outdated.
         fileprivate(set) var needsSaving = false
     }
 
@@ -21,6 +21,8 @@ package struct UsageUpdate: Sendable {
         var byteCount = 0
         /// The saved ledger needs the entries after this index. Nil if there is no file.
         var cutThrough: UInt64?
+        /// Whether the saved ledger would need a recount, during which its quotas are not in force.
+        var isOutdated = false
     }
 
     package struct Result: Sendable {
@@ -66,6 +68,7 @@ package struct UsageUpdate: Sendable {
             saved: advance == nil ? Saved() : previous?.saved ?? Saved()
         )
         if let now { books.ledger.advance(to: now) }
+        if !books.ledger.recount.isIdle { books.saved.isOutdated = true }
         // Changes that keep restarting a scan must wait like those that follow a finished one.
         let earlier = previous?.ledger.recount
         let isRestarted = earlier?.isInProgress == true && !books.ledger.recount.isInProgress
@@ -97,7 +100,7 @@ package struct UsageUpdate: Sendable {
     }
 
     private func hasTooManyDeadlines(_ ledger: UsageLedger) -> Bool {
-        ledger.deadlines.count > max(8 * tuning.talliesMax, 2 * ledger.tallies.count) && ledger.precision > 0
+        ledger.deadlines.count > 2 * max(tuning.talliesMax, ledger.tallies.count) && ledger.precision > 0
     }
 
     private func rebuilt(after previous: UsageLedger?) -> UsageLedger {
@@ -155,8 +158,9 @@ package struct UsageUpdate: Sendable {
             books.saved.cutThrough = nil
         }
         guard books.ledger.recount.isIdle else { return nil }
+        let isUsable = books.saved.cutThrough != nil && !books.saved.isOutdated
         // A log that one step can count needs no file.
-        books.needsSaving = books.saved.cutThrough == nil && log.uncutBytes(of: state.broker) >= tuning.readBytes
+        books.needsSaving = !isUsable && log.uncutBytes(of: state.broker) >= tuning.readBytes
         let isPaidFor = work >= max(8 * books.saved.byteCount, tuning.readBytes)
         guard maySave, isPaidFor || (books.needsSaving && isSaveAffordable) else { return nil }
         let bytes = books.ledger.encoded
