@@ -22,6 +22,8 @@ package struct ReplicaSettings: Sendable {
     package var heldMax: Int
     /// Looks up a time zone without blocking.
     package var timeZone: @Sendable (_ name: String) -> ZoneRules.Lookup = { _ in .missing }
+    /// How long a peer may need to open a connection to this node.
+    package var connectTime = Duration.zero
     package var tuning = Tuning()
 
     package init(

@@ -5,7 +5,7 @@ import signal
 import time
 
 import pytest
-from harness import TIMEOUT, find_primary, kill, wait_until
+from harness import TIMEOUT, find_primary, kill, wait_for_http, wait_until
 from secured import Load
 from slow_links import Network
 
@@ -58,6 +58,16 @@ def test_a_distant_node_joins_and_catches_up_from_a_snapshot(sandbox, capfd):
     outrun_the_log()
     far.launch()
     expect_snapshot()
+
+
+def test_a_distant_member_that_lost_its_data_and_member_list_forms_no_cluster(sandbox):
+    network = Network(sandbox, "abc", "--election-timeout=1s")
+    network.move_away("c", round_trip=100)
+    kill(network.start()[2].process)
+    wiped = network.launch("c", "--data", sandbox.directory / "empty")
+    wait_for_http(f"http://{wiped.address}/livez")
+    wait_until("its report", lambda: "not-a-member" in wiped.problems())
+    assert wiped.status()["cluster"]["id"] is None
 
 
 def test_status_shows_round_trips_and_advises_a_timeout_that_works(sandbox):

@@ -79,6 +79,7 @@ final class PeerLaneTests: XCTestCase {
         XCTAssertTrue(maySend(message(1), at: 0))
         XCTAssertFalse(maySend(message(2, .timeoutNow(TimeoutNow(term: 1))), at: 10))
         XCTAssertFalse(maySend(message(3), at: 20))
+        XCTAssertFalse(maySend(message(4), at: 50), "the lane must become empty")
         XCTAssertEqual(finish(1), 2)
     }
 }

@@ -36,7 +36,7 @@ struct OffsetEstimator {
     func settledRoundTrip(now: Instant) -> Int64? {
         guard let first = samples.first, let last = samples.last, now.since(last.at) <= Self.age else { return nil }
         let isSettled = samples.count == Self.samplesMax || last.at.since(first.at) >= .seconds(1)
-        return isSettled ? samples.map(\.roundTrip).min() : nil
+        return isSettled ? roundTrip : nil
     }
 
     /// The offset in microseconds; nil without a recent exchange.

@@ -51,7 +51,7 @@ final class ClusterBootstrap {
         } else if isFounder, peers.isEmpty {
             // This node may be a member that lost its directory and flags. Wait for RPCs from its old cluster before
             // forming a new one.
-            node.shell.after(node.settings.raft.heartbeatInterval * 2) { [self] in
+            node.shell.after(node.settings.raft.heartbeatInterval * 2 + node.settings.connectTime) { [self] in
                 guard let claim, claim.counts(now: node.shell.now) else { return try found([:]) }
                 retry(.claimed(claim, id: node.own.id, url: node.settings.url))
             }

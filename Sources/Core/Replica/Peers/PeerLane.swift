@@ -10,16 +10,16 @@ struct PeerLane {
     private var queued: [OutboundRPC] = []
 
     /// Whether a request may be sent now. If not, it continues or replaces the queued requests, except that a heartbeat
-    /// never replaces a TimeoutNow.
+    /// never replaces or overtakes a TimeoutNow. On a slow link, overlapping heartbeats would keep it waiting forever.
     ///
     /// - Parameter timeout: after this time, a request is presumed lost and one more may be sent.
     mutating func maySend(_ message: OutboundRPC, now: Instant, inFlightMax: Int, timeout: Duration?) -> Bool {
+        if case .timeoutNow = queued.last?.request, case .heartbeat = message.request { return false }
         let isLate = timeout.map { timeout in
             inFlight.count == inFlightMax && now.since(inFlight[inFlight.count - 1].sent) >= timeout
         }
         let isNext = queued.isEmpty && hasRoom(for: message, inFlightMax)
         guard isNext || isLate == true else {
-            if case .timeoutNow = queued.last?.request, case .heartbeat = message.request { return false }
             let continuesQueue = queued.count < inFlightMax && message.follows(queued.last?.lastEntry)
             if !continuesQueue { queued.removeAll() }
             queued.append(message)

@@ -3,6 +3,7 @@ package import Raft
 package import Replica
 package import Security
 package import Storage
+import TandemAPI
 
 /// The configuration of a `NodeRuntime`.
 package struct NodeConfiguration: Sendable {
@@ -82,6 +83,8 @@ extension NodeConfiguration {
             heldMax: heldMax
         )
         replica.timeZone = TimeZoneDatabase.system.lookUp
+        let connectsAtOnce = credentials.mode == .off && BaseURL(originOf: url)?.isLoopback == true
+        if !connectsAtOnce { replica.connectTime = max(.milliseconds(500), settings.electionTimeout) }
         return replica
     }
 }
