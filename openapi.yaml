@@ -1650,7 +1650,7 @@ paths:
       security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Move the position, forwards or backwards.
       description: |
-        The consumer drops all its leases, retries and dead letters. With `keep`, the messages that it passes count as
+        The consumer drops all its leases, retries and dead letters. In a queue, the messages that it passes count as
         `skipped`. Counting may use half of the request timeout, and is too low if it needs more.
 
         ```
@@ -4248,13 +4248,13 @@ components:
       type: object
       description: |
         The messages that left the consumer without an ack. Only in responses to `GET`, for a consumer that has `keep`
-        or a total above 0. A consumer without `keep` counts only `dropped`, `collapsed` and the moves. Counting starts
+        or a total above 0. Without `keep` or `push`, only `dropped` is counted before the first lease. Counting starts
         once every node supports it. `moved` and `movedLost` appear after the first move.
       required: [expired, expiredDead, deleted, dropped, discarded, skipped, collapsed]
       properties:
         expired: { type: integer, format: int64, minimum: 0, description: Reached their own expiry. }
         expiredDead: { type: integer, format: int64, minimum: 0, description: The dead letters among `expired`. }
-        deleted: { type: integer, format: int64, minimum: 0, description: Deleted by a client. }
+        deleted: { type: integer, format: int64, minimum: 0, description: Deleted or unscheduled by a client. }
         dropped: { type: integer, format: int64, minimum: 0, description: Removed by a limit or a filling disk. }
         discarded: { type: integer, format: int64, minimum: 0, description: Dead letters that a client discarded. }
         skipped: { type: integer, format: int64, minimum: 0, description: 'Passed by a seek, a purge or a new filter.' }
@@ -4387,6 +4387,9 @@ components:
         lease: { type: string, description: 'An opaque value for ack, nack and extend.' }
         attempt: { type: integer, minimum: 1 }
         until: { type: string, format: date-time }
+        restart:
+          type: boolean
+          description: True after a timeout or a redrive. A worker that still runs the job must stop it and start again.
         message: { $ref: '#/components/schemas/EmbeddedMessage' }
     AckRequest:
       type: object

@@ -73,7 +73,8 @@ extension SQSCall {
                 let retries = remaining.compactMap { entry in
                     guard lost.contains(entry.lease) else { return entry }
                     // In a standard queue, an earlier handle works too, or a slow job would repeat for ever.
-                    if let message = open[entry.handle], entry.replacement == nil, !name.text.isFIFOName {
+                    let mayReplace = entry.replacement == nil && !name.text.isFIFOName
+                    if mayReplace, let message = open[entry.handle], !message.isRevoked {
                         let current = Lease(id: message.id, stamp: message.stamp)
                         return Settlement(handle: entry.handle, timeout: entry.timeout, replacement: current)
                     }

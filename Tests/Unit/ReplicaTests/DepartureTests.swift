@@ -22,8 +22,8 @@ final class DepartureTests: XCTestCase {
     }
 
     func testExpiredMessagesAreCountedOnceWhetherTheyArePassedOrCompacted() throws {
-        for group in [nil, "g"] {
-            let fixture = try ConsumerFixture { $0.keep = true }
+        for (group, keep) in [(nil, true), ("g", true), (nil, false), ("g", false)] as [(String?, Bool)] {
+            let fixture = try ConsumerFixture { $0.keep = keep }
             var draft = Draft(sender: "s", recipient: "q", content: "job", expires: .after(.seconds(3)))
             draft.group = group
             try fixture.send(Array(repeating: draft, count: 32))
@@ -46,7 +46,10 @@ final class DepartureTests: XCTestCase {
     }
 
     func testDeletionsDiscardsAndSeeksAreCountedAndSurviveEncoding() throws {
-        let fixture = try ConsumerFixture { $0.keep = true }
+        for keep in [true, false] { try assertExitsAreCounted(by: ConsumerFixture { $0.keep = keep }) }
+    }
+
+    private func assertExitsAreCounted(by fixture: ConsumerFixture) throws {
         let ids = try fixture.send(8)
         let leases = try fixture.lease(4)
         try fixture.run(.ack([leases[0]]))
@@ -64,6 +67,18 @@ final class DepartureTests: XCTestCase {
         XCTAssertLessThanOrEqual(state.encoded.count, state.encodedSize)
         try fixture.run(.remove)
         XCTAssertEqual(fixture.replica.core.consumers.snapshot.withDepartures, [])
+    }
+
+    func testCancelledSchedulesAreCountedOnce() throws {
+        let fixture = try ConsumerFixture { $0.keep = true }
+        let drafts = ["q", "q", "other", "q"].map { Draft(sender: "s", recipient: $0, content: "job") }
+        let result = try fixture.request(.schedule(drafts.map { (draft: $0, deliver: Expiry.after(.seconds(60))) }))
+        guard case .success(.scheduled(let pending)) = result else { return XCTFail("\(result)") }
+        try fixture.request(.cancelScheduled(pending[0].number, drafts[0].envelope))
+        let envelopes = Dictionary(uniqueKeysWithValues: pending.prefix(3).map { ($0.number, $0.draft.envelope) })
+        XCTAssertEqual(try fixture.request(.cancelSchedules(envelopes)), .success(.count(2)))
+        try fixture.run(.purge(cancelling: pending.map(\.number)))
+        XCTAssertEqual(totals(fixture), Departures(deleted: 3))
     }
 
     func testFilterChangesInPlace() throws {

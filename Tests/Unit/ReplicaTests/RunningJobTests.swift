@@ -71,6 +71,25 @@ final class RunningJobTests: XCTestCase {
         try queue.assertEnded(leases)
         XCTAssertEqual(queue.job(ids[0])?.reason, "cancelled: hangs")
         XCTAssertEqual(try queue.lease().map(\.id), [ids[1]])
+        try queue.run(.redrive(ids: nil, discard: true))
+        try queue.assertEnded(leases)
+    }
+
+    func testOnlyARevokedAttemptRestartsItsJob() throws {
+        let queue = try ConsumerFixture { ($0.timeout, $0.backoff) = (.seconds(5), []) }
+        let ids = try queue.send(1)
+        func restarts(leasingFor seconds: Int) throws -> Bool? {
+            let told = queue.start(.lease(max: 1, duration: .seconds(seconds)))
+            try queue.settle()
+            try queue.settle(after: .seconds(seconds + 1))
+            return told.leased?.first?.restarts
+        }
+        XCTAssertEqual(try restarts(leasingFor: 1), false)
+        XCTAssertEqual(try restarts(leasingFor: 6), false, "after an expired lease")
+        XCTAssertEqual(try restarts(leasingFor: 1), true, "after a timeout")
+        try queue.run(.cancel(ids: ids, reason: nil))
+        try queue.run(.redrive(ids: nil, discard: false))
+        XCTAssertEqual(try restarts(leasingFor: 1), true, "after a cancellation")
     }
 
     func testFifthFormatStoresNothingNew() throws {
@@ -115,7 +134,7 @@ final class RunningJobTests: XCTestCase {
         try queue.settle(after: .seconds(2))
         try queue.send(1)
         try queue.run(.ack(queue.lease()))
-        XCTAssertEqual(try queue.outcomes(expired), [.unknown])
+        XCTAssertEqual(try queue.outcomes(expired), [.expired])
         try queue.run(.change { _ in .success(ConsumerSettings(recipient: "other")) })
         XCTAssertEqual(try queue.outcomes(foreign), [.unknown])
     }
@@ -169,6 +188,18 @@ extension CompactionTests {
         try perform(.deleteMessage(leases[0].id))
         try run(for: 60)
         XCTAssertNil(try detail())
+    }
+
+    func testFullDiskDropsTheDetailButNotTheNack() throws {
+        try createQueue("q")
+        try send(2, to: "q")
+        let leases = try lease(2, from: "q")
+        limitDisk(toSpare: 4 << 20)
+        XCTAssertEqual(try perform(.consumer("q", .nack([leases[0]], reason: "no", detail: "trace"))), .done)
+        XCTAssertEqual(try perform(.consumer("q", .cancel(ids: [leases[1].id], reason: nil))), .count(1))
+        let snapshot = replica.core.consumers.snapshot
+        XCTAssertEqual(snapshot.openMessage(leases[0].id, of: "q")?.reason, "no")
+        XCTAssertNil(snapshot.detailRecord(of: leases[0].id, in: "q"))
     }
 
     func testRemovalCountsMovedCopiesAndRevivesNoLease() throws {

@@ -295,13 +295,9 @@ package final class ConsumerDispatcher {
         case .schedule(let drafts):
             scheduler.schedule(try scheduler.schedules(for: drafts), key: key, for: call)
             return nil
-        case .cancelScheduled(let number):
-            guard context.state.schedules.contains(number) else { throw .noSuchMessage }
-            scheduler.unschedule([number])
-        case .cancelSchedules(let numbers):
-            let pending = Set(numbers).sorted().filter(context.state.schedules.contains)
-            scheduler.unschedule(pending)
-            return .count(pending.count)
+        case .cancelScheduled(let number, let envelope):
+            guard scheduler.cancel([number], envelope: { _ in envelope }) > 0 else { throw .noSuchMessage }
+        case .cancelSchedules(let envelopes): return .count(scheduler.cancel(envelopes.keys.sorted()) { envelopes[$0] })
         case .recurring(let request): return try recurring.decide(request)
         case .hook(let name, _, let update): return try hooks.decide(name, update)
         case .deleteMessage(let id, let envelope): try removals.deleteMessage(id, envelope)
@@ -327,7 +323,8 @@ package final class ConsumerDispatcher {
         case .purge(let numbers, let unread):
             // Seek to the last log index, which includes scheduled messages that are delivered but not yet applied.
             admin.seek(name, after: context.lastIndex, unread: unread)
-            scheduler.unschedule(numbers)
+            let cancelled = scheduler.cancel(numbers) { _ in nil }
+            context.count(Departures(deleted: UInt64(cancelled)), for: name)
         case .lease(let max, let duration, let wait, let worker):
             context.beginHistory(of: name)
             server.enqueue(call, for: consumer, max: max, duration: duration, mayWait: wait > .zero, worker: worker)

@@ -42,9 +42,9 @@ final class DispatchContext {
         batch.add(change)
     }
 
-    /// Adds to the totals of a `keep` consumer.
+    /// Adds to the totals of a watched consumer.
     func count(_ departures: Departures, for name: ExactText) {
-        guard allows(.safeQueues), !departures.isEmpty, state.keeping[name] != nil else { return }
+        guard allows(.safeQueues), !departures.isEmpty, self[name]?.isWatched == true else { return }
         write(.count(name, departures.occurring(at: now)))
     }
 

@@ -30,7 +30,7 @@ final class LanePositions: DispatcherPart {
             queues.wake(queue)
             return false
         }
-        queue.lanes.countsExpired = consumer.settings.keep && context.allows(.safeQueues)
+        queue.lanes.countsExpired = consumer.isWatched && context.allows(.safeQueues)
         let floor = unreadFloor(of: consumer)
         // Before the fourth format, every message is plain.
         let mayHaveLanes = context.allows(.extendedConsumers)

@@ -23,8 +23,10 @@ final class Leases: DispatcherPart {
         let until = now.adding(duration ?? consumer.settings.lease)
         let worker = context.allows(.runningJobs) ? worker : nil
         let limit = consumer.settings.timeout.map(now.adding)
+        var restarted: Set<UInt64> = []
         let opened = messages.map { message in
             let previous = message.id > frontier ? nil : context.state.open[name]?[message.id]
+            if previous?.stamp == .zero { restarted.insert(message.id) }
             return OpenMessage(
                 id: message.id,
                 state: .leased,
@@ -40,8 +42,11 @@ final class Leases: DispatcherPart {
             )
         }
         tracker.update(opened, of: name)
-        return zip(opened, messages).map {
-            LeasedMessage(lease: Lease(id: $0.id, stamp: stamp), attempt: $0.attempt, until: until, message: $1)
+        return zip(opened, messages).map { open, message in
+            let lease = Lease(id: open.id, stamp: stamp)
+            var delivery = LeasedMessage(lease: lease, attempt: open.attempt, until: until, message: message)
+            delivery.restarts = restarted.contains(open.id)
+            return delivery
         }
     }
 
@@ -138,10 +143,14 @@ final class Leases: DispatcherPart {
                 continue
             }
             let isSkipped = closedThrough.map { lease.id <= $0 } ?? wasRemovedByRetention(lease.id, from: consumer)
-            if !isSkipped || context.state.moved[consumer.name]?.contains(lease.id) == true { lost.append(lease) }
+            if !isSkipped || leftAsDeadLetter(lease.id, from: consumer.name) { lost.append(lease) }
         }
         guard lost.isEmpty else { throw .leaseLost(lost) }
         return messages
+    }
+
+    private func leftAsDeadLetter(_ id: UInt64, from name: ExactText) -> Bool {
+        context.state.moved[name]?.contains(id) == true || context.state.history.exits.lists[name]?[id] == .discarded
     }
 
     private func wasRemovedByRetention(_ id: UInt64, from consumer: Consumer) -> Bool {

@@ -63,6 +63,9 @@ package struct OpenMessage: Hashable, Sendable {
         return started.adding(timeout)
     }
 
+    /// Whether a timeout or a cancellation has ended the latest attempt.
+    package var isRevoked: Bool { stamp == .zero && storedStart != nil }
+
     /// Makes the latest lease invalid, even for a late ack.
     mutating func revokeLease() {
         storedStart = started
@@ -96,6 +99,8 @@ package struct LeasedMessage: Hashable, Sendable {
     package var attempt: Int
     package var until: Timestamp
     package var message: Message
+    /// Whether a timeout or an operator ended the previous attempt, so that its handler must not adopt this lease.
+    package var restarts = false
 
     package init(lease: Lease, attempt: Int, until: Timestamp, message: Message) {
         self.lease = lease

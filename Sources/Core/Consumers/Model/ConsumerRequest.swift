@@ -8,9 +8,10 @@ package indirect enum ConsumerRequest: Sendable {
     case consumer(ExactText, ConsumerOperation, visible: (@Sendable (MessageFilter) -> Bool)? = nil)
     /// Returns `.scheduled` or `.repeated`.
     case schedule([(draft: Draft, deliver: Expiry)])
-    case cancelScheduled(UInt64)
+    /// With an envelope, the queues that would have received the message count it as deleted.
+    case cancelScheduled(UInt64, Envelope? = nil)
     /// Cancels those that are still pending, and returns `.count`.
-    case cancelSchedules([UInt64])
+    case cancelSchedules([UInt64: Envelope])
     case recurring(RecurringRequest)
     /// The closure maps the current hook, if any, to a valid one of the same name, or to nil to remove it. It must be
     /// quick and may run more than once. Returns `.hook`, or `.done` for nil. `provider` is that of the new hook,

@@ -1,8 +1,7 @@
 import Coding
 package import Messaging
 
-/// How many messages have left a consumer without an ack. Without `keep`, only `dropped`, `collapsed` and the
-/// moves are counted.
+/// How many messages have left a consumer without an ack. See `Consumer.isWatched`.
 package struct Departures: Hashable, Sendable {
     /// An unread message is counted once the consumer passes it, or compaction removes it.
     package var expired: UInt64

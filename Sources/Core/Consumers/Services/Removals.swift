@@ -80,7 +80,7 @@ final class Removals: DispatcherPart {
 
     func delete(_ id: UInt64, _ envelope: Envelope?) {
         let withOpen = context.state.consumers(withOpen: id)
-        let awaiting = envelope.map { KeepingConsumers(context.state).awaiting(id, $0) }
+        let awaiting = envelope.map { KeepingConsumers(context.state).watchedAwaiting(id, $0) }
         for name in awaiting ?? withOpen {
             context.count(Departures(deleted: 1), for: name)
             _ = queues[name]?.lanes.takeExpired(through: id) { $0 == id }

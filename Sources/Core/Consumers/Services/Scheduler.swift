@@ -62,7 +62,23 @@ final class Scheduler: DispatcherPart {
         indexSchedule(schedule, number: number)
     }
 
-    func unschedule(_ numbers: [UInt64]) {
+    /// Removes the schedules that are still pending, and returns their number. Their queues count them as deleted.
+    func cancel(_ numbers: [UInt64], envelope: (UInt64) -> Envelope?) -> Int {
+        let pending = numbers.filter(context.state.schedules.contains)
+        var counts: [ExactText: UInt64] = [:]
+        for envelope in pending.compactMap(envelope) {
+            // The message would have had an id that every consumer has yet to read.
+            let names = KeepingConsumers(context.state).watchedAwaiting(context.nextMessageID, envelope)
+            for name in names { counts[name, default: 0] += 1 }
+        }
+        for (name, count) in counts.sorted(by: { $0.key < $1.key }) {
+            context.count(Departures(deleted: count), for: name)
+        }
+        unschedule(pending)
+        return pending.count
+    }
+
+    private func unschedule(_ numbers: [UInt64]) {
         guard !numbers.isEmpty else { return }
         for number in numbers { unindexSchedule(number) }
         context.write(.unschedule(numbers))

@@ -112,9 +112,14 @@ package struct KeepingConsumers: Sendable {
     }
 
     /// Those of `othersAwaiting` that workers or pushes have used.
-    package func watchedOthersAwaiting(_ id: UInt64, _ envelope: Envelope) -> [ExactText] {
+    private func watchedOthersAwaiting(_ id: UInt64, _ envelope: Envelope) -> [ExactText] {
         guard state.receivers.watchedCount > state.keeping.count else { return [] }
         return othersAwaiting(id, envelope).filter { state.table[$0]?.isWatched == true }
+    }
+
+    /// All watched consumers for which the message is unread or open.
+    package func watchedAwaiting(_ id: UInt64, _ envelope: Envelope) -> [ExactText] {
+        awaiting(id, envelope) + watchedOthersAwaiting(id, envelope)
     }
 
     private func awaiting(_ id: UInt64, _ envelope: Envelope, in index: ConsumerIndex<ExactText>, keep: Bool)

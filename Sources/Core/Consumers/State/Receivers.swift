@@ -64,6 +64,6 @@ extension Consumer {
     /// Whether the consumer has no `keep`, and receives exactly the messages for its own name.
     var isMailbox: Bool { !settings.keep && settings.filter.onlyRecipient == name }
 
-    /// Whether it is reported if a limit removes the consumer's unhandled messages.
-    var isWatched: Bool { settings.isMonitored || hasWorkers }
+    /// Whether the consumer is a queue, which counts every message that leaves it without an ack.
+    package var isWatched: Bool { settings.isMonitored || hasWorkers }
 }

@@ -115,8 +115,7 @@ struct RetentionJudge: Sendable {
         let names =
             switch verdict.fate {
             case .abandoned: keeping.othersAwaiting(item.id, envelope)
-            case .beyondLimit: (verdict.message?.awaiting ?? []) + keeping.watchedOthersAwaiting(item.id, envelope)
-            case .kept, .finished: keeping.awaiting(item.id, envelope)
+            case .beyondLimit, .kept, .finished: keeping.watchedAwaiting(item.id, envelope)
             }
         return names.isEmpty ? nil : (envelope.lane, names)
     }

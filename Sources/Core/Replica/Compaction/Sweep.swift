@@ -184,10 +184,8 @@ struct Sweep {
         guard let (lane, names) = try judge.losers(of: item, verdict) else { return [] }
         if judge.writesFifthFormat {
             // Without a trusted clock, a limit also removes messages that are already reported as expired.
-            let overdue = verdict.message.flatMap { ($0.expires ?? .latest) <= judge.reportTime ? $0.awaiting : nil }
-            let hasExpired = verdict.hasExpired || overdue != nil
-            let counted = overdue ?? names
-            casualties += counted.map { Casualty(id: item.id, lane: lane, consumer: $0, hasExpired: hasExpired) }
+            let hasExpired = verdict.hasExpired || (verdict.message?.expires ?? .latest) <= judge.reportTime
+            casualties += names.map { Casualty(id: item.id, lane: lane, consumer: $0, hasExpired: hasExpired) }
             readBudget -= Self.casualtyBytes * names.count
         }
         return verdict.hasExpired ? [] : names

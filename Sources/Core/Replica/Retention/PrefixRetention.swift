@@ -22,12 +22,11 @@ final class PrefixRetention: ReplicaComponent {
             let broker = state.broker
             let consumers = state.consumers
             let keepsPerMessage = broker.hasPolicyLimits && !broker.keepHoldsLog && consumers.hasKeepingConsumer
-            let needsCarries = keepsTotals && (consumers.hasKeepingConsumer || !consumers.hooks.isEmpty)
-            let reportsLosses = keepsTotals && consumers.hasWatchedConsumer
+            let needsCarries = keepsTotals && (consumers.hasWatchedConsumer || !consumers.hooks.isEmpty)
             if broker.compaction.lastCarry != nil || consumers.needsRecords || needsCarries {
                 self = .nothing
             } else {
-                self = keepsPerMessage || state.exemptsFromPolicy || reportsLosses ? .expiry : .policyAndExpiry
+                self = keepsPerMessage || state.exemptsFromPolicy ? .expiry : .policyAndExpiry
             }
         }
     }

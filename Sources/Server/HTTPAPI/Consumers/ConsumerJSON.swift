@@ -41,6 +41,7 @@ extension [UInt8] {
         add("lease", delivery.lease.description)
         add("attempt", delivery.attempt)
         add("until", delivery.until.description)
+        if delivery.restarts { add("restart", true) }
         append(jsonKey: "message")
         append(json: delivery.message, embeddingJSON: true)
     }

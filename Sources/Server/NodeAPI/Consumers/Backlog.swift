@@ -58,7 +58,7 @@ struct BacklogReader: Sendable {
 
     private func countExpired(besides backlog: Backlog) async throws -> UInt64 {
         let consumer = backlog.consumer
-        guard consumer.settings.keep, !backlog.isLowerBound, backlog.unread < Backlog.unreadMax else { return 0 }
+        guard consumer.isWatched, !backlog.isLowerBound, backlog.unread < Backlog.unreadMax else { return 0 }
         let stored = try await countUnread(of: consumer) { $0.includingExpired }.backlog.unread
         guard stored > backlog.unread else { return 0 }
         return snapshot.departures(of: consumer.name).expired + UInt64(stored - backlog.unread)

@@ -21,7 +21,7 @@ extension ConsumerAttempt {
         through last: UInt64 = .max,
         except filter: MessageFilter? = nil
     ) async -> Departures {
-        guard let consumer = snapshot[name], consumer.settings.keep, replica.status.countsDepartures else {
+        guard let consumer = snapshot[name], consumer.isWatched, replica.status.countsDepartures else {
             return Departures()
         }
         guard caller.mayConsume(consumer.settings.filter), snapshot.mayHaveUnread(consumer) else {
@@ -46,7 +46,8 @@ extension ConsumerAttempt {
         guard let through else { return next(0) }
         onPrimary {
             settings(of: name) { settings in
-                guard settings?.keep == true else { return next(0) }
+                let isWatched = settings?.keep == true || replica.recentConsumers[name]?.isWatched == true
+                guard isWatched else { return next(0) }
                 runAsync { next(await countSkipped(of: name, in: try await snapshot(), through: through).expired) }
             }
         }

@@ -96,8 +96,8 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
         }
         try node.serve(call, isRepeatable: true) { step in
             let snapshot = try await step.snapshotOnPrimary()
-            // Keep only the numbers, because no memory is reserved for the drafts.
-            let (numbers, last, more) = try await step.readSchedules { record in
+            // Keep only the envelopes, because no memory is reserved for the drafts.
+            let (envelopes, last, more) = try await step.readSchedules { record in
                 let page = try snapshot.scheduled(
                     matching: filter,
                     after: after,
@@ -105,9 +105,11 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
                     bytesMax: MessageQuery.usualBytesMax,
                     record: record
                 )
-                return (page.drafts.filter { call.caller.maySend($0.draft) }.map(\.number), page.last, page.more)
+                let allowed = page.drafts.filter { call.caller.maySend($0.draft) }
+                let envelopes = Dictionary(uniqueKeysWithValues: allowed.map { ($0.number, $0.draft.envelope) })
+                return (envelopes, page.last, page.more)
             }
-            let (count, copies) = try await step.commit(.cancelSchedules(numbers))
+            let (count, copies) = try await step.commit(.cancelSchedules(envelopes))
             return call.page(after: "\(last)", more: more) { $0.add("count", count) }.stored(copies: copies)
         }
     }
@@ -118,7 +120,8 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
             let snapshot = try await step.snapshot()
             let entry = try await step.readSchedules { try snapshot.scheduled(number: number, record: $0) }
             guard let entry, call.caller.maySend(entry.draft) else { throw Problem(ConsumerError.noSuchMessage) }
-            return .noContent.stored(copies: try await step.commit(.ignoringResult(.cancelScheduled(number))).copies)
+            let request = ConsumerRequest.cancelScheduled(number, entry.draft.envelope)
+            return .noContent.stored(copies: try await step.commit(.ignoringResult(request)).copies)
         }
     }
 }

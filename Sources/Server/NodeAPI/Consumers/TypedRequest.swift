@@ -27,8 +27,8 @@ package struct TypedRequest<Value: Sendable>: Sendable {
         Self(untyped: .schedule(drafts)) { $0.asScheduled }
     }
 
-    static func cancelSchedules(_ numbers: [UInt64]) -> Self where Value == Int {
-        Self(untyped: .cancelSchedules(numbers)) { $0.asCount }
+    static func cancelSchedules(_ envelopes: [UInt64: Envelope]) -> Self where Value == Int {
+        Self(untyped: .cancelSchedules(envelopes)) { $0.asCount }
     }
 
     /// - Parameter request: has the action `set`.

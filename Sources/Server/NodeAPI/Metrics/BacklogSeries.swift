@@ -101,7 +101,7 @@ extension MetricsText {
             // Write zeros too, so that an alert sees the first increase.
             let settings = consumer.settings
             for (reason, count) in counts {
-                let mayIncrease = reason == "collapsed" ? settings.collapse : settings.keep || reason == "dropped"
+                let mayIncrease = reason == "collapsed" ? settings.collapse : consumer.isWatched || reason == "dropped"
                 guard mayIncrease || count > 0 else { continue }
                 add(metric, ["consumer": consumer.name.text, "reason": reason], Double(count))
             }

@@ -38,7 +38,8 @@ extension Pusher {
             subscription(of: consumer).capacity(for: consumer) > 0
         else { return false }
         let now = replica.time
-        let timeout = consumer.settings.lease * 0.9
+        // A request that outlasted the queue's timeout would run beside its retry.
+        let timeout = min(consumer.settings.lease * 0.9, consumer.settings.timeout ?? consumer.settings.lease)
         let leaseLeft = max(delivery.until, now).millisecondsSinceEpoch - now.millisecondsSinceEpoch
         guard Duration.milliseconds(leaseLeft) >= timeout else { return false }
 

@@ -27,7 +27,7 @@ struct ConsumerHistory {
 
     mutating func record(_ request: ConsumerRequest) {
         switch request {
-        case .cancelScheduled(let number): cancellations.insert(number)
+        case .cancelScheduled(let number, _): cancellations.insert(number)
         case .consumer(_, .ack(let leases, _), _): acks.formUnion(leases)
         case .consumer(_, .extend(let leases, _), _): extensions.formUnion(leases)
         case .consumer(_, .nack(let leases, _, _, let isFinal, _), _):

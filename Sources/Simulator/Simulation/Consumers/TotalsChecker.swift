@@ -4,7 +4,8 @@ import Raft
 import Replica
 
 /// Replays a committed log, and checks that the totals of each `keep` consumer count every message exactly once that
-/// has left it without an ack, and that none of those appears as acknowledged.
+/// has left it without an ack, and that none of those appears as acknowledged. Other queues must count none twice.
+/// They may miss some, because a change to them does not discard a compaction scan.
 struct TotalsChecker {
     /// The time since a consumer was created, moved by a seek or given another filter.
     private struct Period {
@@ -48,7 +49,7 @@ struct TotalsChecker {
         }
         // Ignore errors, because the oracle already reports entries that can't be applied.
         try? state.apply(entry)
-        for name in restarted where format >= .fifth && snapshot[name]?.settings.keep == true {
+        for name in restarted where format >= .fifth && snapshot[name]?.isWatched == true {
             periods[name] = Period(owed: pending(for: name), countedBefore: counted(for: name))
         }
     }
@@ -56,7 +57,7 @@ struct TotalsChecker {
     private func restartedConsumer(_ change: ConsumerChange) -> ExactText? {
         switch change {
         case .define(let new): snapshot[new.name]?.settings.filter == new.settings.filter ? nil : new.name
-        case .seek(let name, _), .remove(let name): name
+        case .seek(let name, _), .remove(let name), .noteWorkers(let name): name
         default: nil
         }
     }
@@ -88,7 +89,8 @@ struct TotalsChecker {
             oracle.violation(.workerMisled, "\(name.text) reports \(id) as acknowledged")
         }
         let count = counted(for: name) - period.countedBefore
-        guard count != departed.count else { return }
+        let isExact = snapshot[name]?.settings.keep == true
+        guard isExact ? count != departed.count : count > departed.count else { return }
         let place = "by entry \(state.broker.appliedIndex), \(name.text)"
         oracle.violation(.gapUnreported, "\(place) has lost \(departed.sorted()), but counts \(count)")
     }

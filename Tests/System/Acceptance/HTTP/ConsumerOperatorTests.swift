@@ -56,6 +56,27 @@ final class ConsumerOperatorTests: AcceptanceTestCase {
         XCTAssertEqual("\(failure.attempt) \(failure.reason)", "1 lease expired")
     }
 
+    func testMetricsShowARunningJobAndTheLossOfItsMovedCopy() async throws {
+        try await node.expect(200, "PATCH \(path)", #"{"keep":true,"deadTo":"\#(party)-dead"}"#)
+        _ = try await send("hangs")
+        try await node.expect(200, "POST \(path)/lease")
+        let draft = #"{"sender":"shop","recipient":"\#(party)","content":"job","expires":"5s"}"#
+        let id = try await node.expect(201, "POST /messages", draft).id
+        try await node.expect(200, "POST \(path)/lease")
+        try await node.expect(200, "POST \(path)/cancel", #"{"ids":[\#(id)]}"#)
+        let ranges: [String: ClosedRange<Double>] = [
+            "oldest_running_seconds": 1...300, "moved_total": 1...1, "moved_lost_total": 1...1,
+        ]
+        for primary in try await nodes(withRoles: ["primary"]) {
+            for (metric, range) in ranges {
+                let series = #"tandem_consumer_\#(metric){consumer="\#(party)"} "#
+                try await waitForSample(on: primary) {
+                    $0.hasPrefix(series) && range.contains(Double($0.dropFirst(series.count)) ?? 0)
+                }
+            }
+        }
+    }
+
     func testEditedGetResponseIsAcceptedByPut() async throws {
         let changed = try await node.get(path).text.replacing(#""attempts":1"#, with: #""attempts":7"#)
         let stored = try await node.expect(200, "PUT \(path)", changed)

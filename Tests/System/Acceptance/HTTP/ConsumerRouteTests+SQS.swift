@@ -40,4 +40,17 @@ extension ConsumerRouteTests {
         let error = try await sqs("SendMessage", queue + #","MessageBody":"late""#, status: 400)
         XCTAssertEqual("\(error.__type)", "com.amazonaws.sqs#QueueDoesNotExist")
     }
+
+    func testSQSWorkerCannotAcknowledgeACancelledJob() async throws {
+        let url = try await sqs("CreateQueue", #""QueueName":"\#(party)""#).QueueUrl
+        let queue = #""QueueUrl":"\#(url)""#
+        _ = try await send("hangs")
+        let handle = try await sqs("ReceiveMessage", queue).Messages[0].ReceiptHandle
+        let id = try await node.expect(200, "GET /consumers/\(party)/open").open[0].message.id
+        try await node.expect(200, "POST /consumers/\(party)/cancel", #"{"ids":[\#(id)]}"#)
+        _ = try await sqs("DeleteMessage", queue + #","ReceiptHandle":"\#(handle)""#)
+        let job = try await node.expect(200, "GET /consumers/\(party)/messages/\(id)")
+        XCTAssertEqual("\(job.state)", "dead")
+        _ = try await sqs("DeleteQueue", queue)
+    }
 }

@@ -17,7 +17,10 @@ final class ConsumerAccessTests: SecuredClusterTestCase {
         let job = try await api.expect(200, "POST /consumers/alice/lease", headers: alice).deliveries[0]
         XCTAssertEqual("\(job.message.content.url)", "http://\(Self.confidential)", "TLS must not rewrite content")
         let leases = #"{"leases":["\#(job.lease)"]}"#
-        let bodies = ["ack": leases, "nack": leases, "release": leases, "extend": leases, "seek": #"{"after":0}"#]
+        let bodies = [
+            "ack": leases, "nack": leases, "release": leases, "extend": leases, "seek": #"{"after":0}"#,
+            "cancel": #"{"ids":[\#(job.message.id)]}"#,
+        ]
         let routes = try OpenAPI().operations().filter { $0.path.hasPrefix("/consumers/") && $0.method != "PUT" }
         let hidden =
             routes.map { $0.name.replacing("{name}", with: "alice").replacing("{id}", with: "\(job.message.id)") }

@@ -73,6 +73,7 @@ struct Tenant {
         case ["revocations"]: #"{"issuer":"\#(name)","subject":"server"}"#
         case ["consumers", "{name}"]: #"{"recipient":"\#(queue)","paused":true}"#
         case ["consumers", "{name}", "ack"]: #"{"through":\#(messageID)}"#
+        case ["consumers", "{name}", "cancel"]: #"{"ids":[\#(messageID)]}"#
         case ["consumers", "{name}", "seek"]: #"{"after":0}"#
         case ["consumers", "{name}", "nack"], ["consumers", "{name}", "release"], ["consumers", "{name}", "extend"]:
             #"{"leases":["\#(lease)"]}"#

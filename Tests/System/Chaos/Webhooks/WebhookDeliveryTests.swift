@@ -51,6 +51,21 @@ final class WebhookDeliveryTests: WebhookTestCase {
         XCTAssertEqual(failure.reason, "HTTP 422")
     }
 
+    func testQueuesTimeoutEndsTheRequest() async throws {
+        let closed = expectation(description: "the node closes the connection")
+        closed.assertForOverFulfill = false
+        let receiver = try startReceiver { _, connection in if connection.readRequest() == nil { closed.fulfill() } }
+        let client = try await startNode(pushingTo: receiver.url).client()
+        let consumer = try await subscribe(client, to: receiver.url) {
+            $0.lease = .seconds(600)
+            $0.timeout = .seconds(1)
+        }
+        try await send(["hangs"], with: client)
+        await fulfillment(of: [closed], timeout: 20)
+        let dead = try await deadAfterDraining(consumer)
+        XCTAssertEqual(dead, 1)
+    }
+
     func testStatus410PausesTheConsumerWithoutUsingAnAttempt() async throws {
         let receiver = try startReceiver { $1.respond($0.path == "/old" ? "410 Gone" : "200 OK") }
         let client = try await startNode(pushingTo: receiver.url).client()
