@@ -150,7 +150,7 @@
     - errors: The consumer does not exist
 
 - name: a handler that returns because it was cancelled has not finished its job
-  only: [python, asyncio, processes, javascript]
+  only: [swift, python, asyncio, processes, javascript]
   queue: {attempts: 1}
   grace: 0.1
   jobs: {a: {do: [quit], result: true}}
@@ -172,7 +172,7 @@
     - results: {c: null}
 
 - name: an unusual error fails its attempt at once
-  only: [python, asyncio, processes, javascript]
+  only: [swift, python, asyncio, processes, javascript]
   queue: {attempts: 1, lease: 1h}
   jobs: {a: {do: [odd]}, b: {result: true}}
   steps:
@@ -180,13 +180,13 @@
     - counts: {leased: 0, dead: 1}
 
 - name: a large integer stays exact
-  only: [python, javascript]
+  only: [swift, python, javascript]
   jobs: {a: {do: [echo], number: 3889108265204450030}}
   steps:
     - output: [start a 1, number 3889108265204450030]
 
 - name: an integer of thousands of digits harms no other job
-  only: [python, javascript]
+  only: [swift, python, javascript]
   concurrency: 3
   queue: {attempts: 1, lease: 1h}
   jobs: {a: {result: true}, b: {digits: 4400}, c: {result: true}}
@@ -204,8 +204,20 @@
     - add: {a: {result: true}}
     - results: {a: null}
 
+- name: a proxy's own response is an outage once the URL has worked
+  only: [swift]
+  proxy: true
+  jobs: {a: {result: true}}
+  steps:
+    - results: {a: null}
+    - proxy_responds: 404
+    - proxy_responds: 403
+    - proxy_responds: 200
+    - add: {b: {result: true}}
+    - results: {b: null}
+
 - name: a proxy's own response cancels no job
-  only: [python, javascript]
+  only: [swift, python, javascript]
   proxy: true
   queue: {lease: 3s, backoff: [1h]}
   jobs: {a: {do: [hold], result: true}}
@@ -217,7 +229,7 @@
     - output: [start a 1]
 
 - name: one request extends all leases, and a lost one cancels only its job
-  only: [python, javascript]
+  only: [swift, python, javascript]
   proxy: true
   concurrency: 3
   queue: {lease: 2s}
@@ -229,13 +241,22 @@
     - output: [start a 1, start b 1, start c 1, cancelled b]
 
 - name: an operator's cancel frees the slot of a handler that hangs
-  only: [python, javascript]
+  only: [swift, python, javascript]
   queue: {lease: 1s}
   jobs: {a: {do: [hang]}, b: {result: true}}
   steps:
     - output: [start a 1]
     - cancel: a
     - results: {b: null}
+
+- name: the retry after a timeout starts afresh in the same worker
+  also: [processes]
+  concurrency: 2
+  queue: {timeout: 3s, attempts: 2, backoff: []}
+  jobs: {a: {do: [hold, return], value: second, result: true}}
+  steps:
+    - results: {a: second}
+    - output: [start a 1, cancelled a, start a 2]
 
 - name: a crash fails only its own job
   only: [processes]
@@ -271,14 +292,14 @@
     - counts: {leased: 0, waiting: 1, dead: 0}
 
 - name: a handler that blocks the event loop keeps its lease
-  only: [asyncio]
+  only: [swift, asyncio]
   queue: {lease: 1s}
   jobs: {a: {do: [block]}}
   steps:
     - outlasts_lease: a
 
 - name: a running job names its worker, and an operator can cancel it
-  only: [python, processes, javascript]
+  only: [swift, python, processes, javascript]
   queue: {lease: 1s}
   jobs: {a: {do: [quit], result: true}, b: {}}
   steps:
@@ -289,7 +310,7 @@
     - failures: {a: cancelled}
 
 - name: a failed attempt has its traceback
-  only: [python, processes, javascript]
+  only: [swift, python, processes, javascript]
   queue: {attempts: 1}
   jobs: {a: {do: [raise]}}
   steps:
@@ -297,7 +318,7 @@
     - details: {a: broken a}
 
 - name: the queue's timeout cancels the handler
-  only: [python, javascript]
+  only: [swift, python, javascript]
   queue: {lease: 1h, timeout: 2s, attempts: 1}
   jobs: {a: {do: [hold], result: true}, b: {}}
   steps:

@@ -47,6 +47,8 @@ enum ScenarioWorker {
         case "hold": try await hold(script.name)
         case "quit": try? await hold(script.name)
         case "hang": await withUnsafeContinuation { (_: UnsafeContinuation<Void, Never>) in }
+        case "block": await blockEveryThread()
+        case "crash": kill(getpid(), SIGKILL)
         case "odd": throw CancellationError()
         case "echo": say("number \(try message.decodeContent(as: Echo.self).number)")
         default: break
@@ -64,6 +66,13 @@ enum ScenarioWorker {
         } catch {
             say("cancelled \(name)")
             throw error
+        }
+    }
+
+    private static func blockEveryThread() async {
+        await withTaskGroup(of: Void.self) { group in
+            // The pool slowly adds threads while others are blocked.
+            for _ in 0..<1000 { group.addTask { _ = sleep(600) } }
         }
     }
 

@@ -33,6 +33,14 @@ final class CallPlanTests: XCTestCase {
         XCTAssertEqual(pauses, [50, 100, 200, 400, 800, 1000, 1000].map { .milliseconds($0) })
     }
 
+    func testPageOfAProxyDoesNotConfirmAWrite() {
+        var plan = CallPlan(Call(.post, "/consumers/q/nack", isWrite: true), nodes: ["http://a"])
+        let page = HTTPClientResponse(status: .ok, headers: [.contentType: "text/html"], body: Array("<p>".utf8))
+        let step = plan.step(after: .success(page), from: plan.firstURL)
+        guard case .fail(let error) = step else { return XCTFail("\(step)") }
+        XCTAssertEqual(error.code, .outcomeUnknown)
+    }
+
     func testCallWaitsForTheLongestRetryAfterOnceEveryNodeHasFailed() {
         var plan = CallPlan(Call(.get, "/status", isWrite: false), nodes: ["http://a", "http://b", "http://c"])
         func unavailable(_ seconds: String) -> Result<HTTPClientResponse, HTTPClientError> {

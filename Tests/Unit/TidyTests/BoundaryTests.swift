@@ -64,7 +64,7 @@ final class BoundaryTests: XCTestCase {
             "Coding", "HTTPTransport", "Messaging", "TandemAPI", "TandemClient", "TandemURLSession",
             "URLSessionTransport",
         ]
-        let allowed = targets + ["Darwin", "Foundation", "HTTPTypes", "Synchronization"]
+        let allowed = targets + ["Darwin", "Dispatch", "Foundation", "HTTPTypes", "Synchronization"]
         for file in try SourceTree.swiftSources() where targets.contains(file.target) {
             XCTAssertEqual(imports(of: file, onLinux: false).subtracting(allowed), [], file.path)
         }

@@ -55,7 +55,11 @@ struct CallPlan {
     }
 
     private mutating func step(after response: HTTPClientResponse, from url: String) -> Step {
-        if response.status.kind == .successful { return .deliver(response) }
+        if response.status.kind == .successful {
+            // Some writes ignore the body, so a proxy's own page would pass for their confirmation.
+            let isPage = !response.body.isEmpty && response.headers[.contentType]?.hasPrefix("text/") == true
+            return call.isWrite && isPage ? .fail(TandemError(unexpectedResponseTo: call)) : .deliver(response)
+        }
         record(response)
         let error = TandemError(response, to: call, from: url)
         if error.code == .outcomeUnknown, call.isRepeatable { return doubt(because: error) }

@@ -42,10 +42,7 @@ extension TandemClient {
         do {
             return try JSONDecoder().decode(type, from: Data(response.body))
         } catch {
-            let message =
-                "\(call.method.rawValue) \(call.target): unexpected response; check that the URL points to Tandem"
-            // For a write, the outcome is unknown: the server reported success, but its response is unreadable.
-            throw TandemError(call.isWrite ? .outcomeUnknown : .invalidResponse, message)
+            throw TandemError(unexpectedResponseTo: call)
         }
     }
 }

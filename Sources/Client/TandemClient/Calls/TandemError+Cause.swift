@@ -34,6 +34,12 @@ extension TandemError {
         }
     }
 
+    /// The error for a successful response that is unreadable. The outcome of a write is then unknown.
+    init(unexpectedResponseTo call: Call) {
+        let message = "\(call.method.rawValue) \(call.target): unexpected response; check that the URL points to Tandem"
+        self.init(call.isWrite ? .outcomeUnknown : .invalidResponse, message)
+    }
+
     /// The error for a call that got no response.
     init(_ failure: HTTPClientError, of call: Call) {
         let code: Code =

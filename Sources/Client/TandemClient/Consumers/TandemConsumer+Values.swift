@@ -212,8 +212,8 @@ extension TandemConsumer {
         public let dead: Int
         /// Whether retention may have removed unhandled messages since the last ack or seek.
         public let gap: Bool
-        /// The messages that left without an ack. A consumer without `keep` counts only `dropped`, and has nil until
-        /// then. Nodes up to version 0.3.0 return nil.
+        /// The messages that left without an ack. Without `keep`, it is nil until there are any. Nodes up to
+        /// version 0.3.0 return nil.
         public let totals: Totals?
         /// Why an operator should check the consumer, such as `dead` or `dropped`, the most urgent reason first. Later
         /// versions may add reasons. Nodes up to version 0.3.0 return nil.
@@ -271,6 +271,8 @@ extension TandemConsumer {
         public let until: Timestamp
         /// The message to handle.
         public let message: Message
+        /// True if a handler that still runs an earlier attempt must stop.
+        let restart: Bool?
     }
 
     /// A message that was delivered but not acknowledged.

@@ -9,6 +9,8 @@ extension TandemConsumer {
         public var gracePeriod: Duration
         /// Receives the errors that don't stop the worker: failed handlers, released and lost leases, and outages.
         public var onError: @Sendable (any Error, Delivery?) -> Void
+        /// False if each handler starts a process, whose crash harms no other job.
+        package var jobsShareProcess = true
 
         /// Creates options.
         public init(

@@ -14,6 +14,9 @@ actor Worker {
     private typealias Outcome = WorkerJob.Outcome
     private typealias Request = Task<Result<Int, TandemError>, Never>
 
+    nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
+
+    private nonisolated let executor = WorkerExecutor()
     private let consumer: TandemConsumer
     private let options: TandemConsumer.WorkOptions
     private let handler: Handler
@@ -38,6 +41,7 @@ actor Worker {
     private var renewal: Task<Void, Never>?
     /// The cancelled handlers that still run, but have lost their slots.
     private var abandonedCount = 0
+    private var quarantine = Quarantine()
     private var isStopping = false
     private var isGracePeriodOver = false
 
@@ -107,21 +111,28 @@ actor Worker {
 
     private func leaseUntilDone() async throws(TandemError) {
         let settings = try await consumer.status().settings
-        let wanted = max(settings.lease ?? .zero, Self.leaseMin)
+        // The worker learns of a timeout only from an extension.
+        let wanted = max([settings.lease, settings.timeout].compactMap { $0 }.min() ?? .zero, Self.leaseMin)
         if renewal == nil || wanted != duration {
             duration = wanted
             renewal?.cancel()
-            renewal = Task { await renewLeases(for: wanted) }
+            renewal = executor.start { await self.renewLeases(for: wanted) }
         }
         leasesSingly = settings.maxBatchPerGroup != nil
+        if options.jobsShareProcess, options.concurrency > 1 { quarantine.attempts = settings.attempts ?? 0 }
         var wait = Duration.zero
         while !Task.isCancelled {
-            let free = min(options.concurrency - jobs.count, leasesSingly ? 1 : Self.leasesMax)
+            let isAlone = quarantine.isActive
+            if quarantine.waits(for: jobs.values, lease: duration) || (isAlone && !acks.isEmpty) {
+                _ = await executor.sleep(for: CallPlan.firstPause)
+                continue
+            }
+            let free = min(options.concurrency - jobs.count, leasesSingly || isAlone ? 1 : Self.leasesMax)
             guard free > 0 else {
                 for await _ in freedSlots.stream { break }
                 continue
             }
-            let request = Task { [wait] in await lease(max: free, wait: wait) }
+            let request = executor.start { [wait] in await self.lease(max: free, wait: wait, isAlone: isAlone) }
             leaseRequest = request
             let count = try await request.value.get()
             wait = options.untilEmpty && count > 0 ? .zero : Self.leaseWait
@@ -132,18 +143,38 @@ actor Worker {
         }
     }
 
-    private func lease(max: Int, wait: Duration) async -> Result<Int, TandemError> {
+    private func lease(max: Int, wait: Duration, isAlone: Bool) async -> Result<Int, TandemError> {
         do throws(TandemError) {
             let deliveries = try await consumer.lease(max: max, for: duration, wait: wait)
-            for delivery in deliveries { accept(delivery) }
+            await admit(deliveries, isAlone: isAlone)
             return .success(deliveries.count)
         } catch {
             return .failure(error)
         }
     }
 
-    private func accept(_ delivery: Delivery) {
+    private func admit(_ deliveries: [Delivery], isAlone: Bool) async {
+        let lastRetries = deliveries.filter { quarantine.isLastRetry($0) && jobs[$0.message.id]?.needsLease != true }
+        let leases = lastRetries.isEmpty ? [] : await Quarantine.suspects(among: lastRetries, of: consumer)
+        let suspects = lastRetries.filter { leases.contains($0.lease) }
+        let release = quarantine.judge(suspects, isAlone: isAlone, beside: jobs.values, lease: duration)
+        for delivery in suspects {
+            accept(delivery, release: release)
+            jobs[delivery.message.id]?.isSuspect = release == nil
+        }
+        // Any other job could crash the process before the suspects are released.
+        let releases = release == nil ? [] : suspects.compactMap { jobs[$0.message.id]?.supervisor }
+        for supervisor in releases { await supervisor.value }
+        for delivery in deliveries where !leases.contains(delivery.lease) { accept(delivery) }
+    }
+
+    private func accept(_ delivery: Delivery, release: Release? = nil) {
         let id = delivery.message.id
+        if delivery.restart == true, let job = jobs[id], job.state == .running {
+            let error = TandemError(.rejected, "stopping the job, because it timed out, or an operator restarted it")
+            options.onError(error, job.delivery)
+            job.cancel(as: .leaseLost)
+        }
         // Adopt the new lease. After an outage, the cluster may deliver a message that this worker is still handling.
         if let job = jobs[id], job.needsLease {
             job.delivery = delivery
@@ -152,7 +183,10 @@ actor Worker {
         let previous = jobs[id]?.supervisor
         let job = Job(delivery) { [self, handler] in
             await previous?.value
+            if let release { throw release }
             guard await !isStopping else { throw Release("the worker stopped before the job started") }
+            // The lease may have ended while the previous handler was stopping.
+            try Task.checkCancellation()
             return try await handler(delivery)
         }
         jobs[id] = job
@@ -168,7 +202,7 @@ actor Worker {
     /// Extends all leases together, through outages.
     private func renewLeases(for duration: Duration) async {
         var pause = Duration.zero
-        while (try? await Task.sleep(for: pause)) != nil {
+        while await executor.sleep(for: pause) {
             pause = duration / 3
             var remaining = jobs.values.filter { $0.needsLease || $0.state == .interrupted }.map(\.delivery)
             while !remaining.isEmpty, !Task.isCancelled {
@@ -310,7 +344,7 @@ actor Worker {
     private func acknowledge(_ deliveries: [Delivery], sending results: [OutgoingMessage] = []) async
         -> Result<Void, TandemError>
     {
-        let request = Task { await acknowledgeAndLease(deliveries, sending: results) }
+        let request = executor.start { await self.acknowledgeAndLease(deliveries, sending: results) }
         acks.insert(request)
         defer { acks.remove(request) }
         return await request.value.map { _ in }
@@ -324,13 +358,13 @@ actor Worker {
         let key = deliveries[0].lease
         let isClusterOld = nextRejectedAt.map { .now < $0 + Self.upgradeCheckInterval } ?? false
         do throws(TandemError) {
-            guard !isStopping, !isClusterOld else {
+            guard !isStopping, !isClusterOld, !quarantine.isActive else {
                 try await consumer.ack(deliveries, sending: results, key: key)
                 return .success(0)
             }
             let count = deliveries.count
             let next = try await consumer.ackAndLease(deliveries, sending: results, key: key, max: count, for: duration)
-            for delivery in next { accept(delivery) }
+            await admit(next, isAlone: false)
             return .success(next.count)
         } catch {
             guard error.problem?.field == "next" else { return .failure(error) }

@@ -40,6 +40,9 @@ final class WorkerJob {
     /// The latest lease of the message.
     var delivery: TandemConsumer.Delivery
     var state = State.running
+    let accepted = ContinuousClock.now
+    /// See `Quarantine`.
+    var isSuspect = false
     /// The tasks are unstructured so that they can finish after the caller is cancelled.
     let handler: Task<[OutgoingMessage], any Error>
     var supervisor: Task<Void, Never>?

@@ -54,9 +54,10 @@ struct Work: AsyncParsableCommand {
     func run() async throws {
         let job = try JobProcess(command, hidesCredentials: hideCredentials)
         try JobProcess.startSupervision()
-        let options = TandemConsumer.WorkOptions(concurrency: jobs, untilEmpty: untilEmpty, gracePeriod: grace) {
+        var options = TandemConsumer.WorkOptions(concurrency: jobs, untilEmpty: untilEmpty, gracePeriod: grace) {
             Self.report($0, of: $1)
         }
+        options.jobsShareProcess = false
         let stop = Stop()
         let signals = StopSignals(leavingIgnored: true) { _ in
             stop.request()
@@ -67,7 +68,7 @@ struct Work: AsyncParsableCommand {
             DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(3)) { StopSignals.exitAtOnce() }
         }
         defer { withExtendedLifetime(signals) {} }
-        try await target.withConsumer { consumer in
+        try await target.withConsumer { [options] consumer in
             let worker = Task {
                 defer { stop.request() }
                 try await consumer.work(options) { try await handle($0, with: job, stop: stop) }

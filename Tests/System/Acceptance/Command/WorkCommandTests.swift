@@ -131,9 +131,37 @@ final class WorkCommandTests: CommandTestCase {
             await gone $(cat ids); kill $worker; wait $worker; said
             """,
             prints: [
-                "stopping the job, because its lease can't be extended: "
-                    + "the lease ran out, the message was deleted or expired, or the consumer was moved"
+                "stopping the job, because its lease can't be extended: the lease ran out, the job timed out or was "
+                    + "cancelled, the message was deleted or expired, or the consumer was moved"
             ]
+        )
+    }
+
+    func testOperatorFindsAndCancelsAHungCommand() throws {
+        try expect(
+            #"""
+            t queue set $PARTY --lease 3s >log
+            start -- sh -c 'echo $TANDEM_MESSAGE_ID >job; sleep 60 & echo $$ $! >ids; wait'
+            t queue running $PARTY | grep -c "^$(cat job) .*:$worker "
+            t queue cancel $PARTY $(cat job) --reason hangs
+            await gone $(cat ids)
+            t queue dead $PARTY | grep -o '(attempt.*'
+            t queue cancel $PARTY $(cat job) 2>log || echo "status $?"
+            """#,
+            prints: ["1", "1", "(attempt 1: cancelled: hangs)", "0", "status 1"]
+        )
+    }
+
+    func testCommandThatTimesOutIsRunAgainEvenIfItThenExitsWithZero() throws {
+        try expect(
+            #"""
+            t queue set $PARTY --job-timeout 3s --attempts 2 --backoff 0s >log
+            t work $PARTY --jobs 2 --until-empty -- sh -c '
+                if [ -e job ]; then printf "first\nsecond\n" >&2; exit 3; fi
+                echo $TANDEM_MESSAGE_ID >job; trap "echo stopped; exit 0" TERM; sleep 60 & wait'
+            t queue job $PARTY $(cat job) | tail -n 3
+            """#,
+            prints: ["stopped", "detail", "  first", "  second"]
         )
     }
 
