@@ -40,7 +40,11 @@ struct AttemptLedger {
             self = AttemptLedger()
             return message.attempt == 0 ? nil : "a redrive leaves \(message.attempt) attempts"
         }
-        let lease = Lease(id: message.id, stamp: message.stamp)
+        if message.reason == "cancelled", history.cancelledJobs.contains(message.id), message.state == .dead {
+            return message.stamp == .zero ? nil : "a cancelled job keeps its lease"
+        }
+        let lease = Lease(id: message.id, stamp: previous.stamp)
+        if let mistake = Self.checkTimeout(of: previous, as: message, settings) { return mistake }
         // An interrupted lease does not count as an attempt, unless it was extended after the failover.
         let isExcused = isInterrupted && !history.extensions.contains(lease)
         let hasTimedOut = previous.state == .leased && previous.until <= time && !isExcused
@@ -53,5 +57,18 @@ struct AttemptLedger {
             return "it is dead after \(failures.count) of \(settings.attempts) attempts"
         }
         return nil
+    }
+
+    /// Apart from a cancellation, only the consumer's `timeout` revokes a lease, and not before its time.
+    private static func checkTimeout(of previous: OpenMessage, as message: OpenMessage, _ settings: ConsumerSettings)
+        -> String?
+    {
+        guard message.stamp != previous.stamp else {
+            // A released job keeps the reason of its previous attempt, but loses an attempt.
+            let hasFailed = previous.state == .leased && message.attempt == previous.attempt
+            return hasFailed && message.reason?.hasPrefix("timed out") == true ? "the timeout leaves a lease" : nil
+        }
+        guard let timeout = settings.timeout, let started = previous.started else { return "the lease is revoked" }
+        return previous.until.duration(since: started) >= timeout ? nil : "the timeout comes early"
     }
 }

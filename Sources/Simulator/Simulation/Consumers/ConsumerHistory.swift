@@ -20,6 +20,7 @@ struct ConsumerHistory {
     private(set) var finalNacks: Set<Lease> = []
     private(set) var extensions: Set<Lease> = []
     private(set) var cancellations: Set<UInt64> = []
+    private(set) var cancelledJobs: Set<UInt64> = []
     /// The consumers that were asked to discard all dead messages, and the messages that were discarded by id.
     private(set) var discardingConsumers: Set<ExactText> = []
     private(set) var discards: Set<UInt64> = []
@@ -29,6 +30,7 @@ struct ConsumerHistory {
         switch request {
         case .cancelScheduled(let number, _): cancellations.insert(number)
         case .consumer(_, .ack(let leases, _), _): acks.formUnion(leases)
+        case .consumer(_, .cancel(let ids, _), _): cancelledJobs.formUnion(ids)
         case .consumer(_, .extend(let leases, _), _): extensions.formUnion(leases)
         case .consumer(_, .nack(let leases, _, _, let isFinal, _), _):
             nacks.formUnion(leases)

@@ -69,6 +69,11 @@ final class ConsumerWorkload {
                 definitions[index].settings.drawPacing(with: &random)
             }
         }
+        for index in definitions.indices where random.hits(permille: world.knobs.timeoutPermille) {
+            // The leases outlast the run, so the queue drains only if the timeout ends every abandoned attempt.
+            definitions[index].settings.lease = Self.longDelay
+            definitions[index].settings.timeout = .seconds(1)
+        }
         for _ in 0..<world.knobs.workers { think() }
         sendDuringHangs()
         recurring.start()
@@ -165,6 +170,9 @@ final class ConsumerWorkload {
         case 29 where world.knobs.compaction > 0:
             let settings = drawRoutedSettings()
             return Attempt(request: .consumer("routed", .change { $0.map(settings.asChange) ?? .success(settings) }))
+        case 30..<33 where world.knobs.timeoutPermille > 0 && !oldLeases.isEmpty:
+            let old = random.pick(Array(oldLeases.suffix(8)))
+            return Attempt(request: .consumer(old.name, .cancel(ids: [old.lease.id, recent])))
         default:
             let wait = Duration.milliseconds(random.pick([0, 0, 50, 300]))
             return Attempt(request: .consumer(name, .lease(max: random.pick([1, 3, 10]), wait: wait)))

@@ -21,7 +21,7 @@ struct ConsumerSwarm {
         }
         let mayUpgrade = !faults.contains { [.move, .copy, .release].contains($0.fault.kind) }
         if mayUpgrade, random.hits(permille: 200) {
-            faults += releases.drawUpgrade(knobs, from: random.pick([.third, .fourth]))
+            faults += releases.drawUpgrade(knobs, from: random.pick([.third, .fourth, .fifth]))
         }
         faults = faults.filter { $0.time < knobs.duration }.sorted { $0.time < $1.time }
     }

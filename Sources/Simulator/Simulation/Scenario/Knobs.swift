@@ -69,6 +69,8 @@ package struct Knobs: Hashable, Sendable {
     package var workers = 0
     /// The number of recurring messages. They require `workers`.
     package var recurring = 0
+    /// The share of queues that have a `timeout`. Unless it is 0, workers also cancel jobs.
+    package var timeoutPermille = 0
     package var hold = 300_000
     package var requestTimeout = 800_000
 
@@ -106,6 +108,7 @@ package struct Knobs: Hashable, Sendable {
         ("clients", \.clients), ("thinkMax", \.thinkMax), ("readPermille", \.readPermille), ("batchMax", \.batchMax),
         ("contentBytesMax", \.contentBytesMax), ("copiesPermille", \.copiesPermille), ("keyPermille", \.keyPermille),
         ("hold", \.hold), ("joinRetry", \.joinRetry), ("workers", \.workers), ("recurring", \.recurring),
+        ("timeoutPermille", \.timeoutPermille),
         ("requestTimeout", \.requestTimeout), ("spares", \.spares), ("duration", \.duration),
     ]
 }

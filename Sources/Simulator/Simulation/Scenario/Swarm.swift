@@ -121,6 +121,7 @@ package struct Swarm {
         guard random.hits(permille: knobs.trimAfter == 0 ? 600 : 150) else { return }
         knobs.workers = random.next(in: 2...3)
         knobs.recurring = random.pick([0, 0, 1, 3])
+        knobs.timeoutPermille = random.pick([0, 0, 400])
         // Each message causes several records, so fewer messages keep the run short.
         knobs.thinkMax = max(knobs.thinkMax, 15_000 * knobs.clients * knobs.batchMax)
     }
