@@ -7,12 +7,17 @@ import os
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import TANDEM, wait_until
+import pytest
+from harness import TANDEM, kill, wait_until
+
+
+def command(node, queues):
+    file = node.sandbox.write("tandem.json", json.dumps({"queues": queues}))
+    return TANDEM, "apply", "-f", file, "--prune", f"--url={node.url}"
 
 
 def apply(node, queues, *flags):
-    file = node.sandbox.write("tandem.json", json.dumps({"queues": queues}))
-    return node.sandbox.attempt(TANDEM, "apply", "-f", file, "--prune", f"--url={node.url}", *flags)
+    return node.sandbox.attempt(*command(node, queues), *flags)
 
 
 def queue(*recipients):
@@ -86,6 +91,38 @@ def test_a_renamed_queue_hands_its_backlog_to_workers_that_already_wait(node):
         with repeating(traffic.send, "x"):
             assert apply(node, {"new": queue("x")} | others) == (0, "")
         traffic.assert_each_job_runs_once()
+
+
+@pytest.mark.parametrize("protection", [{"keep": True}, {"removeHandled": "0s"}])
+def test_retention_spares_the_jobs_of_an_interrupted_exchange(sandbox, protection):
+    def setup(first, last, attempts):
+        # These give the test time between the changes of the two queues.
+        others = {f"m{number}": queue(f"m{number}") | {"attempts": attempts} for number in range(100)}
+        return {"a": {"recipient": first} | protection} | others | {"z": {"recipient": last} | protection}
+
+    def has_removed(id):
+        node.send("." * 60000)
+        return not node.request("GET", f"/messages/{id}").ok
+
+    [node] = sandbox.cluster(1, tuning=["--segment-size=64KiB"])
+    assert apply(node, setup("x", "y", 3))[0] == 0
+    traffic = Traffic(node)
+    traffic.send("x")
+    traffic.send("y")
+    exchanged = setup("y", "x", 4)
+    process = sandbox.start(*command(node, exchanged))
+    wait_until("the first change", lambda: node.get("/consumers/a").json()["recipient"] == "y")
+    kill(process)
+    marker = node.call("POST", "/messages", {"sender": "shop", "recipient": "bob", "content": ""}).json()["id"]
+    node.call("PUT", "/retention", {"maxAge": "1s"})
+    wait_until("retention", lambda: has_removed(marker))
+    status, errors = apply(node, exchanged)
+    assert status == 0, errors
+    with repeating(traffic.work, "a", "z"):
+        traffic.assert_each_job_runs_once()
+    assert {each["name"] for each in node.pages("/consumers", "consumers")} == exchanged.keys()
+    if "removeHandled" in protection:
+        wait_until("the cleanup", lambda: has_removed(traffic.sent[0]))
 
 
 def test_an_older_cluster_cannot_count_but_keeps_its_backlog(sandbox):

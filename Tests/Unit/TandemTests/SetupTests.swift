@@ -109,16 +109,19 @@ final class SetupTests: XCTestCase {
         XCTAssertEqual(steps, expected)
     }
 
-    func testAQueueTakesJobsOverBeforeTheOtherReleasesThemAndRunsThemOnlyAfterwards() throws {
+    func testJobsStayProtectedAndPausedUntilTheirHandoverIsComplete() throws {
         let handover = try plan(
             from: "queues: {a: {recipients: [a, x]}, b: {recipient: b}, old: {recipient: y}}",
             to: "queues: {a: {recipient: a}, b: {recipients: [b, x]}, new: {recipient: y}}"
         )
         let steps: [String] = handover.steps(resuming: handover.handingOver).map { step in
             let paused: String = step.body?["paused"]?.literal ?? "-"
-            return "\(step.method.rawValue) \(step.name) \(paused)"
+            return "\(step.method.rawValue) \(step.isOfStandIn ? "stand-in" : step.name) \(paused)"
         }
-        let changes = ["PUT new true", "PATCH b -", "PATCH a -", "DELETE old -"]
-        XCTAssertEqual(steps, changes + ["PATCH a false", "PATCH b false", "PATCH new false"])
+        let expected = [
+            "PUT new true", "PATCH a -", "PATCH b -", "PATCH stand-in -", "DELETE stand-in -", "PATCH stand-in -",
+            "DELETE stand-in -", "DELETE old -", "PATCH a false", "PATCH b false", "PATCH new false",
+        ]
+        XCTAssertEqual(steps, expected)
     }
 }

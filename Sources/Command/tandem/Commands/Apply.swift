@@ -54,7 +54,7 @@ struct Apply: AsyncParsableCommand {
         let current = try await ClusterSetup(reading: client)
         let plan = try SetupPlan(setup, cluster: current, prunes: prune, updatesSecrets: updateSecrets)
         if !updateSecrets { warnAboutUnsentSecrets(in: setup, current) }
-        guard plan.count > 0 || !plan.interrupted.isEmpty else { return try StandardOutput.print("No changes.") }
+        guard plan.count > 0 || plan.resumesEarlierRun else { return try StandardOutput.print("No changes.") }
         try await requireAccess(to: plan.changes.filter { $0.current == nil }.map(\.entry), using: client)
         for line in plan.lines { try StandardOutput.print(line) }
         let safety = SetupGuard(plan: plan, client: client, isForced: force)
@@ -62,18 +62,18 @@ struct Apply: AsyncParsableCommand {
         let changes = plan.count == 1 ? "1 change" : "\(plan.count) changes"
         guard !dryRun else { return try StandardOutput.print("Would apply \(changes).") }
         let running: Set<ExactText> = canPreview ? plan.handingOver.filter { !current.isPaused($0) } : []
-        try await pause(running, with: safety)
-        let pauses = canPreview ? !plan.handingOver.isEmpty : !plan.interrupted.isEmpty
+        let pauses = plan.resumesEarlierRun || (canPreview && !plan.handingOver.isEmpty)
+        if pauses { try await beginHandover(pausing: running, with: safety) }
         let steps = pauses ? plan.steps(resuming: plan.interrupted.union(running)) : plan.steps
         for (index, step) in steps.enumerated() {
             do {
                 try await safety.requireNoBacklog(for: step, canPreview: canPreview)
                 try await perform(step, using: client)
-            } catch let error as TandemError where step.source == nil && error.problem?.status == 404 {
-                // What the step removes or resumes is already gone.
+            } catch let error as TandemError where step.isObsolete(after: error) {
+                continue
             } catch {
                 if pauses { StandardError.write(Self.pauseWarning) }
-                throw failure(error, at: step, isFirst: index == 0 && running.isEmpty)
+                throw failure(error, at: step, isFirst: index == 0 && !pauses)
             }
         }
         try StandardOutput.print("Applied \(changes).")
@@ -100,23 +100,41 @@ struct Apply: AsyncParsableCommand {
     }
 
     /// Stops the queues' positions, and then checks the plan again, because workers may have moved them.
-    private func pause(_ queues: Set<ExactText>, with safety: SetupGuard) async throws {
-        func setPaused(_ isPaused: Bool) async throws {
-            for step in SetupPlan.steps(settingPaused: isPaused, of: queues) {
-                try await perform(step, using: safety.client)
-            }
-        }
-        guard !queues.isEmpty else { return }
+    private func beginHandover(pausing queues: Set<ExactText>, with safety: SetupGuard) async throws {
+        let (client, standIns) = (safety.client, safety.plan.standIns)
         do {
-            try await setPaused(true)
-            guard let preview = try await safety.preview(), let objection = safety.objection(to: preview) else {
-                return
+            for step in SetupPlan.steps(settingPaused: true, of: queues) { try await perform(step, using: client) }
+            if let preview = try await safety.preview(), let objection = safety.objection(to: preview) {
+                preview.writeWarnings()
+                throw objection
             }
-            preview.writeWarnings()
-            throw objection
+            for standIn in standIns { try await create(standIn, using: client) }
         } catch {
-            do { try await setPaused(false) } catch { StandardError.write(Self.pauseWarning) }
+            await undo(SetupPlan.steps(settingPaused: false, of: queues) + standIns.flatMap(\.removal), using: client)
             throw error
+        }
+    }
+
+    private func create(_ standIn: StandIn, using client: TandemClient) async throws {
+        do {
+            try await perform(standIn.creation, using: client)
+        } catch let error as TandemError where error.code == .rejected {
+            guard !force else { return }
+            let cause = "can't create a temporary queue that protects the moving jobs: \(error.message)"
+            let remedy = "Nothing was changed. To move them without that protection, add --force."
+            throw CommandFailure(status: .refused, message: "\(cause)\n\(remedy)")
+        }
+    }
+
+    private func undo(_ steps: [SetupPlan.Step], using client: TandemClient) async {
+        for step in steps {
+            do {
+                try await perform(step, using: client)
+            } catch let error as TandemError where step.isObsolete(after: error) {
+                continue
+            } catch {
+                return StandardError.write(Self.pauseWarning)
+            }
         }
     }
 

@@ -11,10 +11,12 @@ struct ClusterSetup {
 
     /// By name, which is empty for the policy.
     private(set) var settings: [ResourceKind: [ExactText: SetupValue]] = [:]
-    /// The queues' `paused` and `pushCredentials`, which a file does not have.
+    /// The queues' `after`, `paused` and `pushCredentials`, which a file does not have.
     private var queueStates: [ExactText: SetupValue] = [:]
     /// The queues that an interrupted `tandem apply` has left paused.
     private(set) var interrupted: Set<ExactText> = []
+    /// The stand-ins that it has left. They are not in `settings`.
+    private(set) var standIns: [StandIn] = []
     /// Why a kind is missing from `settings`.
     private(set) var refusals: [ResourceKind: TandemError] = [:]
 
@@ -46,6 +48,10 @@ struct ClusterSetup {
 
     func isPaused(_ queue: ExactText) -> Bool { queueStates[queue]?["paused"]?.literal == "true" }
 
+    func standIn(for queue: String) -> StandIn {
+        StandIn(for: queue, settings: self[.consumer, queue] ?? .empty, after: queueStates[ExactText(queue)]?["after"])
+    }
+
     /// Nil if the queue has no push, or the cluster does not tell.
     func pushCredentials(of queue: String) -> PushCredentials? {
         guard let stored = queueStates[ExactText(queue)]?["pushCredentials"] else { return nil }
@@ -54,8 +60,12 @@ struct ClusterSetup {
     }
 
     private mutating func readStates(of queues: [ExactText: SetupValue]) {
-        queueStates = queues.mapValues { $0.selecting(["paused", "pushCredentials"]) }
+        queueStates = queues.mapValues { $0.selecting(["after", "paused", "pushCredentials"]) }
         for (name, queue) in queues {
+            if queue["labels"]?[ResourceKind.standInLabel] != nil {
+                standIns.append(StandIn(name: name.text))
+                settings[.consumer]?[name] = nil
+            }
             guard var labels = queue["labels"], labels[SetupPlan.pauseLabel] != nil else { continue }
             interrupted.insert(name)
             labels[SetupPlan.pauseLabel] = nil

@@ -49,18 +49,6 @@ struct SetupChange {
         return current == nil || SettingsPatch.filterNames.contains { current?[$0] != entry.settings[$0] }
     }
 
-    /// 1 if an existing queue only gains named recipients, -1 if it only loses some, and otherwise 0.
-    var growth: Int {
-        func recipients(_ settings: SetupValue) -> Set<[UInt8]> {
-            let single: [SetupValue] = settings["recipient"].map { [$0] } ?? []
-            return Set((settings["recipients"]?.items ?? single).map(\.json))
-        }
-        let (old, new) = (recipients(current ?? .empty), recipients(entry.settings))
-        guard !old.isEmpty, !new.isEmpty else { return 0 }
-        if new.isStrictSuperset(of: old) { return 1 }
-        return new.isStrictSubset(of: old) ? -1 : 0
-    }
-
     /// A hook's provider, or the origin of a push.
     private static func partyOfSecrets(in settings: SetupValue) -> String? {
         settings["provider"]?.text ?? settings["push"]?["url"]?.text.flatMap { PushOrigin(ofURL: $0)?.description }

@@ -12,11 +12,15 @@ struct SetupPlan {
         var body: SetupValue?
         /// Its place in the file, unless it is a removal.
         var source: SetupValue?
+        var isOfStandIn = false
 
         var pathName: String? { kind == .policy ? nil : name }
         var write: PlannedWrite { PlannedWrite(method, kind.path, name: pathName, body: body?.json ?? []) }
         var createsQueue: Bool { kind == .consumer && method == .put }
-        var removesQueue: Bool { kind == .consumer && method == .delete }
+        var removesQueue: Bool { kind == .consumer && method == .delete && !isOfStandIn }
+
+        /// Whether the error only means that what the step removes or resumes is already gone.
+        func isObsolete(after error: TandemError) -> Bool { source == nil && error.problem?.status == 404 }
 
         /// The same request, which also begins or ends a pause of `tandem apply`.
         func setting(paused isPaused: Bool) -> Step {
@@ -39,6 +43,9 @@ struct SetupPlan {
     /// The existing queues between which jobs may move. They change one after the other, so a lease in between could
     /// skip or repeat a job.
     let handingOver: Set<ExactText>
+    /// Only a move between existing queues needs them, because new queues come first and removals last.
+    let standIns: [StandIn]
+    private let leftStandIns: [StandIn]
 
     init(_ file: SetupFile, cluster: ClusterSetup, prunes: Bool, updatesSecrets: Bool) throws {
         var errors = SetupErrors()
@@ -61,7 +68,10 @@ struct SetupPlan {
         interrupted = cluster.interrupted
         let takers = changes.filter(\.changesFilter)
         let removed = removals.filter { $0.kind == .consumer }.map(\.name)
-        let givers = takers.filter { $0.current != nil }.map(\.entry.name) + removed
+        let refiltered: [String] = takers.filter { $0.current != nil }.map(\.entry.name)
+        let givers = refiltered + removed
+        standIns = refiltered.count > 1 ? refiltered.map { cluster.standIn(for: $0) } : []
+        leftStandIns = cluster.standIns
         let hasPair = !takers.isEmpty && takers.count + removed.count > 1
         handingOver = cluster.interrupted.union(hasPair ? givers.map { ExactText($0) } : [])
     }
@@ -72,6 +82,8 @@ struct SetupPlan {
         return changesFilter || !handingOver.isEmpty || removals.contains { $0.kind == .rule }
     }
 
+    var resumesEarlierRun: Bool { !interrupted.isEmpty || !leftStandIns.isEmpty }
+
     var previewedSteps: [Step] { steps.filter { ![.hook, .recurring].contains($0.kind) } }
 
     static func steps(settingPaused isPaused: Bool, of queues: Set<ExactText>) -> [Step] {
@@ -80,7 +92,9 @@ struct SetupPlan {
 
     /// The steps of a handover. New queues start paused, because the old ones hold the same jobs until the end.
     func steps(resuming paused: Set<ExactText>) -> [Step] {
-        let all = steps
+        var all = steps
+        let afterQueueChanges = changes.count { $0.entry.kind == .consumer }
+        all.insert(contentsOf: (standIns + leftStandIns).flatMap(\.removal), at: afterQueueChanges)
         let created = all.filter(\.createsQueue).map { ExactText($0.name) }
         let removed = all.filter(\.removesQueue).map { ExactText($0.name) }
         let resumptions = Self.steps(settingPaused: false, of: paused.union(created).subtracting(removed))
@@ -99,15 +113,15 @@ struct SetupPlan {
         return changes.map { step($0.method, $0.entry, $0.body) } + removals + last
     }
 
-    /// Queues exist before a limit can remove their messages, and before anything sends to them. A queue takes over
-    /// messages before another releases them, and a rule comes before the broader limits from which it protects.
+    /// Queues exist before a limit can remove their messages, and before anything sends to them. A new queue comes
+    /// before an old one releases messages, and a rule before the broader limits from which it protects.
     private static func rank(of change: SetupChange) -> (Int, Int) {
         switch change.entry.kind {
         // Pushes come first, because a node may refuse their origin.
-        case .consumer: (change.current == nil ? 0 : 2 - change.growth, change.entry.settings["push"] == nil ? 1 : 0)
-        case .rule: (4, -specificity(of: change.entry.settings))
-        case .policy: (5, 0)
-        case .hook, .recurring: (6, 0)
+        case .consumer: (change.current == nil ? 0 : 1, change.entry.settings["push"] == nil ? 1 : 0)
+        case .rule: (2, -specificity(of: change.entry.settings))
+        case .policy: (3, 0)
+        case .hook, .recurring: (4, 0)
         }
     }
 

@@ -90,7 +90,10 @@ struct EffectJudge {
         let takers = new.filter { changes[$0] != nil && !old.contains($0) }
         let losers = old.filter { changes[$0] != nil && !new.contains($0) }
         guard takers.isEmpty, !losers.isEmpty else { return ([], takers) }
-        let other = new.sorted().first { (try? caller.consumer($0, in: difference.after.consumers)) != nil }
+        let other = new.sorted().first { name in
+            guard let visible = try? caller.consumer(name, in: difference.after.consumers) else { return false }
+            return visible.settings.labels[ResourceKind.standInLabel] == nil
+        }
         return (losers.map { .undelivered(by: $0, awaitedBy: other) }, [])
     }
 

@@ -59,6 +59,9 @@ final class Rehearsal {
 
     private func apply(_ change: JSONFields) throws {
         let method = try change.requiredString("method")
+        guard ["PUT", "PATCH", "DELETE", "POST"].contains(method) else {
+            throw Problem.invalidField("method", "must be PUT, PATCH, DELETE or POST")
+        }
         let (route, name) = try Self.route(of: change.requiredString("path"))
         let isPatch = method == "PATCH"
         func body(_ names: [String], ignoring ignored: [String] = []) throws -> JSONFields {

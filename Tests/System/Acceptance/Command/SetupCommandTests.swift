@@ -67,7 +67,7 @@ final class SetupCommandTests: SecuredClusterTestCase {
             HOOK_GITHUB_SECRET=t tandem apply -f setup.yaml --update-secrets
             """#
         let expected = [
-            "+ queue new", "~ queue jobs", "    attempts: 3 → 10", "~ queue push", "~ rule audit", "~ retention policy",
+            "+ queue new", "~ queue push", "~ queue jobs", "    attempts: 3 → 10", "~ rule audit", "~ retention policy",
             "+ hook github", "~ recurring nightly", "Would apply 7 changes.", "Applied 7 changes.", "No changes.",
             "No changes.", "No changes.", #""paused":true"#, #""unread":3"#, #""paused":true"#, #""paused":true"#, "1",
             "2", "3", "~ queue push", "    secrets: from their references", "~ hook github",
