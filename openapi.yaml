@@ -42,7 +42,6 @@ info:
     - all other operations, `copies`, `consumer`, `min_id`, `order=desc` and `consistency=linearizable`;
     - `group` and `priority`, and a batch whose recipients are in different partitions;
     - batches and `deliver` before NATS 2.12, and `removeHandled` before NATS 2.10;
-    - `deliver` together with the attribute `tandem-result`;
     - `send` and `through` in an ack, and `attempts` or a nack with `dead` unless the consumer has `deadTo`;
     - settings other than `recipient`, `lease`, `attempts`, `backoff`, `maxLeased`, `paused`, `deadTo`, `labels`,
       `keep` and `removeHandled`.

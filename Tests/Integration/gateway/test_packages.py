@@ -9,7 +9,7 @@ import pytest
 from harness import ROOT, TANDEM, recipe, wait_until
 from jetstream import Queue
 from tandem_client import Fail, Rejected, Tandem, Unavailable
-from test_cleanup import start
+from test_cleanup import handle, start
 
 
 def documented_account():
@@ -30,24 +30,27 @@ def fill(queue):
 def test_workers_alone_drain_a_full_account(sandbox, report):
     _, gateway = start(sandbox, documented_account())
     queue = Tandem(gateway.url).queue("jobs")
-    queue.create(remove_handled=0, attempts=2, backoff=[0.1], dead_to="failed")
+    queue.create()
     handles = fill(queue)
     backlog = f'tandem_consumer_backlog_messages{{consumer="jobs"}} {len(handles)}\n'
     wait_until("the backlog metric", lambda: backlog in gateway.get("/metrics").text)
     assert "storage" not in str(gateway.status()["warnings"])
     handled = []
 
-    def handle(job):
+    def run(job):
         number = job.content[0]
         if number % 10 == 0:
-            raise Fail("hopeless") if number % 20 else ValueError("broken")
+            raise Fail("hopeless")
+        # While this job waits for its retries, nothing can be removed, and later ones use up the reserve.
+        if number == 1 and job.attempt < 3:
+            raise ValueError("broken")
         handled.append(number)
         return [number, "y" * 1000]
 
     # The results and dead letters need twice the reserve, so the cleanup must free space meanwhile.
-    queue.work(handle, concurrency=4, until_empty=True, stop=threading.Event())
+    queue.work(run, concurrency=4, until_empty=True, stop=threading.Event())
     numbers = range(len(handles))
-    dead = [message["dead"]["id"] for message in gateway.messages("failed")]
+    dead = [message["dead"]["id"] for message in gateway.messages("jobs.dead")]
     assert sorted(dead) == [job.id for job in handles[::10]]
     assert sorted(handled) == [number for number in numbers if number % 10]
     assert [job.result()[0] for job in handles[1::2]] == list(numbers[1::2])
@@ -56,17 +59,29 @@ def test_workers_alone_drain_a_full_account(sandbox, report):
     report(f"{len(handles)} accepted: {len(handled)} handled once, {len(handles) // 2} results, {len(dead)} dead")
 
 
+def test_a_full_account_shortens_only_a_cleanup_of_up_to_a_day(sandbox):
+    _, gateway = start(sandbox, documented_account())
+    usual, audit = Queue([gateway], "usual"), Queue([gateway], "audit")
+    for queue, age in ((audit, "2d"), (usual, "1d")):
+        queue.create(removeHandled=age)
+        queue.send("handled", "unread")
+        handle(queue, 1)
+    fill(Tandem(gateway.url).queue("jobs"))
+    wait_until("the early removal", lambda: gateway.contents("usual") == ["unread"])
+    assert gateway.contents("audit") == ["handled", "unread"]
+
+
 def test_later_jobs_leave_space_for_the_one_that_holds_back_the_cleanup(sandbox):
     _, gateway = start(sandbox, documented_account())
     queue = Queue([gateway], "jobs")
     queue.create(removeHandled="0s", lease="1h", deadTo=queue.dead_to)
     fill(Tandem(gateway.url).queue("jobs"))
-    [oldest] = queue.lease(wait="20s")
+    oldest, *others = (queue.lease(wait="20s")[0] for _ in range(30))
 
     def bury(job):
         return queue.request("POST", "/nack", {"leases": [job["lease"]], "dead": True}).status_code
 
-    while (status := bury(later := queue.lease(wait="20s")[0])) == 204:
+    while (status := bury(later := others.pop(0))) == 204:
         pass
     assert status == 507 and "nearly full" in str(gateway.status()["problems"])
     assert bury(oldest) == 204
@@ -111,5 +126,14 @@ def test_the_readme_runs_unchanged_and_its_queue_has_dead_letters(sandbox):
     queue.enqueue("job")
     queue.work(fail, until_empty=True)
     assert [message["dead"]["reason"] for message in gateway.messages("command.dead")] == ["hopeless"]
-    with pytest.raises(Rejected, match="delay together with a result"):
-        queue.enqueue("job", delay=1, result=True)
+
+
+def test_a_delayed_job_runs_although_its_result_cannot_be_found(sandbox):
+    servers, gateway = start(sandbox)
+    servers.require(2, 12)
+    queue = Tandem(gateway.url).queue("jobs")
+    queue.create()
+    job = queue.enqueue("late", delay=1, result=True)
+    with pytest.raises(Rejected, match="delayed job under a new ID"):
+        job.result()
+    assert handle(Queue([gateway], "jobs"), 1) == ["late"]

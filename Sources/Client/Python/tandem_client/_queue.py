@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from ._errors import JobFailed, ResultTimeout, TandemError
+from ._errors import JobFailed, Rejected, ResultTimeout, TandemError
 from ._handlers import Job
 from ._signals import Stop, stop_on_signals
 from ._tasks import TaskHandler, TaskQueue
@@ -184,6 +184,9 @@ class AsyncJobHandle:
         try:
             state = await self._get(f"{self._queue._path}/messages/{self._message_id}?preview=1", deadline, waits)
         except TandemError as error:
+            if error.type == "not-on-this-engine" and self.due and waits:
+                cause = "A gateway runs a delayed job under a new ID, so it can't find the result."
+                raise Rejected(f"{cause} Let the handler send its value instead.", error.problem) from error
             if error.type in ("no-such-path", "not-on-this-engine"):
                 return None
             if error.type != "no-such-message" or not may_have_other_id:

@@ -56,7 +56,8 @@ extension QueueBroker {
                 lastReply = .now
                 if case .empty = outcome { isWaiting = true } else { isWaiting = false }
                 guard lastReply < begun + (isWaiting ? wait : max(wait, Self.waitingExpiry)) else { return (queue, []) }
-                if queue.settings.paused { await NATSClient.pause() }
+                // In these cases, no pull may have waited.
+                if queue.settings.paused || !log.space.hasSpace(for: .firstAttempt) { await NATSClient.pause() }
             case .interrupted:
                 directory.forget(queue.name)
                 guard .now < lastReply + log.hold else { throw log.consumerUnavailability }
@@ -81,6 +82,11 @@ extension QueueBroker {
         // A consumer reads from any replica, so the leader's being right is not enough.
         if let fault = stream.fault ?? stream.divergence ?? queue.fault { throw Problem(.engineUnavailable, fault) }
         guard !queue.settings.paused else { return .empty }
+        let isThrottled = !log.space.hasSpace(for: .firstAttempt)
+        guard !isThrottled || throttle.begin(queue) else { return .empty }
+        var hasWithheld = false
+        defer { if isThrottled { throttle.end(queue, hasWithheld: hasWithheld) } }
+        let count = isThrottled ? 1 : count
         let release =
             expiry > Self.briefExpiry ? nil : try await permit(for: count, of: stream)
         let isSlowToPull = stream.knownInfo?.isFromOldServer == true && queue.availableJobs >= Self.largeBacklog
@@ -97,10 +103,12 @@ extension QueueBroker {
             return .interrupted
         }
         let duration = request.duration ?? queue.settings.lease
-        let batch = await Batch(items, of: queue, leasedFor: duration, attemptLog: attemptLog)
+        var pulled = await Batch(items, of: queue, leasedFor: duration, attemptLog: attemptLog)
+        if isThrottled { hasWithheld = await withholdJobsWithoutSpace(from: &pulled, of: queue) }
+        let batch = pulled
         guard !batch.jobs.isEmpty else {
             await settleSkipped(batch, of: queue)
-            return .skipped
+            return hasWithheld ? .empty : .skipped
         }
         if batch.jobs.count < items.count { Task { await settleSkipped(batch, of: queue) } }
         if duration != queue.ackWait {
@@ -110,6 +118,18 @@ extension QueueBroker {
         }
         recordLastAttempts(among: batch.repeated, of: queue)
         return .jobs(batch.jobs)
+    }
+
+    /// Returns whether there were any.
+    private func withholdJobsWithoutSpace(from batch: inout Batch, of queue: Queue) async -> Bool {
+        let leases = await log.jobsWithoutSpace(among: batch.jobs, in: queue.name)
+        guard !leases.isEmpty else { return false }
+        batch.jobs.removeAll { leases.contains($0.lease) }
+        batch.repeated.removeAll { leases.contains($0.delivery.lease(in: queue.mailbox.partition)) }
+        await attempt("release jobs whose results may not fit", on: queue) { () throws(Problem) in
+            try await release(Array(leases), of: queue, delay: PullThrottle.releaseDelay)
+        }
+        return true
     }
 
     /// Nil if the stream's messages are small on average.

@@ -30,6 +30,7 @@ final class QueueBroker: Sendable {
     let directory: QueueDirectory
     let puller: Puller
     let attemptLog: AttemptLog
+    let throttle = PullThrottle()
 
     init(log: JetStreamLog) {
         self.log = log

@@ -24,6 +24,8 @@ struct QueueCleaner {
     private static let purgeMax: UInt64 = 50_000
     /// The purges for one recipient before the others get their turn.
     private static let stepsMax: Int = 100
+    /// A nearly full account shortens `removeHandled` only up to its default. A longer one means that the jobs matter.
+    private static let shortenedAgeMax: Duration = .seconds(86400)
 
     private let log: JetStreamLog
     private let directory: QueueDirectory
@@ -72,7 +74,7 @@ struct QueueCleaner {
             waits[partition, default: [:]][mailbox] = previous[mailbox]
             switch previous[mailbox] {
             case .untilHandled(let sequence)? where handled <= sequence: continue
-            case .until(let time)? where info.time < time: continue
+            case .until(let time)? where info.time < time && !log.space.needsCleanup: continue
             default: break
             }
             await attempt(in: partition) { cleaner throws(Problem) in
@@ -86,8 +88,6 @@ struct QueueCleaner {
         async throws(Problem) -> Wait?
     {
         let (partition, stream) = (mailbox.partition, log.streams[mailbox.partition.number])
-        // A restarted server finds the idempotency keys in its messages, so these stay for as long as the keys last.
-        let age = queues.compactMap(\.settings.removeHandled).reduce(info.config.keyWindow, max)
         guard var oldest = try await stream.message(1, orNextOf: mailbox.subject), oldest.sequence <= handled else {
             return .untilHandled(beyond: handled)
         }
@@ -101,6 +101,12 @@ struct QueueCleaner {
             )
             return .until(soon)
         }
+        let setting = queues.compactMap(\.settings.removeHandled).reduce(Duration.zero, max)
+        let isShortened = log.space.needsCleanup && setting <= Self.shortenedAgeMax
+        // Each round removes the older half, so that recent jobs stay if that frees enough.
+        let kept = isShortened ? min(setting, info.time.duration(since: oldest.stamp.timestamp) / 2) : setting
+        // A restarted server finds the idempotency keys in its messages, so these stay for as long as the keys last.
+        let age = max(kept, info.config.keyWindow)
         // A purge can delay a retry that is due, so wait until it frees a tenth of the time.
         let worthwhile = Expiry.after(age + age / 10).moment(since: oldest.stamp.timestamp)
         guard worthwhile <= info.time else { return .until(min(worthwhile, soon)) }
@@ -109,6 +115,10 @@ struct QueueCleaner {
             log.search(stream, for: limit, in: oldest.sequence...handled) { continuation.resume(returning: $0) }
         }
         guard case .success(let id) = place else { throw stream.unavailable }
+        if age < setting {
+            let details: Logger.Metadata = ["consumer": "\(queues[0].address)"]
+            log.logger.warning("removing handled jobs early; raise the NATS account's max_file", metadata: details)
+        }
         let last = partition.sequence(through: id)
         try await log.unlessFull("mark the removal of handled jobs, so readers may get a gap") { () throws(Problem) in
             try await log.markRemovals(in: stream)

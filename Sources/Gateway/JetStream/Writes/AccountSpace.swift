@@ -1,3 +1,4 @@
+import Consumers
 import HTTPAPI
 import Messaging
 import Synchronization
@@ -6,9 +7,15 @@ import Threads
 /// Keeps the end of the NATS account's storage free, because a job must store its result or its dead letter before it
 /// can be acknowledged and removed.
 final class AccountSpace: Sendable {
-    /// The raw value is the percentage of the account that such writes may fill.
+    /// The raw value is the percentage of the account up to which there is space for it.
     enum Purpose: Int {
+        /// Keeping handled jobs for all of `removeHandled`.
+        case history = 85
         case newMessage = 90
+        /// Starting a job that wants a result. The margin up to `outcome` is for the jobs that are running.
+        case firstAttempt = 95
+        /// Retries go first, because the oldest open jobs are among them.
+        case retry = 96
         /// A result or a dead letter.
         case outcome = 97
         /// The outcome of a queue's oldest open job, which holds back the removal of all later ones.
@@ -72,6 +79,10 @@ final class AccountSpace: Sendable {
         }
     }
 
+    func hasSpace(for purpose: Purpose) -> Bool { state.withLock { $0.fits(0, purpose) } }
+
+    var needsCleanup: Bool { !hasSpace(for: .history) || problem != nil }
+
     var problem: String? { state.withLock { $0.fits($0.refusedBytes, .newMessage) } ? nil : Self.shortage.detail }
 
     var warning: String? {
@@ -134,11 +145,32 @@ extension JetStreamLog {
     /// Admits the result or the dead letter of a job to the reserve.
     func requireSpace(for outcome: Publication, ofJob id: UInt64, in name: ExactText) async throws(Problem) {
         if space.admit(outcome, as: .outcome) { return }
-        guard let queue = try await QueueDirectory(log: self).current(name) else { throw AccountSpace.shortage }
+        let isOldest = try await oldestOpenJob(in: name) == id
+        guard isOldest, space.admit(outcome, as: .oldestOutcome) else { throw AccountSpace.shortage }
+    }
+
+    /// The jobs that must not start yet, because their results may not fit.
+    ///
+    /// A worker waits until it can store a result. If all workers did, none would retry the queue's oldest job, and so
+    /// no space would ever be freed.
+    func jobsWithoutSpace(among jobs: [LeasedMessage], in name: ExactText) async -> Set<Lease> {
+        // Without that stream, giving a job back would cost it an attempt.
+        guard !space.hasSpace(for: .firstAttempt), hasAttemptStream else { return [] }
+        let allowsRetries = space.hasSpace(for: .retry)
+        let candidates = jobs.filter { job in
+            job.message.attributes[JobResult.requestAttribute] != nil && (job.attempt == 1 || !allowsRetries)
+        }
+        guard !candidates.isEmpty else { return [] }
+        // If NATS does not name the oldest job, it waits for the next request too.
+        let oldest = try? await oldestOpenJob(in: name)
+        return Set(candidates.filter { $0.message.id != oldest }.map(\.lease))
+    }
+
+    private func oldestOpenJob(in name: ExactText) async throws(Problem) -> UInt64? {
+        guard let queue = try await QueueDirectory(log: self).current(name) else { return nil }
         let partition = queue.mailbox.partition
         let stream = streams[partition.number]
         let oldest = try await stream.message(queue.info.handledThrough + 1, orNextOf: queue.mailbox.subject)
-        let isOldest = oldest.map { partition.id(of: $0.sequence) } == id
-        guard isOldest, space.admit(outcome, as: .oldestOutcome) else { throw AccountSpace.shortage }
+        return oldest.map { partition.id(of: $0.sequence) }
     }
 }

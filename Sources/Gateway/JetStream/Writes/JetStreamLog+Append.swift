@@ -18,10 +18,6 @@ extension JetStreamLog {
             let field = draft.group == nil ? "priority" : "group"
             throw .notOnThisEngine("The field \(field)", .init(field: field))
         }
-        if drafts.contains(where: { $0.deliver != nil && $0.attributes[JobResult.requestAttribute] != nil }) {
-            let advice = "The job gets a new ID when it is due, so you could not find its result. Omit one of the two."
-            throw .notOnThisEngine("A delay together with a result", .init(field: "deliver"), advice: advice)
-        }
         // Reject an expired write even if it may be a retry, because NATS 2.10 can't look up a key without storing the
         // message.
         guard !write.isExpired else { throw write.expiryProblem(at: time) }
