@@ -16,6 +16,7 @@ final class SystemCalls {
     }
 
     private let strace: Process
+    private let faultyProcessID: Int32?
     private let file: URL
 
     /// The system calls that write or sync.
@@ -33,6 +34,7 @@ final class SystemCalls {
         }
         file = directory.appendingPathComponent("strace-\(processID)")
         strace = Process()
+        faultyProcessID = error == nil ? nil : processID
         strace.executableURL = URL(fileURLWithPath: "/usr/bin/strace")
         // -f traces all threads, -y shows descriptor paths, -ttt and -T show start times and durations.
         strace.arguments = [
@@ -65,10 +67,25 @@ final class SystemCalls {
         try body()
     }
 
+    /// A call fails with ENOSYS if strace detaches while it injects an error. A stopped thread is in no call.
+    private func stopAllThreads(of processID: Int32) throws {
+        kill(processID, SIGSTOP)
+        let deadline = ContinuousClock.now + .seconds(20)
+        while ContinuousClock.now < deadline {
+            let threads = try FileManager.default.contentsOfDirectory(atPath: "/proc/\(processID)/task")
+            let trace = String(decoding: try Data(contentsOf: file), as: UTF8.self)
+            if trace.ranges(of: "stopped by SIGSTOP").count >= threads.count { return }
+            usleep(5000)
+        }
+        XCTFail("process \(processID) did not stop")
+    }
+
     /// Detaches, and returns all traced calls in the order in which they returned.
     func stop() throws -> [Call] {
+        if let faultyProcessID { try stopAllThreads(of: faultyProcessID) }
         strace.terminate()
         strace.waitUntilExit()
+        if let faultyProcessID { kill(faultyProcessID, SIGCONT) }
         let text = String(decoding: try Data(contentsOf: file), as: UTF8.self)
         var unfinished: [Substring: String] = [:]
         var calls: [Call] = []
