@@ -65,9 +65,12 @@ final class Measurements: ReplicaComponent {
     /// - Parameter isBusy: whether clients are writing.
     func isSampleDue(_ broker: Broker, isBusy: Bool, hasTime: Bool, on disk: DiskSpaceMonitor) -> Bool {
         guard let last = lastSample else { return true }
-        let hasGrown = appended - last.appended >= log.largestSegmentBytes / 4
         // A sample that serves only a report yields to clients, for a minute by default.
         let keepsAll = broker.compaction.rules.isEmpty && !broker.hasPolicyLimits
+        let hasOnlyLiveMessages = keepsAll && !usage.mayHaveExpired && usage.ledger?.state.hasRecords == false
+        // An erasure paces itself by the live size, and can begin at any time.
+        let followsGrowth = !hasOnlyLiveMessages || broker.compaction.options.eraseWithin != nil
+        let hasGrown = followsGrowth && appended - last.appended >= log.largestSegmentBytes / 4
         let pause = tuning.sampleInterval * (keepsAll && isBusy ? 6 : 1)
         let hasAged = (lastSampleLackedTime && hasTime) || laterSamples.contains { $0 <= now }
         let isOutdated = hasAged || hasChangedSinceSample(broker)

@@ -46,7 +46,9 @@ struct UsageLedger: Sendable {
             guard let range = try Command.recipientRange(ofLasting: payload) else { return false }
             let name = payload[range]
             let slot = Int(plainSlots[Self.bucket(of: name)])
-            guard slot >= 0, tallies[slot].key.text.utf8.elementsEqual(name) else { return false }
+            guard slot >= 0 else { return false }
+            var key = tallies[slot].key.text
+            guard key.withUTF8({ $0.elementsEqual(name) }) else { return false }
             tallies[slot].change[.unclaimed] += Amount(messages: 1, bytes: payload.count)
             bytes += payload.count
             return true

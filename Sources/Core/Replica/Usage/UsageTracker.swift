@@ -30,7 +30,7 @@ final class UsageTracker: ReplicaComponent {
     var firstReleased: UInt64?
 
     /// An update is due after this many applied bytes. About twice as many are kept in memory.
-    private static let bytesPerUpdate = 2 << 20
+    private static let bytesPerUpdate = 4 << 20
     /// Bounds the work of `overdue` in one turn.
     private static let overdueMax = 2000
     /// How long writes wait for a recount. After that, a quota is checked against the messages counted so far.
