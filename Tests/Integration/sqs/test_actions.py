@@ -229,7 +229,7 @@ def test_attributes_can_fill_a_message(queue):
 
 def test_groups_of_a_standard_queue_take_turns(queue):
     queue.send_message_batch(Entries=entries(*[{"MessageBody": "x", "MessageGroupId": name} for name in "aaaaab"]))
-    assert [message["Attributes"]["MessageGroupId"] for message in queue.receive()] == list("aabaaa")
+    assert [message["Attributes"]["MessageGroupId"] for message in queue.receive()] == list("abaaaa")
     with fails("InvalidParameterValue", "FIFO"):
         queue.send_message(MessageBody="x", MessageDeduplicationId="1")
 

@@ -33,7 +33,7 @@ final class LaneTests: LaneTestCase {
     func testOneLeaseFillsUpFromAllGroupsAndLeavesAPlainPosition() throws {
         let queue = try ConsumerFixture()
         let ids = try send("a1 a2 a3 b1", to: queue)
-        XCTAssertEqual(try lease(7, from: queue), "a1 b1 a2 a3")
+        XCTAssertEqual(try lease(from: queue), "a1 b1 a2 a3")
         XCTAssertEqual(queue.consumer?.after, ids.last)
         XCTAssertTrue(queue.replica.core.consumers.snapshot.state.lanes.isEmpty)
     }
@@ -114,7 +114,7 @@ final class LaneTests: LaneTestCase {
     func testGroupLimitAppliesToNewJobsRetriesAndResumedLeasesAndCanBeRaised() throws {
         let queue = try ConsumerFixture { ($0.maxLeasedPerGroup, $0.backoff) = (2, [.seconds(10)]) }
         try send("a1 a2 a3 a4 a5 b1", to: queue)
-        XCTAssertEqual(try lease(from: queue), "a1 a2 b1")
+        XCTAssertEqual(try lease(from: queue), "a1 b1 a2")
         try queue.run(.ack(held("b1")))
         try queue.settle(after: .seconds(31))
         XCTAssertEqual(try lease(from: queue), "a3 a4")

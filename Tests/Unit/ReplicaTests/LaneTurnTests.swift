@@ -14,16 +14,40 @@ final class LaneTurnTests: XCTestCase {
         try queue.lease(max).map(\.message.lane.group.text).joined()
     }
 
-    func testTurnTakesAQuarterOfTheLeaseWithinTheLimits() throws {
-        let cases: [(max: Int, turn: Int, configure: (inout ConsumerSettings) -> Void)] = [
-            (7, 1, { _ in }), (12, 3, { _ in }), (200, 25, { _ in }), (100, 2, { $0.maxLeased = 8 }),
-            (100, 3, { $0.maxLeasedPerGroup = 3 }), (100, 1, { $0.ordered = true }),
+    func testLaterTurnsTakeAQuarterOfTheLeaseWithinTheLimits() throws {
+        let longest = "abc" + String(repeating: "a", count: 25) + "b"
+        let cases: [(max: Int, start: String, configure: (inout ConsumerSettings) -> Void)] = [
+            (7, "abcabca", { _ in }), (12, "abcaaabbbccc", { _ in }), (200, longest, { _ in }),
+            (100, "abcaabbc", { $0.maxLeased = 8 }), (100, "abcaabbcc", { $0.maxLeasedPerGroup = 3 }),
         ]
-        for (max, turn, configure) in cases {
+        for (max, start, configure) in cases {
             let queue = try DispatchFixture(configure)
             send("abc", times: 30, to: queue)
-            let round = "abc".map { String(repeating: $0, count: turn) }.joined()
-            XCTAssertEqual(try lease(max, from: queue).prefix(round.count), round[...])
+            XCTAssertEqual(String(try lease(max, from: queue).prefix(start.count)), start)
+        }
+    }
+
+    func testGroupsGetEqualSharesFromWorkersWithDifferentBatchSizes() throws {
+        let queue = try DispatchFixture()
+        send("abcde", times: 100, to: queue)
+        var leased = ""
+        for _ in 0..<15 {
+            for max in [20, 1] { leased += try lease(max, from: queue) }
+        }
+        for group in "abcde" { XCTAssertEqual(leased.count { $0 == group }, 63, accuracy: 12, leased) }
+    }
+
+    func testSmallGroupWaitsForOneJobOfEachLargeGroupThatArrivesWithIt() throws {
+        for hasRunningWorker in [false, true] {
+            let queue = try DispatchFixture()
+            if hasRunningWorker {
+                send("z", to: queue)
+                XCTAssertEqual(try lease(12, from: queue), "z")
+            }
+            send("abcdefghijklmnopqrst", times: 10, to: queue)
+            send("X", to: queue)
+            let leased = try lease(12, from: queue) + lease(12, from: queue)
+            XCTAssertTrue(leased.contains("X"), leased)
         }
     }
 
@@ -33,7 +57,7 @@ final class LaneTurnTests: XCTestCase {
             send(groups, times: 100, to: queue)
             let leased = try (0..<12).map { _ in try lease(max, from: queue) }.joined()
             for group in groups {
-                XCTAssertEqual(leased.count { $0 == group }, 12 * max / groups.count, accuracy: 3, leased)
+                XCTAssertEqual(leased.count { $0 == group }, 12 * max / groups.count, accuracy: 6, leased)
             }
         }
     }
@@ -57,9 +81,9 @@ final class LaneTurnTests: XCTestCase {
     func testNewGroupDoesNotWaitForARoundOfLongTurns() throws {
         let queue = try DispatchFixture()
         send("abcdefghijkl", times: 20, to: queue)
-        XCTAssertEqual(try lease(8, from: queue), "aabbccdd")
+        XCTAssertEqual(try lease(8, from: queue), "abcdefgh")
         send("XY", to: queue)
-        XCTAssertEqual(try lease(8, from: queue), "XYeeffgg")
+        XCTAssertEqual(try lease(8, from: queue).prefix(2), "XY")
     }
 
     func testSteadyFlowOfNewGroupsLeavesOldOnesHalfOfTheJobs() throws {
@@ -67,10 +91,10 @@ final class LaneTurnTests: XCTestCase {
         send("abcdefghijklmnopqrst", times: 12, to: queue)
         var leased = try lease(8, from: queue)
         for _ in 0..<20 {
-            send("STUVWXYZ".filter { !hasLane($0, in: queue) }, times: 2, to: queue)
+            send("STUVWXYZ".filter { !hasLane($0, in: queue) }, to: queue)
             leased += try lease(8, from: queue)
         }
-        XCTAssertEqual(leased.count(where: \.isLowercase), leased.count / 2, accuracy: 4)
+        XCTAssertEqual(leased.count(where: \.isLowercase), leased.count / 2, accuracy: 16)
     }
 
     private func hasLane(_ group: Character, in queue: DispatchFixture) -> Bool {

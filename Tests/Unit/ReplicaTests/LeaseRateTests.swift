@@ -53,7 +53,7 @@ final class LeaseRateTests: LaneTestCase {
     func testGroupAtItsRateDelaysNoOtherAndItsRetriesReturn() throws {
         let queue = try ConsumerFixture { $0.ratePerGroup = LeaseRate("2/10s") }
         try send("a1 a2 a3 b1", to: queue)
-        XCTAssertEqual(try lease(from: queue), "a1 a2 b1")
+        XCTAssertEqual(try lease(from: queue), "a1 b1 a2")
         try queue.run(.release(held("a1 a2")))
         try send("b2 b3 c1", to: queue)
         XCTAssertEqual(try lease(from: queue), "b2 c1")

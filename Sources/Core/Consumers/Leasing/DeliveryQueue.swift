@@ -74,6 +74,9 @@ final class DeliveryQueue {
     /// Each lane's share of `prefetch`.
     var lanePrefetch: Int { max(prefetch / max(lanes.count, 1), groupBatch) }
 
+    /// How many messages to read for a lane. They cover at least its next turn.
+    func share(of lane: Lane) -> Int { max(lanePrefetch, lane.hasHadTurn ? lanes.turnLength.value : 1) }
+
     /// Whether what a lane has left after its turn would keep the next lanes out of the cache for a long round.
     func exceedsShare(_ lane: Lane) -> Bool { lane.unread.count * lanes.count > 2 * prefetch && !mayPrefetch }
 

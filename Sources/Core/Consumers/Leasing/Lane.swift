@@ -31,6 +31,8 @@ final class Lane {
     var place: Place = .idle
     /// Whether the lane is among the new ones in `LaneTurns`.
     var isNew = false
+    /// A lane's first turn is one message, so that many large groups don't delay a small one that arrives with them.
+    var hasHadTurn = false
     /// How many messages the lane has supplied in a turn that the end of a lease interrupted.
     var turnProgress = 0
     /// How many messages at the start of `unread` the current `LeasePlan` has taken or skipped.

@@ -69,7 +69,7 @@ final class LanePositions: DispatcherPart {
         let lanes = queue.lanes
         guard lanes.frontier != .max, lanes.count < context.environment.tuning.lanesMax else { return false }
         guard context.state.hasSpaceForLanes(of: queue.name) else { return false }
-        lanes.discoverArrivals(cachedMax: queue.lanePrefetch)
+        lanes.discoverArrivals(cachedMax: max(queue.lanePrefetch, lanes.turnLength.value))
         guard lanes.needsDiscoveryRead else { return false }
         reader.readLanes(for: queue)
         return true

@@ -39,6 +39,7 @@ final class LaneSet {
 
     /// For each priority, the lanes whose `place` is `inTurn`, except those that the current `LeasePlan` has visited.
     var turns = [LaneTurns](repeating: LaneTurns(), count: LaneKey.priorities.count)
+    var turnLength = TurnLength()
     /// Whether a lease has had turns of several messages. Until then, new lanes simply go last.
     var hasLongTurns = false
     /// The number of lanes in `byGroup` whose `place` is `blocked`.
@@ -187,6 +188,7 @@ final class LaneSet {
     func offer(_ lane: Lane, isReturning: Bool = false) {
         guard lane.place == .idle else { return }
         lane.isNew = hasLongTurns && !isReturning
+        if !isReturning { lane.hasHadTurn = false }
         lane.place = .inTurn
         turns[Int(lane.key.priority)].append(lane)
     }

@@ -6,7 +6,6 @@ struct LeasePlan {
     let consumer: Consumer
     /// The plan takes no message after this id.
     let lastID: UInt64
-    let turnLength: Int
     private let wanted: Int
     private var newAllowed: Int
     private(set) var messages: [Message] = []
@@ -39,7 +38,6 @@ struct LeasePlan {
         self.lastID = lastID
         self.wanted = wanted
         self.newAllowed = newAllowed
-        turnLength = consumer.settings.turnLength(inLeaseOf: wanted)
     }
 
     var remaining: Int { bytes < ConsumerLimits.leaseBytesMax ? wanted - messages.count : 0 }
@@ -78,7 +76,8 @@ struct LeasePlan {
     /// Removes the messages from their lanes, and sends the visited lanes to the end of the turns.
     func commit(to queue: DeliveryQueue) {
         let lanes = queue.lanes
-        if turnLength > 1, lanes.count > 0 { lanes.hasLongTurns = true }
+        lanes.turnLength.record(leased: messages.count)
+        if lanes.turnLength.value > 1, lanes.count > 0 { lanes.hasLongTurns = true }
         for key in retried { lanes[key]?.followsRetry = true }
         for (priority, unreadGoesFirst) in nextOrder {
             if unreadGoesFirst {
@@ -109,6 +108,8 @@ struct LeasePlan {
     private func endVisit(of lane: Lane, in lanes: LaneSet) {
         let level = Int(lane.key.priority)
         lanes.turns[level].commitCharges()
+        lane.isNew = false
+        lane.hasHadTurn = true
         lane.turnProgress = progress(of: lane)
         guard lane.turnProgress == 0 else { return lanes.turns[level].prepend(lane) }
         lane.place = .idle

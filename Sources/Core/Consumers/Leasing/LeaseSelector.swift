@@ -4,7 +4,7 @@ import Messaging
 /// Chooses the messages for a lease request.
 ///
 /// Higher priorities come first. Within a priority, retries come first, except directly after a lease in which they
-/// did. The lanes take turns of up to `turnLength` messages, or of one batch if the consumer has `maxBatchPerGroup`.
+/// did. The lanes take turns of up to `TurnLength` messages, or of one batch if the consumer has `maxBatchPerGroup`.
 final class LeaseSelector: DispatcherPart {
     private enum Step {
         case proceed
@@ -51,6 +51,7 @@ final class LeaseSelector: DispatcherPart {
         guard !consumer.settings.paused, wanted > 0 else { return plan }
         let missesLanes = positions.discoverLanes(of: queue) && queue.lanes.discovered < waiter.horizon
         if missesLanes, waitsForDiscovery(consumer, queue.lanes) { return nil }
+        queue.lanes.turnLength.update(wanted: wanted, consumer.settings, laneCount: queue.lanes.count)
 
         var step: Step = .proceed
         for priority in LaneKey.priorities.reversed().lazy.map({ UInt8($0) }) {
@@ -215,7 +216,7 @@ final class LeaseSelector: DispatcherPart {
                     guard !context.isExpiryInDoubt(message) else { return .stop }
                     guard isDue(unread: message, in: plan, lanes) else { continue }
                     plan.add(message, from: source)
-                    if plan.turnLength > 1 { completeTurn(of: lane, isFirst: isFirstTurn, in: &plan, lanes) }
+                    if lanes.turnLength.value > 1 { completeTurn(of: lane, isFirst: isFirstTurn, in: &plan, lanes) }
                     served.append(lane)
                     continue
                 }
@@ -237,16 +238,17 @@ final class LeaseSelector: DispatcherPart {
     /// Takes the rest of a turn, as far as the lane has it cached.
     private func completeTurn(of lane: Lane, isFirst: Bool, in plan: inout LeasePlan, _ lanes: LaneSet) {
         let group = lane.key.group
+        let length = isFirst && !lane.hasHadTurn ? 1 : lanes.turnLength.value
         let start = 1 + (isFirst ? lane.turnProgress : 0)
         var count = start
-        while count < plan.turnLength, plan.takesNew, let message = lane.firstUnplanned {
+        while count < length, plan.takesNew, let message = lane.firstUnplanned {
             let isWithinLimits = mayLease(group, of: plan.consumer, planned: plan.count(of: group))
             guard isWithinLimits, isReady(unread: message, in: plan, lanes) else { break }
             plan.add(message, from: lane)
             count += 1
         }
-        lanes.turns[Int(lane.key.priority)].charge(count - start, to: lane)
-        let isInterrupted = count < plan.turnLength && !plan.takesNew
+        lanes.turns[Int(lane.key.priority)].chargeOld(count - start)
+        let isInterrupted = count < length && !plan.takesNew
         plan.lastTurn = (lane, isInterrupted ? count : 0)
     }
 

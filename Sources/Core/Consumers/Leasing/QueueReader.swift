@@ -66,7 +66,7 @@ final class QueueReader: DispatcherPart {
     /// Reads the next messages of a lane. The lanes whose turns follow share the read, if they run low.
     func readUnread(of lane: Lane, for queue: DeliveryQueue) {
         guard !queue.isReading else { return }
-        let others = queue.hasCacheSpace ? lanesToPrefetch(priority: lane.key.priority, of: queue) : []
+        let others = queue.hasCacheSpace ? lanesToPrefetch(with: lane, of: queue) : []
         read([lane] + others.filter { $0 !== lane }, for: queue)
     }
 
@@ -75,20 +75,23 @@ final class QueueReader: DispatcherPart {
         guard !queue.isReading, queue.mayPrefetch, let priority = queue.lanes.turns.lastIndex(where: { !$0.isEmpty })
         else { return }
         let watched = queue.lanes.turns[priority].upcoming(Self.watchedLanesMax)
-        let share = queue.lanePrefetch
-        guard 2 * watched.count(where: { $0.runsLow(of: share) }) >= watched.count else { return }
-        read(lanesToPrefetch(priority: UInt8(priority), of: queue), for: queue)
+        let low: [Lane] = watched.filter { $0.runsLow(of: queue.share(of: $0)) }
+        guard 2 * low.count >= watched.count, let first = low.first else { return }
+        read(lanesToPrefetch(with: first, of: queue), for: queue)
     }
 
-    private func lanesToPrefetch(priority: UInt8, of queue: DeliveryQueue) -> [Lane] {
-        let share = queue.lanePrefetch
-        return queue.lanes.turns[Int(priority)].upcoming(Self.spansMax).filter { $0.runsLow(of: share) }
+    /// A read has one limit, so its lanes have the same share.
+    private func lanesToPrefetch(with lane: Lane, of queue: DeliveryQueue) -> [Lane] {
+        let share = queue.share(of: lane)
+        let upcoming = queue.lanes.turns[Int(lane.key.priority)].upcoming(Self.spansMax)
+        return upcoming.filter { $0.runsLow(of: share) && queue.share(of: $0) == share }
     }
 
     func read(_ lanes: [Lane], for queue: DeliveryQueue) {
         let spans: [CandidateRead.Span] = lanes.map { .init(lane: $0.key, after: $0.scanned, through: $0.lastMatch) }
         let passesMany = (queue.lanes.countsExpired || queue.collapses) && lanes.contains(where: \.isSearching)
-        read(.unread(spans, limit: max(queue.lanePrefetch, passesMany ? Self.passedPerRead : 0)), for: queue)
+        let share = lanes.first.map(queue.share) ?? 1
+        read(.unread(spans, limit: max(share, passesMany ? Self.passedPerRead : 0)), for: queue)
     }
 
     /// Returns the read's queue, unless that no longer wants the result.

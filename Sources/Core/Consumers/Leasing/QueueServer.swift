@@ -44,8 +44,7 @@ final class QueueServer: DispatcherPart {
         queue.waiters.set(call, DeliveryQueue.Waiter(max: max, duration: duration, horizon: horizon, worker: worker))
         queue.prefetch = min(queue.prefetch + 2 * max, 2 * ConsumerLimits.batchMax)
         queue.collapses = consumer.settings.collapse
-        let turn = consumer.settings.maxBatchPerGroup ?? consumer.settings.turnLength(inLeaseOf: max)
-        queue.groupBatch = queue.collapses ? Collapser.lanePrefetch : min(max, turn)
+        queue.groupBatch = queue.collapses ? Collapser.lanePrefetch : min(max, consumer.settings.maxBatchPerGroup ?? 1)
         if !mayWait { queue.overdue.append(call) }
     }
 
