@@ -14,9 +14,9 @@ class SlowLinkNode(SlowDiskNode):
 class Network:
     """Node w is a witness."""
 
-    def __init__(self, sandbox, names, *flags):
+    def __init__(self, sandbox, names, *flags, secret=None):
         self.sandbox = sandbox
-        self.secret = Secret(sandbox)
+        self.secret = secret or Secret(sandbox)
         self.flags = ("--secret", self.secret.path, "--segment-size=1MiB", *flags)
         self.ports = {name: sandbox.port() for name in names}
         self.nodes = []

@@ -6,6 +6,7 @@ import signal
 from browsing import LARGE_NUMBER, MARKUP, call, lease, press, previews, sign_in
 from harness import find_primary, kill
 from playwright.sync_api import expect
+from slow_links import Network
 
 
 def send(page, content):
@@ -60,6 +61,18 @@ def test_user_can_sign_in_send_fail_over_and_redrive(page, secret, failed_reques
     old.restart()
     expect(page.locator("#banner")).to_be_empty()
     assert all(url.startswith(old.url) for url in failed_requests), failed_requests
+
+
+def test_console_shows_round_trips_and_warns_of_a_distant_member(page, sandbox, secret):
+    network = Network(sandbox, "abw", secret=secret)
+    network.move_away("w", round_trip=100)
+    primary, _, witness = network.start()
+    page.goto(primary.url)
+    sign_in(page, secret.admin)
+    press(page, "Cluster", "link")
+    expect(card(page, witness)).to_contain_text(re.compile(r"Round trip\s*1\d\d ms"))
+    expect(page.get_by_label("Problems")).to_contain_text("too far away for the election timeout")
+    page.screenshot(path=sandbox.directory / "distant.png", full_page=True)
 
 
 def test_console_transfers_leadership_and_survives_a_frozen_primary(page, sandbox):
