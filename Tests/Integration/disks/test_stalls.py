@@ -1,7 +1,7 @@
 """What clients and operators see while a node's disk is slow or hangs."""
 
 import json
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 
 from harness import find_primary, kill, wait_for_http, wait_until
 from slow_disks import HANG, SlowDiskNode
@@ -80,6 +80,20 @@ def test_a_slow_disk_is_named_and_a_pause_of_all_disks_ends_no_request(sandbox):
         for node in nodes:
             node.delay(0)
     write.result()
+
+
+def test_steady_writes_commit_although_each_sync_outlasts_the_timeout_of_an_append(sandbox):
+    primary, backup = start(sandbox, 2)
+    backup.delay(2500)
+    with ThreadPoolExecutor(64) as pool:
+        writes = [pool.submit(primary.send, "first")]
+        while len(writes) < 40 and not (len(writes) > 4 and writes[4].done()):
+            writes.append(pool.submit(primary.send, "next"))
+            wait(writes[-1:], timeout=0.5)
+        backup.delay(0)
+    for write in writes:
+        write.result()
+    assert len(writes) < 40, "the fifth write was not committed until the writes stopped"
 
 
 def test_a_restarted_node_is_ready_only_with_its_idempotency_keys(sandbox):

@@ -146,17 +146,20 @@ struct ClientLoop {
 
     private mutating func expire(_ transfer: HTTPTransfer, now: ContinuousClock.Instant) {
         let reason = transfer.job.deadline <= now ? "request timed out" : "idle timeout exceeded"
-        guard case .running(let handle) = transfer.phase else { return giveUp(transfer, .timedOut, reason) }
-        if let grace = transfer.request.gracePeriod, transfer.graceEnd == nil, hasGrace(for: transfer.origin) {
-            transfer.graceEnd = now + grace
-            let error = HTTPClientError(.timedOut, cause: reason, of: transfer.request, mayHaveBeenReceived: true)
-            return complete(transfer.job, .failure(error))
+        guard case .running(let handle) = transfer.phase, transfer.graceEnd == nil else {
+            return giveUp(transfer, .timedOut, reason)
         }
+        let request = transfer.request
+        let grace = request.gracePeriod.flatMap { hasGrace(for: transfer.origin) ? $0 : nil }
         // A firewall that has forgotten this connection has probably forgotten the idle ones too, and each of them
-        // would cost another timeout. By the end of a grace period, later requests have replaced them already.
+        // would cost another timeout. Only a brief timeout costs less than the handshakes that replace them.
         let isSilent = handle.hasSent && transfer.partialResponse == nil
-        if isSilent, transfer.graceEnd == nil { engine.endIdleConnections(like: transfer) }
-        giveUp(transfer, .timedOut, reason)
+        let isBrief = grace != nil && (request.stallTimeout ?? request.timeout) < .seconds(1)
+        if isSilent, !isBrief { engine.endIdleConnections(like: transfer) }
+        guard let grace else { return giveUp(transfer, .timedOut, reason) }
+        transfer.graceEnd = now + grace
+        let error = HTTPClientError(.timedOut, cause: reason, of: request, mayHaveBeenReceived: true)
+        complete(transfer.job, .failure(error))
     }
 
     private func hasGrace(for origin: Substring) -> Bool {

@@ -74,6 +74,6 @@ struct StallDetector {
     private func problem(of member: NodeID, now: Instant) -> ReplicaStatus.Problem? {
         guard let start = members[member]?.start, now.since(start) >= Self.memberLimit else { return nil }
         let detail = "Node \(member) responds, but has stored no entry for \(now.since(start).components.seconds) s."
-        return .init(name: .memberStalled, detail: detail + " Check its disk.", member: member)
+        return .init(name: .memberStalled, detail: detail + " Check its disk and its link.", member: member)
     }
 }

@@ -17,6 +17,9 @@ final class PeerTransport: Sendable {
     private static let appendTimeout = Duration.seconds(3600)
     /// An append that makes no progress for this long counts as lost.
     private static let appendStallTimeout = Duration.seconds(2)
+    /// How long the reply to a lost append still counts. Each retry has newer entries and waits for another sync, so a
+    /// peer whose syncs exceed the stall timeout could otherwise never acknowledge anything.
+    private static let appendGracePeriod = Duration.seconds(30)
     /// The minimum rate at which a peer is assumed to persist entries. It extends the wait for the reply.
     private static let bytesPerSecondMin = 4 << 20
 
@@ -49,12 +52,11 @@ final class PeerTransport: Sendable {
             return undelivered("can't encode the request: \(error)")
         }
         let isControl = message.request.lane == .control
-        if isControl {
-            outgoing.onLateResponse = { [self] response in
-                // The request has failed already, so only a valid reply is news.
-                guard response.status == .ok, let late = try? answer(to: message, response, clock) else { return }
-                if case .answered = late.outcome { report(late) }
-            }
+        if !isControl { outgoing.gracePeriod = Self.appendGracePeriod }
+        outgoing.onLateResponse = { [self] response in
+            // The request has failed already, so only a valid reply is news.
+            guard response.status == .ok, let late = try? answer(to: message, response, clock) else { return }
+            if case .answered = late.outcome { report(late) }
         }
         (isControl ? node.controlClient : node.client).send(outgoing) { [self] result in
             switch result {
