@@ -154,12 +154,14 @@ final class Leases: DispatcherPart {
     }
 
     private func wasRemovedByRetention(_ id: UInt64, from consumer: Consumer) -> Bool {
+        // A carry closes its messages when it is proposed, but the log reports them as removed only once it is applied.
+        if context.state.history.exits.lists[consumer.name]?[id] == .dropped { return true }
         let lastRemoved = context.log.contents.lastRemoved(matching: consumer.settings.filter)
         guard id <= min(context.frontier(of: consumer), max(context.log.emptyThrough, lastRemoved)) else {
             return false
         }
         // The message may have been closed in another way before its removal, and that lease stays ended.
         guard let exits = context.state.history.exits.lists[consumer.name] else { return true }
-        return exits[id] == .dropped || exits[id] == .expired
+        return exits[id] == .expired
     }
 }
