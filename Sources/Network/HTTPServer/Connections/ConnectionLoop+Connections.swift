@@ -30,8 +30,10 @@ extension ConnectionLoop {
         deadlines.remove(connection.id.slot)
         slots.release(connection.id)
         connection.permit = nil
+        // The tag closes first, so that a connection that is no longer counted can't take one.
+        let tag = connection.tag.close()
         countClosed(tunnel: connection.tunnel.take())
-        if let tag = connection.tag.close() { environment.connectionClosed(tag) }
+        if let tag { environment.connectionClosed(tag) }
     }
 
     func countClosed(tunnel: Tunnel?) {
