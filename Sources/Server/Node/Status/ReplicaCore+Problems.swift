@@ -56,7 +56,7 @@ extension ReplicaCore {
         if let reason = disk.diskSpace.lacking {
             return .init(name: .overloaded, detail: reason + " Writes resume automatically.")
         }
-        let remedy = "Free disk space or lower the retention limits (tandem retention set)."
+        let remedy = "Free disk space, or see what uses it (tandem retention usage) and lower its limits."
         if !disk.diskSpace.acceptsProposals || (role == .leader && disk.isRefusingWrites) {
             let detail = "The disk is full. \(remedy) Reads still work, and writes resume automatically."
             return .init(name: .diskFull, detail: detail)
