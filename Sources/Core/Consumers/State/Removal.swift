@@ -39,13 +39,13 @@ package struct Removal: Sendable {
 /// A message that a sweep removes, although a consumer had not handled it when the sweep began.
 package struct Casualty: Sendable {
     package let id: UInt64
-    let lane: LaneKey
+    let envelope: Envelope
     let consumer: ExactText
     let hasExpired: Bool
 
-    package init(id: UInt64, lane: LaneKey, consumer: ExactText, hasExpired: Bool) {
+    package init(id: UInt64, envelope: Envelope, consumer: ExactText, hasExpired: Bool) {
         self.id = id
-        self.lane = lane
+        self.envelope = envelope
         self.consumer = consumer
         self.hasExpired = hasExpired
     }
@@ -64,9 +64,13 @@ extension ConsumerState {
     /// that were handled meanwhile are omitted, and so are those that the dispatcher has counted itself.
     package func totals(of casualties: [Casualty], at time: Timestamp) -> Carry.Totals? {
         var totals = Carry.Totals(time: time)
-        for lost in casualties where table.contains(lost.consumer) {
+        var filters: [ExactText: MessageFilter] = [:]
+        for name in Set(casualties.map(\.consumer)) { filters[name] = table[name]?.settings.filter }
+        for lost in casualties {
             let name = lost.consumer
-            guard isUnhandled(lost.id, in: lost.lane, by: name) else { continue }
+            // A consumer without `keep` may have changed its filter since the scan.
+            let isReceived = filters[name]?.matches(lost.envelope) == true || open[name]?[lost.id] != nil
+            guard isReceived, isUnhandled(lost.id, in: lost.envelope.lane, by: name) else { continue }
             guard lost.hasExpired else {
                 totals.dropped[name, default: 0] += 1
                 continue

@@ -108,7 +108,7 @@ struct RetentionJudge: Sendable {
     }
 
     /// The consumers that must learn of a message's removal, because they have not handled it; nil if there are none.
-    func losers(of item: Carry.Item, _ verdict: Verdict) throws -> (lane: LaneKey, names: [ExactText])? {
+    func losers(of item: Carry.Item, _ verdict: Verdict) throws -> (envelope: Envelope, names: [ExactText])? {
         let isOrdinary = verdict.fate == .kept || (verdict.fate == .finished && !verdict.hasExpired)
         let mayHaveLosers = state.consumers.hasWatchedConsumer || verdict.fate == .abandoned
         guard !isOrdinary, mayHaveLosers, let envelope = try item.envelope else { return nil }
@@ -117,7 +117,7 @@ struct RetentionJudge: Sendable {
             case .abandoned: keeping.othersAwaiting(item.id, envelope)
             case .beyondLimit, .kept, .finished: keeping.watchedAwaiting(item.id, envelope)
             }
-        return names.isEmpty ? nil : (envelope.lane, names)
+        return names.isEmpty ? nil : (envelope, names)
     }
 
     /// See `KeyStub.isLasting`.

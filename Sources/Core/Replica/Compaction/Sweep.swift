@@ -181,11 +181,11 @@ struct Sweep {
 
     /// Adds the casualties of a verdict, and returns the consumers that get a gap.
     private mutating func recordLosers(of item: Carry.Item, _ verdict: RetentionJudge.Verdict) throws -> [ExactText] {
-        guard let (lane, names) = try judge.losers(of: item, verdict) else { return [] }
+        guard let (envelope, names) = try judge.losers(of: item, verdict) else { return [] }
         if judge.writesFifthFormat {
             // Without a trusted clock, a limit also removes messages that are already reported as expired.
             let hasExpired = verdict.hasExpired || (verdict.message?.expires ?? .latest) <= judge.reportTime
-            casualties += names.map { Casualty(id: item.id, lane: lane, consumer: $0, hasExpired: hasExpired) }
+            casualties += names.map { Casualty(id: item.id, envelope: envelope, consumer: $0, hasExpired: hasExpired) }
             readBudget -= Self.casualtyBytes * names.count
         }
         return verdict.hasExpired ? [] : names
