@@ -1,5 +1,8 @@
 # What the scripts of deploy/ share. Sourced, not run.
 # shellcheck shell=bash disable=SC2034
+
+# With CDPATH, cd prints its destination, and can choose another one.
+unset CDPATH
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # Cached tools: Python environments and released programs.
 tools=$root/.build/tools
@@ -25,6 +28,14 @@ unset TANDEM_SECRET TANDEM_TOKEN TANDEM_TOKEN_FILE TANDEM_CA TANDEM_TLS_CERT TAN
 
 # Asks a node on this machine: directly, also where http_proxy is set.
 ask() { curl --silent --noproxy '*' "$@"; }
+
+# Keeps the programs that a test starts from sending loopback requests to the caller's proxy. Downloads still use it.
+bypass_proxy_for_loopback() {
+    local hosts=${no_proxy:-${NO_PROXY:-}}
+    # The wildcard only works alone.
+    [[ $hosts == '*' ]] || hosts=127.0.0.1,localhost${hosts:+,$hosts}
+    export no_proxy=$hosts NO_PROXY=$hosts
+}
 
 # The same in a terminal and in a pipe: with other settings, everything would be compiled again.
 build_settings=(--no-color-diagnostics)

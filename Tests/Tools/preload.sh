@@ -9,7 +9,7 @@ exec_preloaded() {
     [[ $# -ge 4 && $3 =~ ^([0-9][0-9.,]*|/.*)$ ]] ||
         fail 'expected milliseconds or an absolute directory, and then a command'
     local folder=$tools/${0##*/} directory=$3
-    local library=$folder/library.so
+    local library=$folder/${0##*/}.so
     if [[ ! $library -nt $0.c ]]; then
         mkdir -p "$folder"
         # Several nodes may start at once, so each one compiles its own copy.
@@ -21,5 +21,7 @@ exec_preloaded() {
         mkdir -p "$directory"
         ln -sfn "$3" "$directory/$2"
     fi
-    exec env "$1=$directory" "LD_PRELOAD=$library${LD_PRELOAD:+:$LD_PRELOAD}" "${@:4}"
+    # LD_PRELOAD splits a path at each space, but LD_LIBRARY_PATH does not.
+    export LD_LIBRARY_PATH=$folder${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}
+    exec env "$1=$directory" "LD_PRELOAD=${library##*/}${LD_PRELOAD:+:$LD_PRELOAD}" "${@:4}"
 }

@@ -146,8 +146,8 @@ def test_service_finishes_its_job_after_sigterm(sandbox: Sandbox) -> None:
     handler = sandbox.write("resize", "#!/bin/sh\ntouch started\nuntil [ -e finish ]; do sleep 0.05; done\n")
     handler.chmod(0o755)
     replacements = {
-        "/usr/bin/tandem": TANDEM,
-        "/usr/local/bin/resize": str(handler),
+        "/usr/bin/tandem": shlex.quote(TANDEM),
+        "/usr/local/bin/resize": shlex.quote(str(handler)),
         "10.0.0.1:12345,10.0.0.2:12345,10.0.0.3:12345": ",".join(node.address for node in nodes),
         "/etc/tandem/tandem.secret.ca.pem": str(secret.ca),
         "%d": str(sandbox.directory),
