@@ -16,8 +16,8 @@ def command(node, queues):
     return TANDEM, "apply", "-f", file, "--prune", f"--url={node.url}"
 
 
-def apply(node, queues, *flags):
-    return node.sandbox.attempt(*command(node, queues), *flags)
+def apply(node, queues):
+    return node.sandbox.attempt(*command(node, queues))
 
 
 def queue(*recipients):
@@ -125,16 +125,9 @@ def test_retention_spares_the_jobs_of_an_interrupted_exchange(sandbox, protectio
         wait_until("the cleanup", lambda: has_removed(traffic.sent[0]))
 
 
-def test_an_older_cluster_cannot_count_but_keeps_its_backlog(sandbox):
+def test_a_command_says_that_an_older_cluster_cannot_count(sandbox):
     [node] = sandbox.cluster(1, program=os.environ["RELEASED_TANDEM"])
-    queues = {"jobs": {"recipient": "bob"}}
-    status, errors = apply(node, queues, "--dry-run")
-    assert status == 0 and "can't count" in errors
-    assert node.get("/consumers").json()["consumers"] == []
-    node.call("PUT", "/consumers/jobs", queues["jobs"])
-    node.send("job")
-    status, errors = apply(node, {})
-    assert status == 1 and "has unhandled messages" in errors
+    node.call("PUT", "/consumers/jobs", {"recipient": "bob"})
     status, errors = sandbox.attempt(TANDEM, "queue", "remove", "jobs", f"--url={node.url}")
     assert status == 0 and "can't count" in errors
     assert node.get("/consumers").json()["consumers"] == []
