@@ -46,10 +46,26 @@ static ino_t inode_of(int socket) {
   return fstat(socket, &status) == 0 && S_ISSOCK(status.st_mode) ? status.st_ino : 0;
 }
 
+static bool is_idle(const struct ccurl_engine *engine, int socket) {
+  if (socket >= engine->socket_count) return false;
+  const struct socket_use *use = &engine->sockets[socket];
+  return use->pool != 0 && use->inode != 0 && !use->has_transfer;
+}
+
+/* Keeps libcurl from reusing an idle connection. libcurl 7.88 takes unread bytes for a sign of life, even if they are
+   TLS's notice of the end, so this discards them. */
+static void end_idle(struct ccurl_engine *engine, int socket) {
+  engine->sockets[socket].pool = 0;
+  if (inode_of(socket) != engine->sockets[socket].inode) return;
+  shutdown(socket, SHUT_RDWR);
+  char unread[4096];
+  while (recv(socket, unread, sizeof unread, MSG_DONTWAIT) > 0) continue;
+}
+
 /* CURLMOPT_SOCKETFUNCTION: libcurl reports the sockets that it waits for. This interface costs O(1) per event, whereas
    curl_multi_poll and curl_multi_perform poll() every in-flight transfer on each call. */
 static int socket_wanted(CURL *easy, curl_socket_t socket, int what, void *engine_pointer, void *known) {
-  (void)easy;
+  (void)easy, (void)known;
   struct ccurl_engine *engine = engine_pointer;
   if (socket < engine->socket_count) {
     struct socket_use *use = &engine->sockets[socket];
@@ -57,15 +73,16 @@ static int socket_wanted(CURL *easy, curl_socket_t socket, int what, void *engin
     if (use->has_transfer && use->inode == 0) use->inode = inode_of(socket);
   }
   if (what == CURL_POLL_REMOVE) {
-    epoll_ctl(engine->epoll, EPOLL_CTL_DEL, socket, NULL);
+    /* Watch an idle connection for its end. Closing the socket removes it from epoll. */
+    struct epoll_event end = {.events = EPOLLRDHUP | EPOLLONESHOT, .data.fd = socket};
+    epoll_ctl(engine->epoll, is_idle(engine, socket) ? EPOLL_CTL_MOD : EPOLL_CTL_DEL, socket, &end);
     return 0;
   }
   struct epoll_event event = {.data.fd = socket};
   if (what & CURL_POLL_IN) event.events |= EPOLLIN;
   if (what & CURL_POLL_OUT) event.events |= EPOLLOUT;
-  if (epoll_ctl(engine->epoll, known ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, socket, &event) != 0) return -1;
-  if (!known) curl_multi_assign(engine->multi, socket, engine);
-  return 0;
+  if (epoll_ctl(engine->epoll, EPOLL_CTL_MOD, socket, &event) == 0) return 0;
+  return epoll_ctl(engine->epoll, EPOLL_CTL_ADD, socket, &event);
 }
 
 /* CURLMOPT_TIMERFUNCTION: one timer, replaced by every call. */
@@ -124,12 +141,8 @@ bool ccurl_engine_adopt(const struct ccurl_transfer *transfer, curl_socket_t soc
 
 /* libcurl can't close the connections to one host, but it never reuses a connection that has ended. */
 void ccurl_engine_end_idle(ccurl_engine *engine, long pool) {
-  if (pool == 0) return;
   for (int socket = 0; socket < engine->socket_count; socket++) {
-    struct socket_use *use = &engine->sockets[socket];
-    if (use->pool != pool || use->has_transfer || use->inode == 0) continue;
-    if (inode_of(socket) == use->inode) shutdown(socket, SHUT_RDWR);
-    use->pool = 0;
+    if (is_idle(engine, socket) && engine->sockets[socket].pool == pool) end_idle(engine, socket);
   }
 }
 
@@ -165,6 +178,10 @@ void ccurl_engine_wait(ccurl_engine *engine, int timeout_ms) {
   for (int place = 0; place < count; place++) {
     int ready = events[place].data.fd;
     if (ready == engine->wake) continue;
+    if (events[place].events & EPOLLRDHUP && is_idle(engine, ready)) {
+      end_idle(engine, ready);
+      continue;
+    }
     /* Report errors as readiness, so that libcurl gets the actual error from send or recv. */
     int what = 0;
     if (events[place].events & (EPOLLIN | EPOLLHUP | EPOLLERR)) what |= CURL_CSELECT_IN;

@@ -26,6 +26,18 @@ def test_forwarded_writes_meet_only_one_timeout(network):
     assert [backup.request("POST", WRITE, data="after").status_code for _ in range(4)] == [504, 201, 201, 201]
 
 
+def test_no_write_is_forwarded_on_a_connection_that_a_restarted_primary_had_closed(network):
+    primary, backup, _ = network.nodes
+    network.link("b", "a", round_trip=50)
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(backup.send, "12345678"))
+    primary.process.terminate()
+    primary.process.wait()
+    primary.restart()
+    wait_until("the transfer", lambda: primary.request("POST", "/leader", json={"to": "a"}).ok)
+    assert [backup.request("POST", WRITE, data="after").status_code for _ in range(4)] == [201] * 4
+
+
 def test_the_cluster_recovers_if_every_connection_is_forgotten(network):
     network.nodes[1].send("before")
     network.link("abc", "abc", generation=1)
