@@ -297,12 +297,12 @@ final class Cleaner: ReplicaComponent {
     ///
     /// - Parameters:
     ///   - result: nil if the log could not be read. The next check retries.
-    ///   - latest: the consumers after all proposed entries.
+    ///   - latest: the consumers after all proposed entries; nil if that is unknown.
     ///   - proposed: called for each carry, right after it was appended to the log.
     func finish(
         _ result: CleaningRun.Result?,
         _ state: ReplicatedState,
-        latest: ConsumerState,
+        latest: ConsumerState?,
         proposed: (Carry) -> Void
     ) {
         assert(isRunning, "a result needs a run")
@@ -329,7 +329,9 @@ final class Cleaner: ReplicaComponent {
 
         // The carries stay valid until anything changes which messages are needed.
         guard fence.isCurrent(result.basis) else { return }
-        for carry in result.carries(countedIn: latest, at: clock.time) {
+        // An older state would count messages that a proposed entry has handled or counted. The next check retries.
+        guard latest != nil || result.casualties.isEmpty else { return }
+        for carry in result.carries(countedIn: latest ?? state.consumers, at: clock.time) {
             guard propose(carry) else { return }
             proposed(carry)
             // The next run starts once this carry is applied, even if the rest is rejected.

@@ -32,8 +32,15 @@ package final class ConsumerCoordinator: ReplicaComponent {
     /// The number of client requests whose changes are proposed, but not applied yet.
     package var proposedCallCount: Int { session?.proposedCallCount ?? 0 }
 
-    /// The state after all entries that this node has proposed, as far as it is known.
-    var latestState: ConsumerState { session?.proposedState ?? applier.consumers }
+    /// The state after all entries that this node has proposed. A rejected batch makes it unknown until the batches
+    /// before it are applied.
+    var latestState: ConsumerState? {
+        if let proposed = session?.proposedState { return proposed }
+        let earlier = previous?.leadership.since == node.leadingSince ? previous : nil
+        let lastProposed = session?.lastProposed ?? earlier?.lastProposed ?? 0
+        return applier.broker.appliedIndex >= lastProposed ? applier.consumers : nil
+    }
+
     var copiedBytes: CopiedBytes { session?.copiedBytes ?? CopiedBytes() }
     var timeouts: LeaseTimeouts { session?.timeouts ?? LeaseTimeouts() }
     /// Describes a broken invariant of leasing; nil if all hold. Only the simulator and tests evaluate this.
