@@ -99,7 +99,9 @@ final class RetentionRuleRouteTests: SystemTestCase {
         XCTAssertTrue(shown.hasPrefix(policy) && shown.contains("jobs."), shown)
 
         try await cluster.kill(try await cluster.primary())
-        XCTAssertEqual(try tandem("retention show"), shown)
+        // During a slow election, the command also reports that it is waiting.
+        let shownAfterFailover = try tandem("retention show")
+        XCTAssertTrue(shownAfterFailover.hasPrefix(shown), shownAfterFailover)
         try tandem("retention set --erase-within off --when-full drop")
         let after: MessageRetention = try await cluster.client().retention()
         XCTAssertEqual(after, MessageRetention(maxAge: .seconds(7 * 86_400)))
