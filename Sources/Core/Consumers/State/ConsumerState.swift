@@ -273,7 +273,8 @@ package struct ConsumerState: Sendable {
     }
 
     private mutating func close(_ ids: [UInt64], of name: ExactText) {
-        updateOpen(name, affecting: { _ in ids }, { for id in ids { $0.remove(id) } })
+        // The ids usually ascend, so the reverse order moves fewer elements of the sorted map.
+        updateOpen(name, affecting: { _ in ids }, { for id in ids.reversed() { $0.remove(id) } })
     }
 
     private mutating func close(through last: UInt64, of name: ExactText) {
