@@ -69,6 +69,18 @@ final class DepartureTests: XCTestCase {
         XCTAssertEqual(fixture.replica.core.consumers.snapshot.withDepartures, [])
     }
 
+    func testADeletionThatCompactionOvertakesCountsNothing() throws {
+        let fixture = try ConsumerFixture { $0.keep = true }
+        let draft = Draft(sender: "s", recipient: "q", content: "job", expires: .after(.seconds(3)))
+        // The block of the two lasting messages spans the id between them.
+        let lasting = Draft(sender: "s", recipient: "q", content: "job")
+        let ids = try fixture.send([lasting, draft, lasting] + Array(repeating: draft, count: 199))
+        try fixture.settle(after: fixture.replica.core.settings.tuning.expiredGracePeriod + .seconds(80))
+        let deletion = ConsumerRequest.deleteMessage(ids[1], draft.envelope, readAt: ids[2])
+        XCTAssertEqual(try fixture.request(deletion), .failure(.outdatedRead))
+        XCTAssertEqual(totals(fixture), Departures(expired: 200))
+    }
+
     func testCancelledSchedulesAreCountedOnce() throws {
         let fixture = try ConsumerFixture { $0.keep = true }
         let drafts = ["q", "q", "other", "q"].map { Draft(sender: "s", recipient: $0, content: "job") }

@@ -300,7 +300,7 @@ package final class ConsumerDispatcher {
         case .cancelSchedules(let envelopes): return .count(scheduler.cancel(envelopes.keys.sorted()) { envelopes[$0] })
         case .recurring(let request): return try recurring.decide(request)
         case .hook(let name, _, let update): return try hooks.decide(name, update)
-        case .deleteMessage(let id, let envelope): try removals.deleteMessage(id, envelope)
+        case .deleteMessage(let id, let envelope, let readAt): try removals.deleteMessage(id, envelope, readAt: readAt)
         }
         return .done
     }

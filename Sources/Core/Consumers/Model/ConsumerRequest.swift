@@ -18,8 +18,8 @@ package indirect enum ConsumerRequest: Sendable {
     /// and decides which format the request needs.
     case hook(ExactText, provider: Hook.Provider? = nil, @Sendable (Hook?) throws -> Hook?)
     /// The caller checks that the id belongs to a message. With its envelope, the consumers that have not read the
-    /// message count it too.
-    case deleteMessage(UInt64, Envelope? = nil)
+    /// message count it too. `readAt` is an index that was applied before the message was read.
+    case deleteMessage(UInt64, Envelope? = nil, readAt: UInt64 = .max)
 
     /// Checks the limits that don't depend on the state.
     package func validate() throws(ConsumerError) {

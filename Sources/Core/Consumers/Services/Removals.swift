@@ -71,9 +71,11 @@ final class Removals: DispatcherPart {
     }
 
     /// Decides a client's request to delete a message.
-    func deleteMessage(_ id: UInt64, _ envelope: Envelope?) throws(ConsumerError) {
+    func deleteMessage(_ id: UInt64, _ envelope: Envelope?, readAt: UInt64) throws(ConsumerError) {
         guard id <= context.lastIndex else { throw .noSuchMessage }
         guard isStored(id) else { return }
+        // If the carry has omitted the message, its consumers have counted it already.
+        guard !wasCarried(id, after: readAt) else { throw .outdatedRead }
         guard context.state.hasSpaceForDeletion else { throw .stateFull }
         delete(id, envelope)
     }

@@ -38,12 +38,16 @@ struct ClientHandler: RouteHandler {
         let missing = Problem(.noSuchMessage, "Message \(id) does not exist.")
         try node.serve(call) { step in
             guard id <= (try await step.snapshot().log.applied) else { throw missing }
+            let readAt = step.replica.status.appliedIndex
             guard let message = try await step.storedMessage(id)?.message,
                 call.caller.maySend(from: message.sender, to: ExactText(message.recipient))
             else { throw missing }
             try await awaiting { done in step.charge(1, of: .deletions) { done(()) } }
-            let copies = try await step.commit(.ignoringResult(.deleteMessage(id, message.envelope))).copies
-            return .noContent.stored(copies: copies)
+            let result = try await step.commit(.ignoringResult(.deleteMessage(id, message.envelope, readAt: readAt))) {
+                guard $0 == .outdatedRead, step.pending.hold > .zero else { throw Problem($0) }
+                step.pending.attempt(step.pending)
+            }
+            return .noContent.stored(copies: result.copies)
         }
     }
 }

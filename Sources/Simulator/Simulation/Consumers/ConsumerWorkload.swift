@@ -150,7 +150,9 @@ final class ConsumerWorkload {
         case 5: return Attempt(request: .cancelScheduled(schedules.last ?? 1))
         case 6:
             let message = world.prevailing.applied.prefix(Int(recent)).last.flatMap(Message.init)
-            return Attempt(request: .deleteMessage(recent, message?.id == recent ? message?.envelope : nil))
+            let isReadable = message?.id == recent && world.prevailing.removedAt[recent] == nil
+            let readAt = UInt64(world.prevailing.applied.count)
+            return Attempt(request: .deleteMessage(recent, isReadable ? message?.envelope : nil, readAt: readAt))
         case 7:
             let removal = recent.isMultiple(of: 2) ? ConsumerOperation.remove : .retire
             return Attempt(request: .consumer(name, random.hits(permille: 200) ? removal : .seek(.after(recent))))
