@@ -41,6 +41,21 @@ final class SetupPreviewTests: APITestCase {
         }
     }
 
+    func testAQuotaCanRemoveJobsThatAQueueWithoutKeepTakesOver() async throws {
+        let quota = #"{"recipient":"bob","untilHandled":true,"maxMessages":4,"whenFull":"refuse"}"#
+        _ = try await ask(.put, "/retention/rules/quota", Self.json, quota)
+        replica.update { state in
+            var settings = ConsumerSettings(recipient: "bob")
+            settings.keep = true
+            for (name, position) in [("behind", 4), ("done", 10)] as [(ExactText, UInt64)] {
+                state.consumers.apply(.create(name, settings))
+                state.consumers.apply(.seek(name, after: position))
+            }
+        }
+        let found = try await counts(#"PUT /consumers/b {"recipient":"bob","after":4}"#, "DELETE /consumers/behind {}")
+        XCTAssertEqual(found, [0, 0, 6])
+    }
+
     func testARemovedRuleExposesItsMessagesToThePolicy() async throws {
         _ = try await ask(.put, "/retention/rules/audit", Self.json, #"{"recipient":"bob"}"#)
         let (remove, limit) = ("DELETE /retention/rules/audit {}", #"PUT /retention {"maxBytes":"1GiB"}"#)

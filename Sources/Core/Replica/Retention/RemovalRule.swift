@@ -20,7 +20,7 @@ package enum Standing: UInt8, CaseIterable, Sendable {
     case rejected = 6
 
     /// Whether the message takes none of its rule's size limit, and stays only while the others leave space for it.
-    var yieldsSpace: Bool { self == .held || self == .rejected }
+    package var yieldsSpace: Bool { self == .held || self == .rejected }
 }
 
 /// What keeps one message, and until when. Times are in milliseconds since 1970.

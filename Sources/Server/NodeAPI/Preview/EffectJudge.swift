@@ -158,7 +158,8 @@ struct EffectJudge {
         let rule = terms.rule
         let isKept = !onceHandled && terms.standing == .unhandled
         let isAwaited = terms.standing == .unhandled || terms.standing == .held
-        var limits = terms.cleanupAge == nil ? setup.limits(of: rule, isKept: isKept) : RetentionPolicy()
+        let configured = setup.limits(of: rule, isKept: isKept, yieldsSpace: terms.standing.yieldsSpace)
+        var limits = terms.cleanupAge == nil ? configured : RetentionPolicy()
         guard let age = terms.releaseAge, terms.standing == .handled || (onceHandled && isAwaited) else {
             return Exposure(rule: rule, isKept: isKept, isCleaned: false, limits: limits)
         }

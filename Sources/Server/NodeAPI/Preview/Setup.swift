@@ -18,13 +18,15 @@ struct Setup: Sendable {
 
     /// The limits of a rule, or else of the policy, that remove messages instead of refusing them.
     ///
-    /// - Parameter isKept: whether a `keep` consumer has yet to handle the messages.
-    func limits(of rule: RetentionRule?, isKept: Bool) -> RetentionPolicy {
+    /// - Parameters:
+    ///   - isKept: whether a `keep` consumer has yet to handle the messages.
+    ///   - yieldsSpace: see `Standing.yieldsSpace`. Even a quota removes such messages.
+    func limits(of rule: RetentionRule?, isKept: Bool, yieldsSpace: Bool = false) -> RetentionPolicy {
         guard let rule else {
             return isKept ? RetentionPolicy(maxBytes: options.refusesWhenFull == true ? nil : policy.maxBytes) : policy
         }
         guard !rule.isPaused else { return RetentionPolicy() }
-        let dropsExcess = isKept ? rule.whenFull == .drop : rule.whenFull != .refuse
+        let dropsExcess = isKept ? rule.whenFull == .drop : yieldsSpace || rule.whenFull != .refuse
         var limits = dropsExcess ? rule.limits : RetentionPolicy()
         limits.maxAge = isKept ? nil : rule.limits.maxAge
         return limits
