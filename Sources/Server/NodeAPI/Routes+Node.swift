@@ -13,7 +13,7 @@ extension Routes {
         pusher: Pusher?
     ) -> [Route] {
         let administration = AdministrationHandler(node: node, pusher: pusher)
-        let health = HealthHandler(lifecycle: node.lifecycle) { node.replica.status.readinessChecks }
+        let health = HealthHandler(lifecycle: node.lifecycle) { node.replica.status.readinessChecks(node.relay.probe) }
         let clients = ClientHandler(node: node)
         return messages(send: clients.send, receive: clients.receive, receiveOne: node.messages.receiveOne) + [
             Route(.get, "/members", needs: .peerOr(.status), administration.listMembers),

@@ -60,3 +60,15 @@ def test_only_a_lease_that_reached_its_worker_is_an_attempt(network):
     assert lost.result().status_code == 504
     assert [delivery["attempt"] for delivery in leased["deliveries"]] == [1]
     wait_until("the second worker's failure to count", lambda: primary.get("/consumers/jobs").json()["dead"] == 1)
+
+
+def test_a_backup_is_not_ready_while_it_cannot_connect_to_the_primary(network):
+    primary, backup, _ = network.nodes
+    network.link("b", "a", round_trip=100_000, generation=1)
+    assert backup.request("POST", WRITE, data="cut off").status_code in (503, 504)
+    wait_until("its report", lambda: "can't connect to the primary" in backup.request("GET", "/readyz").text)
+    assert backup.request("GET", "/readyz?exclude=leader").ok
+    assert primary.request("GET", "/readyz").ok
+    network.link("b", "a", generation=2)
+    wait_until("its recovery without any client", lambda: backup.request("GET", "/readyz").ok)
+    backup.send("after")

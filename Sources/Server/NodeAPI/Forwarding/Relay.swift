@@ -13,6 +13,7 @@ struct Relay: Sendable {
     let replica: any ReplicaService
     let forwarder: Forwarder
     let forwardingTracker: ForwardingTracker
+    let probe: PrimaryProbe
 
     init(
         _ configuration: APIConfiguration,
@@ -25,6 +26,7 @@ struct Relay: Sendable {
         let node = replica.status.nodeID
         forwarder = Forwarder(configuration: configuration, node: node, sender: sender, waitingSender: waitingSender)
         forwardingTracker = ForwardingTracker(replica: replica)
+        probe = PrimaryProbe(sender: sender, timeout: configuration.requestTimeout)
     }
 
     func settle(_ pending: PendingRequest, after reason: NotAccepted) {
@@ -119,6 +121,7 @@ struct Relay: Sendable {
     }
 
     private func recover(_ pending: PendingRequest, from error: HTTPClientError, of primary: Primary) {
+        probe.note(error, in: replica.status.term)
         if error.code == .refused { replica.connectionRefused(by: primary.id) }
         if error.mayHaveBeenReceived, !pending.isRepeatable { return pending.refuse(.timedOut) }
         var pending = pending

@@ -3,12 +3,13 @@ import Node
 import Replica
 
 extension ReplicaStatus {
-    var readinessChecks: [HealthHandler.Check] {
-        [
+    func readinessChecks(_ probe: PrimaryProbe) -> [HealthHandler.Check] {
+        let linkFailure = probe.checkLink(knowing: self) ? nil : "this node can't connect to the primary"
+        return [
             .init(name: "formed", failure: role == .forming ? "the cluster is bootstrapping" : nil),
             .init(name: "whole", failure: logFailure),
             .init(name: "indexed", failure: isIndexing ? "the message index is being rebuilt" : nil),
-            .init(name: "leader", failure: leader == nil ? "no primary is known" : nil),
+            .init(name: "leader", failure: leader == nil ? "no primary is known" : linkFailure),
             .init(name: "caught-up", failure: lagFailure),
         ]
     }
