@@ -6,6 +6,7 @@ import re
 import statistics
 import subprocess
 import tempfile
+from collections.abc import Iterable
 
 from servers import Failure
 
@@ -55,6 +56,16 @@ class Speed:
 def middle(speeds):
     """The median of each figure."""
     return Speed(*[statistics.median(figures) for figures in zip(*map(dataclasses.astuple, speeds), strict=True)])
+
+
+def spread(figures: Iterable[float], style: str = ".2f") -> str:
+    """The median of the rounds, and their range."""
+    ordered = sorted(figures)
+    return f"{statistics.median(ordered):{style}} ({ordered[0]:{style}} to {ordered[-1]:{style}})"
+
+
+def rates(speeds: Iterable[Speed]) -> str:
+    return spread((speed.rate for speed in speeds), ",.0f")
 
 
 def http(url, script, clients, seconds, batch=1):

@@ -11,7 +11,6 @@ import functools
 import pathlib
 import re
 import shutil
-import statistics
 import subprocess
 import time
 from collections.abc import Callable, Iterator
@@ -267,8 +266,8 @@ class Peers:
         results = [[load() for load in (ours, *rows.values())] for _ in range(rounds)]
         own, *others = zip(*results, strict=True)
         for row, other in zip(rows, others, strict=True):
-            ratio = statistics.median(one.rate / two.rate for one, two in zip(own, other, strict=True))
+            ratio = loads.spread(one.rate / two.rate for one, two in zip(own, other, strict=True))
             speeds = [loads.middle(own), loads.middle(other)]
-            rates = " | ".join(f"{speed.rate:,.0f}" for speed in speeds)
+            rates = f"{loads.rates(own)} | {loads.rates(other)}"
             times = " | ".join(f"{speed.median:.2f}, {speed.p99:.1f}" if speed.p99 else "" for speed in speeds)
-            yield f"| {row} | {rates} | {ratio:.2f} | {times} |"
+            yield f"| {row} | {rates} | {ratio} | {times} |"

@@ -1,6 +1,5 @@
 """Measures read throughput with 100,000 messages for 10,000 recipients, alone and among many other messages."""
 
-import statistics
 from collections.abc import Iterator
 
 import data
@@ -26,8 +25,10 @@ def read_throughput(seconds: int, rounds: int) -> Iterator[str]:
             ("a recipient's latest 10", cluster.url, LATEST, 10),
             ("a page of 100", cluster.url, ("/messages?after=%d&limit=100", first, last - 100), 100),
         ]:
-            speed = loads.middle([loads.reads(url, *request, CLIENTS, seconds) for _ in range(rounds)])
-            yield f"| {row} | {speed.rate:,.0f} | {speed.rate * messages:,.0f} | {speed.median:.2f}, {speed.p99:.1f} |"
+            speeds = [loads.reads(url, *request, CLIENTS, seconds) for _ in range(rounds)]
+            speed = loads.middle(speeds)
+            times = f"{speed.median:.2f}, {speed.p99:.1f}"
+            yield f"| {row} | {loads.rates(speeds)} | {speed.rate * messages:,.0f} | {times} |"
 
 
 def among_many(stored: int, seconds: int, rounds: int) -> Iterator[str]:
@@ -42,5 +43,5 @@ def among_many(stored: int, seconds: int, rounds: int) -> Iterator[str]:
     yield "|---|---|---|---|"
     for index, total in enumerate(totals):
         speed = loads.middle([pair[index] for pair in pairs])
-        ratio = statistics.median(pair[index].rate / pair[0].rate for pair in pairs)
-        yield f"| {total:,} | {speed.rate:,.0f} | {ratio:.2f} | {speed.median:.2f}, {speed.p99:.1f} |"
+        ratio = loads.spread(pair[index].rate / pair[0].rate for pair in pairs)
+        yield f"| {total:,} | {speed.rate:,.0f} | {ratio} | {speed.median:.2f}, {speed.p99:.1f} |"

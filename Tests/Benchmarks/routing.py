@@ -85,7 +85,7 @@ def drain(programs: loads.Programs, seconds: int, rounds: int) -> Iterator[str]:
                 data.create_queue(cluster.url, ordered=is_ordered)
                 rates[batch, is_ordered].append(programs.drain("tandem", cluster.url, batch, jobs).rate)
                 client.call("DELETE", "/consumers/jobs")
-        cells = " | ".join(f"{statistics.median(own):,.0f}" for own in rates.values())
+        cells = " | ".join(loads.spread(own, ",.0f") for own in rates.values())
         yield f"| {f'{groups:,}' if groups else 'none'} | {cells} |"
 
 
@@ -103,8 +103,8 @@ def filters(seconds: int, rounds: int) -> Iterator[str]:
     yield "| filtered consumers, 64 senders | messages/s | ratio |"
     yield "|---|---|---|"
     for index, count in enumerate((0, CONSUMERS)):
-        ratio = statistics.median(pair[index].rate / pair[0].rate for pair in pairs)
-        yield f"| {count:,} | {loads.middle([pair[index] for pair in pairs]).rate:,.0f} | {ratio:.2f} |"
+        ratio = loads.spread(pair[index].rate / pair[0].rate for pair in pairs)
+        yield f"| {count:,} | {loads.middle([pair[index] for pair in pairs]).rate:,.0f} | {ratio} |"
 
 
 def tables(programs: loads.Programs, wanted: list[str], seconds: int, rounds: int) -> Iterator[str]:

@@ -94,8 +94,8 @@ def comparison(seconds, rounds):
     yield "|---|---|---|---|---|"
     for mode, times in failovers.items():
         speed = loads.middle(speeds[mode])
-        ratio = statistics.median(own.rate / plain.rate for own, plain in zip(speeds[mode], speeds[Plain], strict=True))
+        ratio = loads.spread(own.rate / plain.rate for own, plain in zip(speeds[mode], speeds[Plain], strict=True))
         yield (
-            f"| {mode.label} | {speed.rate:,.0f} | {ratio:.2f} | {speed.median:.2f}, {speed.p99:.1f} "
+            f"| {mode.label} | {speed.rate:,.0f} | {ratio} | {speed.median:.2f}, {speed.p99:.1f} "
             f"| {statistics.median(times):.0f}, {max(times):.0f} |"
         )

@@ -83,5 +83,5 @@ def comparison(seconds, rounds):
     yield f"| 3 nodes, {CLIENTS} clients | messages/s | ratio to the row above |"
     yield "|---|---|---|"
     for index, name in enumerate(["native", "SQS, standard", "SQS, FIFO"]):
-        ratio = statistics.median(run[index] / run[max(index - 1, 0)] for run in runs)
-        yield f"| {name} | {statistics.median(run[index] for run in runs):,.0f} | {ratio:.2f} |"
+        ratio = loads.spread(run[index] / run[max(index - 1, 0)] for run in runs)
+        yield f"| {name} | {statistics.median(run[index] for run in runs):,.0f} | {ratio} |"
