@@ -82,6 +82,9 @@ class Handler:
         text = error_text(error)
         return text if text and isinstance(error, (Fail, Retry)) else f"{type(error).__name__}: {text}"
 
+    async def result_rejected(self, job: Job, outcome: Outcome) -> None:
+        """The handler has succeeded, but the attempt has failed with this outcome."""
+
     def run_blocking(self, job: Job, bridge: Bridge) -> Outcome:
         return run_inline(self.run(job, bridge))
 

@@ -213,11 +213,14 @@ class Worker:
                 await asyncio.wait([run.previous.task])
                 run.previous = None
             run.outcome = await self._handle(run)
-            if run.outcome.action != "ack":
+            has_succeeded = run.outcome.action == "ack"
+            if not has_succeeded:
                 run.needs_lease = False
-            if run.outcome.action == "ack" or not run.is_lost:
+            if has_succeeded or not run.is_lost:
                 self._log_failure(run)
                 await self._report(run)
+            if has_succeeded and run.outcome.action == "nack":
+                await self._handler.result_rejected(run.job, run.outcome)
             if run.outcome.action == "nack" and not self._is_stopping:
                 await self._consumer.recheck_attempts()
         finally:

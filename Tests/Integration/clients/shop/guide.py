@@ -17,7 +17,16 @@ from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist, TaskRes
 from django.utils import timezone
 from tandem_client import JobFailed
 
-from .tasks import OutOfStock, crash, create_group, has_group, own_status, return_a_model, succeed_on_attempt
+from .tasks import (
+    OutOfStock,
+    crash,
+    create_group,
+    has_group,
+    own_status,
+    return_a_model,
+    return_too_much,
+    succeed_on_attempt,
+)
 
 raises = unittest.TestCase().assertRaisesRegex
 
@@ -83,6 +92,12 @@ def check_errors():
     assert error.exception_class is JobFailed and "SIGKILL" in error.traceback
     invalid = finished(return_a_model.enqueue())
     assert invalid.attempts == 1 and "not JSON" in invalid.errors[0].traceback
+    oversized = finished(return_too_much.enqueue())
+    assert oversized.status == "FAILED"
+    deadline = time.monotonic() + 60
+    while signals(oversized)[-1] != "finished FAILED":
+        assert time.monotonic() < deadline, signals(oversized)
+        time.sleep(0.05)
     Path("unlisted.py").write_text("open('imported', 'w')")
     for name in ["unlisted.run", "os.getpid", "shop.tasks.record"]:
         raises(JobFailed, "unknown task", backend.queue("default").enqueue({"task": name}, result=True).result)

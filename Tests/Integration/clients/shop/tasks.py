@@ -63,6 +63,11 @@ def return_a_model():
     return Group()
 
 
+@task
+def return_too_much():
+    return "x" * 2_000_000
+
+
 @receiver(list(SIGNALS))
 def record(signal, task_result, **_):
     with open("signals", "a") as file:

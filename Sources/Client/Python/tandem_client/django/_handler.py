@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import inspect
 from collections.abc import Iterator
 from typing import Any
@@ -17,7 +18,7 @@ from django.utils.json import normalize_json
 
 from .._calls import continue_trace
 from .._errors import Fail
-from .._handlers import Handler, Job, error_text, json_result, settle, traceback_text
+from .._handlers import Handler, Job, Outcome, error_text, json_result, settle, traceback_text
 from .._leases import worker_name
 from .._values import JSON, encode
 from ._results import message_record, task_result
@@ -40,32 +41,51 @@ class DjangoHandler(Handler):
         """A `TaskError` needs the full name of the class."""
         return f"{type(error).__module__}.{type(error).__qualname__}: {error_text(error)}"
 
+    async def result_rejected(self, job: Job, outcome: Outcome) -> None:
+        """Corrects the signal that has reported success."""
+
+        def announce() -> None:
+            task = self._backend.find_task(job.content, self._queue_name)
+            record = _attempt_record(job) | {"reason": outcome.fields["reason"]}
+            try:
+                self._finish_failed(task, job, record, is_final=job._is_last_attempt or "dead" in outcome.fields)
+            finally:
+                connections.close_all()
+
+        # Receivers may use the database, which Django forbids on an event loop.
+        await asyncio.to_thread(announce)
+
+    def _finish(self, task: Task, job: Job, record: JSON, status: TaskResultStatus) -> None:
+        # An error in a receiver must not repeat a task that has succeeded. Django logs it.
+        task_finished.send_robust(type(self._backend), task_result=task_result(task, job.id, status, record))
+
+    def _finish_failed(self, task: Task, job: Job, record: JSON, is_final: bool) -> None:
+        record["finished"] = timezone.now().isoformat() if is_final else None
+        self._finish(task, job, record, TaskResultStatus.FAILED if is_final else TaskResultStatus.READY)
+
     def _call_task(self, job: Job) -> JSON:
         task = self._backend.find_task(job.content, self._queue_name)
-        sender = type(self._backend)
-        record = message_record(job.message)
-        record.update(attempt=job.attempt, worker=worker_name(), started=timezone.now().isoformat())
-
-        def finish(status: TaskResultStatus) -> None:
-            # An error in a receiver must not repeat a task that has succeeded. Django logs it.
-            task_finished.send_robust(sender, task_result=task_result(task, job.id, status, record))
-
+        record = _attempt_record(job) | {"started": timezone.now().isoformat()}
         running = task_result(task, job.id, TaskResultStatus.RUNNING, record)
         context = [TaskContext(task_result=running)] if task.takes_context else []
         try:
-            task_started.send(sender, task_result=running)
+            task_started.send(type(self._backend), task_result=running)
             record["value"] = json_result(_call(job, task, [*context, *running.args], running.kwargs), normalize_json)
         except BaseException as error:
             record.update(reason=self.reason(error), detail=traceback_text(error))
             is_final = not job.cancelled.is_set() and (job._is_last_attempt or isinstance(error, Fail))
-            record["finished"] = timezone.now().isoformat() if is_final else None
-            finish(TaskResultStatus.FAILED if is_final else TaskResultStatus.READY)
+            self._finish_failed(task, job, record, is_final)
             raise
         record["finished"] = timezone.now().isoformat()
-        finish(TaskResultStatus.READY if job.cancelled.is_set() else TaskResultStatus.SUCCESSFUL)
+        status = TaskResultStatus.READY if job.cancelled.is_set() else TaskResultStatus.SUCCESSFUL
+        self._finish(task, job, record, status)
         if not _fits_in_result(record["call"]):
             del record["call"]
         return record
+
+
+def _attempt_record(job: Job) -> JSON:
+    return message_record(job.message) | {"attempt": job.attempt, "worker": worker_name()}
 
 
 def _call(job: Job, task: Task, args: list[Any], kwargs: JSON) -> object:
