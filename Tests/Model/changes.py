@@ -63,10 +63,12 @@ class Changes(Driver):
         warnings = change()
         # A request brings the model's time up to date.
         self.call("GET", "/readyz")
-        racing = {m for m in model.messages.values() if m.is_at_risk or model.may_have_expired(m) or not m.is_stored}
+        racing = {m for m in model.messages.values() if m.is_at_risk or not m.is_stored}
         racing |= {job.message for _, job, _ in before if job.doubts}
         protected = set(filter(model.is_protected, model.stored())) - racing
         follow()
+        # Following makes requests, during which more messages can expire.
+        racing |= set(filter(model.may_have_expired, model.messages.values()))
         # A limit may remove these at once, so the model can't tell whether a queue without `keep` took them over.
         racing |= {m for m in model.stored() if model.is_beyond_limit(m, certain=False)}
         pending = {job for each in model.consumers.values() for job in each.having(*PENDING)}
@@ -75,13 +77,13 @@ class Changes(Driver):
         dropped = [(each, job.message) for each, job, state in before if state in PENDING and job not in pending]
         lost = [(each, message) for each, message in dropped if message not in taken | racing]
         exposed = {message for each, message in lost if each.keeps and model.is_finished(message)}
-        exposed |= {m for m in protected if not model.is_protected(m) and model.is_beyond_limit(m, certain=True)}
+        unkept = {m for m in protected if not model.is_protected(m) and not model.may_have_expired(m)}
+        exposed |= {m for m in unkept if model.is_beyond_limit(m, certain=True)}
         handed_on = {
             job.message
             for each, job, state in before
             if state == "acked" and job in matched and not (each.name in model.consumers and each.matches(job.message))
         }
-        racing |= {m for m in taken if model.may_have_expired(m)}
         bounds = {
             "unprotected": (len(exposed), len(model.messages)),
             "undelivered": (len(lost), len(lost) + sum(message in racing for _, message in dropped)),
