@@ -81,6 +81,16 @@ final class DepartureTests: XCTestCase {
         XCTAssertEqual(totals(fixture), Departures(expired: 200))
     }
 
+    func testACarryDoesNotCountAJobThatWasHandledDuringItsScan() throws {
+        let fixture = try ConsumerFixture { $0.keep = true }
+        let envelope = Envelope(sender: "s", recipient: "q")
+        let casualties = try fixture.send(3).map { id in
+            Casualty(id: id, envelope: envelope, consumer: "q", hasExpired: false)
+        }
+        try fixture.run(.ack(fixture.lease(1)))
+        XCTAssertEqual(fixture.replica.core.applier.consumers.totals(of: casualties, at: .latest)?.dropped, ["q": 2])
+    }
+
     func testCancelledSchedulesAreCountedOnce() throws {
         let fixture = try ConsumerFixture { $0.keep = true }
         let drafts = ["q", "q", "other", "q"].map { Draft(sender: "s", recipient: $0, content: "job") }

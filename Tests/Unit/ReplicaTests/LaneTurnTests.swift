@@ -131,6 +131,16 @@ final class LaneTurnTests: XCTestCase {
         XCTAssertEqual(try (0..<4).map { _ in try lease(1, from: queue) }, ["a", "U", "b", ""])
     }
 
+    /// The plain lane is blocked here, so no search of it makes the request wait.
+    func testLeaseWaitsForTheDiscoveryIfAllKnownLanesAreBlocked() throws {
+        let queue = try DispatchFixture { $0.ordered = true }
+        queue.scanBudget = 10
+        queue.readTime = .milliseconds(100)
+        for number in 1..<200 { queue.send(group: number.isMultiple(of: 2) ? "a" : nil) }
+        queue.send(group: "b")
+        XCTAssertEqual(try (0..<3).flatMap { _ in try queue.lease(1).map(\.lease.id) }.sorted(), [1, 2, 200])
+    }
+
     func testCollapsingQueueWaitsForASlowDiscovery() throws {
         let queue = try backlog(readTime: .milliseconds(100)) { $0.collapse = true }
         XCTAssertEqual(try (0..<3).flatMap { _ in try queue.lease(1).map(\.lease.id) }, [200, 199])
