@@ -10,6 +10,8 @@ final class SimulatedWriter {
     /// The writes that arrived while another write was in progress.
     private var queue: [Persist] = []
     private var isWriting = false
+    /// Whether a failed attempt may have left a part of the current batch on disk.
+    private var isRetrying = false
 
     init(_ process: SimulatedProcess) {
         self.process = process
@@ -41,8 +43,9 @@ final class SimulatedWriter {
     private func step() throws {
         let machine = process.machine
         let batch = writer.batch
-        let before = process.world.hasFlips && !batch.isEmpty ? machine.usedBytes : nil
+        let before = process.world.hasFlips && !batch.isEmpty && !isRetrying ? machine.usedBytes : nil
         defer {
+            isRetrying = !writer.batch.isEmpty
             // Check whether the batch became durable, which is possible even if the step failed.
             if let first = batch.first, writer.batch.first?.token != first.token, let replica = machine.replica {
                 // Only a log write proves that the previous batch is complete. Persisting a vote does not.
