@@ -12,7 +12,7 @@ COOKIE = "benchmark"
 
 
 class Rabbit(Servers):
-    port = 14671
+    port = 14661
 
     def start(self) -> None:
         environment = os.environ | {
