@@ -14,6 +14,8 @@ struct CarryChecker {
     private var consumers: [ExactText: (start: UInt64, changed: UInt64)] = [:]
     /// Every `removeHandled` that a consumer ever had.
     private var cleanups: [(recipients: MessageFilter, start: UInt64, age: Duration)] = []
+    /// The filters that each consumer has had with `removeHandled`. A new age applies to all of them.
+    private var cleanedFilters: [ExactText: [MessageFilter]] = [:]
 
     static func check(_ oracle: Oracle, times: TimeBounds) {
         var checker = CarryChecker(oracle: oracle)
@@ -53,9 +55,13 @@ struct CarryChecker {
             let start = consumers[new.name]?.start ?? new.after
             consumers[new.name] = (start, index)
             if new.settings.keep { keepers.append(new.settings.filter) }
-            if let age = new.settings.removeHandled { cleanups.append((new.settings.filter, start, age)) }
+            guard let age = new.settings.removeHandled else { return }
+            cleanedFilters[new.name, default: []].append(new.settings.filter)
+            cleanups += cleanedFilters[new.name, default: []].map { ($0, start, age) }
         case .seek(let name, _): consumers[name]?.changed = index
-        case .remove(let name): consumers[name] = nil
+        case .remove(let name):
+            consumers[name] = nil
+            cleanedFilters[name] = nil
         default: break
         }
     }
