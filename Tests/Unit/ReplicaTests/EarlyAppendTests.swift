@@ -69,6 +69,18 @@ final class EarlyAppendTests: XCTestCase {
         XCTAssertNil(replica.core.node.leader)
     }
 
+    func testRetryOfAnOverdueAppendIsRejectedUntilTheLogGrows() throws {
+        var replica = try makeBackup()
+        try deliver([0, 2], to: &replica)
+        replica.turn(after: .milliseconds(300))
+        // The repeated first append shows that the leader is alive.
+        try deliver([0], to: &replica)
+        try deliver([2], to: &replica)
+        XCTAssertEqual(responses, ["accepted", "unavailable", "accepted", "conflict"])
+        try deliver([1, 3, 2], to: &replica)
+        XCTAssertEqual(responses.suffix(3), ["accepted", "accepted", "accepted"])
+    }
+
     /// The reported space does not include the first append yet.
     func testNearlyFullDiskTakesOneAppendAtATime() throws {
         var replica = try makeBackup()

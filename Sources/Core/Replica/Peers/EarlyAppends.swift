@@ -6,11 +6,16 @@ struct EarlyAppends {
     private struct Held {
         let request: InboundRPC
         let previous: EntryID
+        /// The last index of this log when the append arrived.
+        let logEnd: LogIndex
         let deadline: Instant
     }
 
     /// Oldest first, and fewer than `appendsInFlightMax`.
     private var held: [Held] = []
+    /// Where the log ended while an append waited in vain. Nothing is held until the log moves on: a leader that has
+    /// trimmed the missing entries sends its snapshot only after a rejection.
+    private var stalledEnd: LogIndex?
 
     /// When `rejectOverdue` is next due.
     var deadline: Instant? { held.first?.deadline }
@@ -23,7 +28,9 @@ struct EarlyAppends {
         // Until this log has an entry of its term, the leader may be probing for the end, and needs the rejection.
         let isPipelined = append.term == node.lastEntry.term && request.from.id == node.leader
         guard isPipelined, held.count + 1 < node.settings.appendsInFlightMax else { return false }
-        held.append(Held(request: request, previous: append.previous, deadline: now + node.settings.appendTimeout))
+        guard node.lastIndex != stalledEnd else { return false }
+        let deadline = now + node.settings.appendTimeout
+        held.append(Held(request: request, previous: append.previous, logEnd: node.lastIndex, deadline: deadline))
         return true
     }
 
@@ -35,7 +42,9 @@ struct EarlyAppends {
     /// Raft never sees an overdue append, because it would take it as a sign that the leader is still alive.
     mutating func rejectOverdue(now: Instant) {
         while let deadline, deadline <= now {
-            held.removeFirst().request.respond(.unavailable("the preceding entries did not arrive in time"))
+            let overdue = held.removeFirst()
+            stalledEnd = overdue.logEnd
+            overdue.request.respond(.unavailable("the preceding entries did not arrive in time"))
         }
     }
 
