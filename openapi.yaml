@@ -2682,7 +2682,7 @@ paths:
           in: query
           description: |
             The node counts for about a second. While it has found no effect, it continues for up to this long, but at
-            most 45 s. Ignored for confined tokens and those of applications.
+            most 45 s. Up to 60 s is accepted. Ignored for confined tokens and those of applications.
           schema: { $ref: '#/components/schemas/Duration' }
       requestBody:
         required: true
