@@ -66,9 +66,11 @@ def test_a_backup_is_not_ready_while_it_cannot_connect_to_the_primary(network):
     primary, backup, _ = network.nodes
     network.link("b", "a", round_trip=100_000, generation=1)
     assert backup.request("POST", WRITE, data="cut off").status_code in (503, 504)
-    wait_until("its report", lambda: "can't connect to the primary" in backup.request("GET", "/readyz").text)
+    wait_until("its metric", lambda: "\ntandem_ready 0" in backup.get("/metrics").text)
+    assert "can't connect to the primary" in backup.request("GET", "/readyz").text
     assert backup.request("GET", "/readyz?exclude=leader").ok
     assert primary.request("GET", "/readyz").ok
     network.link("b", "a", generation=2)
     wait_until("its recovery without any client", lambda: backup.request("GET", "/readyz").ok)
+    assert "\ntandem_ready 1" in backup.get("/metrics").text
     backup.send("after")

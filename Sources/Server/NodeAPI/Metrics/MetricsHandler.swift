@@ -46,7 +46,8 @@ struct MetricsHandler: RouteHandler {
         metrics.add("node_info", ["node": status.nodeID.rawValue, "kind": status.kind.name, "version": version], 1)
         let uptime = node.lifecycle.uptime / .seconds(1)
         metrics.add("uptime_seconds", .gauge, "Time since the process started.", uptime)
-        metrics.add("ready", .gauge, "Whether the node is ready to serve requests.", status.isReady ? 1 : 0)
+        let isReady = node.relay.probe.checkLink(knowing: status) && status.isReady
+        metrics.add("ready", .gauge, "Whether the node is ready to serve requests.", isReady ? 1 : 0)
         metrics.add("primary", .gauge, "Whether the node is the primary.", status.role == .leader ? 1 : 0)
         metrics.add("term", .gauge, "The current Raft term.", Double(status.term))
         func add(_ metric: String, _ present: [ReplicaStatus.Problem], ofNotices: Bool) {
