@@ -43,11 +43,26 @@ struct ClientHandler: RouteHandler {
                 call.caller.maySend(from: message.sender, to: ExactText(message.recipient))
             else { throw missing }
             try await awaiting { done in step.charge(1, of: .deletions) { done(()) } }
-            let result = try await step.commit(.ignoringResult(.deleteMessage(id, message.envelope, readAt: readAt))) {
-                guard $0 == .outdatedRead, step.pending.hold > .zero else { throw Problem($0) }
-                step.pending.attempt(step.pending)
-            }
-            return .noContent.stored(copies: result.copies)
+            let copies = try await delete(id, message.envelope, readAt: readAt, step)
+            return .noContent.stored(copies: copies)
         }
+    }
+
+    /// Returns the number of copies of the deletion.
+    private func delete(_ id: UInt64, _ envelope: Envelope?, readAt: UInt64, _ step: ConsumerAttempt) async throws
+        -> Int
+    {
+        let copies: Int? = try await awaiting { done in
+            step.perform(.ignoringResult(.deleteMessage(id, envelope, readAt: readAt))) { _, copies in
+                done(copies)
+            } otherwise: { error in
+                guard error == .outdatedRead, step.pending.hold > .zero else { throw Problem(error) }
+                done(nil)
+            }
+        }
+        if let copies { return copies }
+        // Compaction has overtaken the read. If it has removed the message, no queue may count that a second time.
+        let applied = try await step.snapshot().log.applied
+        return try await delete(id, step.storedMessage(id)?.message.envelope, readAt: applied, step)
     }
 }

@@ -151,6 +151,14 @@ final class QuotaTests: SecuredTestCase {
         XCTAssertEqual(try usage(by: "keys").map { [$0.keys, $0.deletions] }, [[1, 1]])
     }
 
+    func testADeletionThatCompactionOvertakesSucceedsAndIsChargedOnce() throws {
+        configuration.subjectLimits.quotasPerSubject = [.deletions: 1]
+        replica.store("hello")
+        replica.update { $0.consumers.outcomes = [.failure(.outdatedRead), .success(.done, copies: 2)] }
+        XCTAssertEqual(limit(of: try exchange(.delete, "/messages/1", user("alice"))), "204")
+        XCTAssertEqual(replica.read(\.consumers.requests.count), 2)
+    }
+
     func testConfinedApplicationCannotUseItsDailyKeysAtOnceThroughAnyNode() throws {
         configuration.subjectLimits.quotasPerIssuer[.keys] = 100
         configuration.subjectLimits.keyBurst = 2
