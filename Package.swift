@@ -167,7 +167,7 @@ let package = Package(
             [
                 "APITestSupport", "Coding", "Consumers", "HTTPAPI", "HTTPClient", "HTTPServer", "HTTPTransport",
                 "MessageQueries", "Messaging", "Node", "NodeAPI", "OpenAPITestSupport", "Raft", "Replica", "Security",
-                "SocketTestSupport", "Storage", "TandemAPI", httpTypes, logging,
+                "SimulatedDisk", "SocketTestSupport", "Storage", "TandemAPI", httpTypes, logging,
             ]
         ),
         tests("Tests/Unit/SQSTests", ["HTTPServer", "Messaging", "SQS", "Security", httpTypes]),

@@ -5221,7 +5221,7 @@ components:
           type: integer
           description: |
             Messages that lose their rule or their queue's `keep` and come under a stricter limit or a cleanup, and
-            messages that already exceed a new limit.
+            messages that the change leaves beyond a limit. For the policy's `maxBytes`, this is an estimate.
         isLowerBound: { type: boolean, description: Whether the count ended early. A zero then proves nothing. }
         effects:
           type: array

@@ -18,4 +18,5 @@ package struct RetentionPolicy: Hashable, Sendable {
 
     /// Whether messages are kept forever.
     package var isUnlimited: Bool { maxAge == nil && maxMessages == nil && maxBytes == nil }
+    package var limitsSize: Bool { maxMessages != nil || maxBytes != nil }
 }

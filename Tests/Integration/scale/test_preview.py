@@ -8,11 +8,13 @@ import time
 JOBS = int(os.environ.get("SCALE_COUNT", "1000000"))
 QUEUE = {"recipient": "jobs", "removeHandled": "1d"}
 REMOVE = {"method": "DELETE", "path": "/consumers/jobs"}
+QUOTA = {"recipient": "jobs", "untilHandled": True, "whenFull": "refuse", "maxMessages": JOBS // 2}
 # The changes, and whether they lose the jobs.
 CASES = {
     "remove": ([REMOVE], True),
     "new filter": ([{"method": "PATCH", "path": "/consumers/jobs", "body": {"match": {"kind": "typo"}}}], True),
     "rename": ([{"method": "PUT", "path": "/consumers/new", "body": QUEUE}, REMOVE], False),
+    "new quota": ([{"method": "PUT", "path": "/retention/rules/jobs", "body": QUOTA}], False),
     "new policy": ([{"method": "PUT", "path": "/retention", "body": {"maxAge": "7d", "maxBytes": "20GiB"}}], False),
 }
 

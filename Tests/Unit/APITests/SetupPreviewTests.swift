@@ -2,6 +2,8 @@ import APITestSupport
 import HTTPTypes
 import MessageQueries
 import Messaging
+import Node
+import Replica
 import XCTest
 
 @testable import Consumers
@@ -15,6 +17,15 @@ final class SetupPreviewTests: APITestCase {
         replica.update { state in
             state.consumers.apply(.create("a", ConsumerSettings(recipient: "bob")))
             state.consumers.apply(.seek("a", after: 4))
+        }
+    }
+
+    private func addKeepingQueue(_ name: ExactText, after position: UInt64) {
+        var settings = ConsumerSettings(recipient: "bob")
+        settings.keep = true
+        replica.update { state in
+            state.consumers.apply(.create(name, settings))
+            state.consumers.apply(.seek(name, after: position))
         }
     }
 
@@ -44,16 +55,18 @@ final class SetupPreviewTests: APITestCase {
     func testAQuotaCanRemoveJobsThatAQueueWithoutKeepTakesOver() async throws {
         let quota = #"{"recipient":"bob","untilHandled":true,"maxMessages":4,"whenFull":"refuse"}"#
         _ = try await ask(.put, "/retention/rules/quota", Self.json, quota)
-        replica.update { state in
-            var settings = ConsumerSettings(recipient: "bob")
-            settings.keep = true
-            for (name, position) in [("behind", 4), ("done", 10)] as [(ExactText, UInt64)] {
-                state.consumers.apply(.create(name, settings))
-                state.consumers.apply(.seek(name, after: position))
-            }
-        }
+        addKeepingQueue("behind", after: 4)
+        addKeepingQueue("done", after: 10)
         let found = try await counts(#"PUT /consumers/b {"recipient":"bob","after":4}"#, "DELETE /consumers/behind {}")
         XCTAssertEqual(found, [0, 0, 6])
+    }
+
+    func testAQuotaRemovesOnlyTheJobsOfAQueueWithoutKeep() async throws {
+        replica.update { $0.status.messageCount = 10 }
+        addKeepingQueue("kept", after: 8)
+        let quota = #"{"recipient":"bob","untilHandled":true,"maxMessages":1,"whenFull":"refuse"}"#
+        let found = try await counts("PUT /retention/rules/quota \(quota)")
+        XCTAssertEqual(found, [0, 0, 4])
     }
 
     func testARemovedRuleExposesItsMessagesToThePolicy() async throws {
@@ -61,6 +74,44 @@ final class SetupPreviewTests: APITestCase {
         let (remove, limit) = ("DELETE /retention/rules/audit {}", #"PUT /retention {"maxBytes":"1GiB"}"#)
         let found = try await [counts(remove), counts(limit), counts(remove, limit)]
         XCTAssertEqual(found, [[0, 0, 0], [0, 0, 0], [0, 0, 10]])
+    }
+
+    func testTheHigherLimitOfThePolicyDoesNotReplaceThatOfARule() async throws {
+        for _ in 1...10 { replica.store(to: "bea", "job") }
+        _ = try await ask(.put, "/retention/rules/each", Self.json, #"{"recipientPrefix":"b","maxMessages":10}"#)
+        _ = try await ask(.put, "/retention", Self.json, #"{"maxMessages":15}"#)
+        let found = try await counts("DELETE /retention/rules/each {}")
+        XCTAssertEqual(found, [0, 0, 20])
+    }
+
+    func testThePolicyComparesMaxBytesWithTheWholeLog() async throws {
+        for (excess, expected) in [(0, 0), (1, 1), (10_000, 10)] {
+            replica.update { $0.status.uncutBytes = UInt64(1 << 30 + excess) }
+            let found = try await counts(#"PUT /retention {"maxBytes":"1GiB"}"#)
+            XCTAssertEqual(found, [0, 0, expected])
+        }
+    }
+
+    func testARemovedRuleExposesUnhandledJobsToAWiderRule() async throws {
+        let dropping = #"{"recipientPrefix":"b","untilHandled":true,"maxMessages":2,"whenFull":"drop"}"#
+        _ = try await ask(.put, "/retention/rules/wide", Self.json, dropping)
+        _ = try await ask(.put, "/retention/rules/own", Self.json, #"{"recipient":"bob","untilHandled":true}"#)
+        addKeepingQueue("kept", after: 7)
+        let found = try await counts("DELETE /retention/rules/own {}")
+        XCTAssertEqual(found, [0, 0, 6])
+    }
+
+    func testUnhandledJobsKeepHalfOfMaxBytes() async throws {
+        addKeepingQueue("kept", after: 4)
+        for (bytes, whenFull, expected) in [(1 << 29, "drop", 4), (1 << 30, "refuse", 4), (1 << 30, "drop", 10)] {
+            replica.update { state in
+                state.status.uncutBytes = 2 << 30
+                state.status.cleaning.usage = StorageUsage(measuredAt: .latest)
+                state.status.cleaning.usage?.total.unhandledBytes = bytes
+            }
+            let found = try await counts(#"PUT /retention {"maxBytes":"1GiB","whenFull":"\#(whenFull)"}"#)
+            XCTAssertEqual(found, [0, 0, expected])
+        }
     }
 
     func testAFailedReadMakesTheCountsLowerBounds() async throws {

@@ -46,6 +46,12 @@ struct ConsumerIndex<Value: Equatable & Sendable>: Sendable {
     /// False if no filter includes the recipient.
     func mayInclude(_ recipient: ExactText) -> Bool { !parts.isEmpty || byRecipient[recipient] != nil }
 
+    /// False if no filter shares a recipient with this one.
+    func mayOverlap(_ filter: MessageFilter) -> Bool {
+        let names = filter.recipientNames
+        return names.isEmpty ? !isEmpty : names.contains { !values(including: $0).isEmpty }
+    }
+
     /// The values whose filters include the recipient. It tests every filter that has further conditions.
     func values(including recipient: ExactText) -> [Value] {
         (byRecipient[recipient] ?? []) + parts.flatMap { $0.values { $0.includes(recipient: recipient.text) } }

@@ -96,6 +96,20 @@ package struct KeepingConsumers: Sendable {
         return isFound
     }
 
+    /// False if no consumer without `keep` awaits any message of the filter's recipients.
+    package func othersMayAwait(_ filter: MessageFilter) -> Bool {
+        guard state.hasConsumerWithoutKeep else { return false }
+        let names = filter.recipientNames
+        let mayHaveMailbox = names.isEmpty || names.contains { state.table[$0]?.isMailbox == true }
+        return mayHaveMailbox || state.receivers.others.mayOverlap(filter)
+            || state.receivers.formersByRecipient.mayOverlap(filter)
+    }
+
+    /// False if a `keep` consumer receives each message of the filter's recipients that a cleanup covers.
+    package func mayReject(_ filter: MessageFilter) -> Bool {
+        state.receivers.selective.mayOverlap(filter) || state.receivers.formersByRecipient.mayOverlap(filter)
+    }
+
     /// The `keep` consumers for which the message is unread or open.
     package func awaiting(_ id: UInt64, _ envelope: Envelope) -> [ExactText] {
         awaiting(id, envelope, in: state.receivers.keeping, keep: true)

@@ -31,7 +31,7 @@ package struct RetentionRule: Hashable, Sendable {
     }
 
     /// Whether the rule limits the number or size of a recipient's messages.
-    package var limitsSize: Bool { !isPaused && (limits.maxMessages != nil || limits.maxBytes != nil) }
+    package var limitsSize: Bool { !isPaused && limits.limitsSize }
     package var isQuota: Bool { limitsSize && whenFull == .refuse }
     /// Whether the rule would remove or refuse anything.
     package var hasEffect: Bool { !isPaused && (untilHandled || !limits.isUnlimited) }

@@ -66,7 +66,7 @@ extension SegmentedLog {
     func holdsErasedEntries(of broker: Broker) -> Bool { summary.base.index.rawValue < broker.compaction.eraseThrough }
 
     /// The size of the applied entries after `cutThrough`.
-    func uncutBytes(of broker: Broker) -> Int {
+    package func uncutBytes(of broker: Broker) -> Int {
         bytes(after: LogContents(broker).cutThrough, through: broker.appliedIndex)
     }
 

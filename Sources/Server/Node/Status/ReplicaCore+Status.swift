@@ -39,6 +39,7 @@ extension ReplicaCore {
         published.members = context.node.membership.members.map { member(status, $0, leaderContact) }
         published.areMembersSettled = status.membershipIndex <= status.commit
         published.storageBytes = UInt64(context.directory.log.storedBytes)
+        published.uncutBytes = UInt64(clamping: context.directory.log.uncutBytes(of: applier.broker))
         published.freeBytes = disk.diskSpace.freeBytes.map(UInt64.init)
         published.diskFull = !disk.hasSpaceForClients
         published.degraded = status.isDegraded || (status.role == .leader && lacksBackup)

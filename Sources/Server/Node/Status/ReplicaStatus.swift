@@ -106,6 +106,8 @@ package struct ReplicaStatus: Sendable {
     /// How long ago this node last heard from a primary, or stalled if that was earlier; zero on the primary itself.
     package var sinceLeaderContactMilliseconds: Int?
     package var storageBytes: UInt64 = 0
+    /// What the policy's `maxBytes` limits: `storageBytes` without preallocated space and entries that await a trim.
+    package var uncutBytes: UInt64 = 0
     package var freeBytes: UInt64?
     /// Set only by `measuredStatus`.
     package var fsyncMillisecondsP99: Double?

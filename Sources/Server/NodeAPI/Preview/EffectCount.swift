@@ -32,7 +32,9 @@ struct EffectCount {
         self.step = step
         self.began = began
         snapshot = difference.before.consumers
-        plan = ScanPlan(difference, logBytes: UInt64(clamping: step.replica.status.storageBytes))
+        let status = step.replica.status
+        let logSize = RetentionPolicy(maxMessages: UInt64(clamping: status.messageCount), maxBytes: status.storageBytes)
+        plan = ScanPlan(difference, logSize: logSize)
         judge = EffectJudge(difference, for: step.caller, now: step.now)
         mayWait = !step.caller.isTenant
     }
@@ -73,11 +75,13 @@ struct EffectCount {
     }
 
     private mutating func run(_ scan: ScanPlan.Scan) async throws {
+        judge.begin(scan)
         switch scan {
         case .open(let name): try await readOpen(of: name)
         case .scheduled(let filter): try await readScheduled(filter)
         case .stored(let filter, let after, let through): try await read(filter, after: after, through: through)
         case .newestFirst(let filter): try await read(filter, order: .descending)
+        case .excess: try await read(MessageFilter())
         case .older(let filter, let age):
             try beginRead()
             let now = step.now.millisecondsSinceEpoch + 1
@@ -98,19 +102,17 @@ struct EffectCount {
         let last = min(through, snapshot.log.applied)
         var query = MessageQuery(filter, after: after, through: last, order: order, limit: ConsumerLimits.batchMax)
         query.bytesMax = CandidateRead.bytesMax
-        judge.beginScan(isNewestFirst: order == .descending)
         while query.after < query.through {
             try beginRead()
             let page = try await step.replica.page(query)
             for message in page.messages { add(judge.effects(on: message), of: message.id) }
-            guard page.more else { return }
+            guard page.more, !judge.isScanComplete else { return }
             if order == .ascending { query.after = page.scannedThrough }
             if order == .descending { query.through = max(page.scannedThrough, 1) - 1 }
         }
     }
 
     private mutating func readOpen(of name: ExactText) async throws {
-        judge.beginScan(isNewestFirst: false)
         var after: UInt64 = 0
         while case let ids = snapshot.open(name, after: after, limit: Self.openPerRead).map(\.id), !ids.isEmpty {
             try beginRead()

@@ -28,17 +28,23 @@ enum MessageEffect: Hashable {
 struct EffectJudge {
     /// What can remove a message.
     private struct Exposure {
-        let rule: RetentionRule?
+        let scope: NewerMessages.Scope
         let isKept: Bool
         /// Whether it is removed because no queue needs it.
         let isCleaned: Bool
         /// `maxAge` includes the age at which it is cleaned.
         let limits: RetentionPolicy
+
+        func isStricter(than other: Exposure) -> Bool {
+            // However high a shared size limit is, other recipients can use it up.
+            let beginsToShare = scope.isShared && !other.scope.isShared && limits.limitsSize
+            return beginsToShare || !limits.tightened(from: other.limits).isUnlimited
+        }
     }
 
-    private typealias Amount = (messages: UInt64, bytes: UInt64)
-
     private static let receiversMax: Int = 1000
+    /// The average size of a log record's header and padding.
+    private static let recordOverhead: Int = 36
 
     private let difference: SetupDifference
     private let caller: Caller
@@ -48,9 +54,10 @@ struct EffectJudge {
     private let changes: [ExactText: QueueChange]
     /// The consumers of the latest recipient, before and after the changes.
     private var receivers: (recipient: ExactText, before: [Consumer], after: [Consumer]) = ("", [], [])
-    /// The messages that count towards each size limit, and are newer than the current one. The policy's key is empty.
     /// Nil unless the messages come newest first.
-    private var newer: [ExactText: Amount]?
+    private var newer: (before: NewerMessages, after: NewerMessages)?
+    /// The bytes that the policy has yet to remove. Nil except in the scan `excess`.
+    private var excessBytes: Int?
 
     init(_ difference: SetupDifference, for caller: Caller, now: Timestamp) {
         self.difference = difference
@@ -61,7 +68,15 @@ struct EffectJudge {
         changes = Dictionary(uniqueKeysWithValues: difference.queues.map { ($0.name, $0) })
     }
 
-    mutating func beginScan(isNewestFirst: Bool) { newer = isNewestFirst ? [:] : nil }
+    /// Whether the rest of the scan can't find anything.
+    var isScanComplete: Bool { excessBytes == 0 }
+
+    mutating func begin(_ scan: ScanPlan.Scan) {
+        excessBytes = scan == .excess ? Int(clamping: difference.after.excessBytes) : nil
+        newer = nil
+        guard case .newestFirst = scan else { return }
+        newer = (NewerMessages(under: difference.before), NewerMessages(under: difference.after))
+    }
 
     mutating func effects(on message: Message) -> [MessageEffect] {
         let envelope = message.envelope
@@ -137,13 +152,22 @@ struct EffectJudge {
     /// counts only for the messages that already exceed it.
     private mutating func losesProtection(_ message: Message, _ envelope: Envelope, isAbandoned: Bool) -> Bool {
         let losesRule = difference.before.rules.rule(for: message.recipient).map(difference.withdraws) ?? false
-        let old = exposure(of: message, envelope, difference.before, before, onceHandled: losesRule && !isAbandoned)
-        let new = exposure(of: message, envelope, difference.after, after, onceHandled: losesRule || isAbandoned)
-        defer { if !new.isCleaned { addToNewer(message, new) } }
-        guard !old.isCleaned, !exceeds(message, old) else { return false }
-        if losesRule || isAbandoned || (old.isKept && !new.isKept) { return new.limits.isStricter(than: old.limits) }
+        let old = exposure(of: message, envelope, difference.before, before, onceHandled: false)
+        let new = exposure(of: message, envelope, difference.after, after, onceHandled: false)
+        defer { addToNewer(message, old, new) }
+        let isExcess = takeFromExcess(message, new)
+        guard !old.isCleaned, !exceeds(message, old, newer?.before) else { return false }
+        if isExcess { return true }
+        if losesRule || isAbandoned {
+            let oldLater =
+                isAbandoned ? old : exposure(of: message, envelope, difference.before, before, onceHandled: true)
+            let newLater = exposure(of: message, envelope, difference.after, after, onceHandled: true)
+            let wasRetained = !oldLater.isCleaned && !exceeds(message, oldLater, nil)
+            return new.isStricter(than: old) || (wasRetained && newLater.isStricter(than: oldLater))
+        }
+        if old.isKept, !new.isKept { return new.isStricter(than: old) }
         let isHandledJob = new.isCleaned && after.keeping.receive(envelope) && hadQueue(message)
-        return !isHandledJob && exceeds(message, new)
+        return !isHandledJob && exceeds(message, new, newer?.after)
     }
 
     /// - Parameter onceHandled: ignores the queues that await the message, because they only postpone its removal.
@@ -155,41 +179,45 @@ struct EffectJudge {
         onceHandled: Bool
     ) -> Exposure {
         let terms = removal.terms(of: message.id, envelope, stamp: message.hlc)
-        let rule = terms.rule
+        let scope = NewerMessages.Scope(of: message, terms)
         let isKept = !onceHandled && terms.standing == .unhandled
         let isAwaited = terms.standing == .unhandled || terms.standing == .held
-        let configured = setup.limits(of: rule, isKept: isKept, yieldsSpace: terms.standing.yieldsSpace)
+        let configured = setup.limits(of: terms.rule, isKept: isKept, yieldsSpace: terms.standing.yieldsSpace)
         var limits = terms.cleanupAge == nil ? configured : RetentionPolicy()
         guard let age = terms.releaseAge, terms.standing == .handled || (onceHandled && isAwaited) else {
-            return Exposure(rule: rule, isKept: isKept, isCleaned: false, limits: limits)
+            return Exposure(scope: scope, isKept: isKept, isCleaned: false, limits: limits)
         }
         limits.maxAge = UInt64(age / .milliseconds(1))
-        return Exposure(rule: rule, isKept: false, isCleaned: true, limits: limits)
+        return Exposure(scope: scope, isKept: false, isCleaned: true, limits: limits)
     }
 
-    private func exceeds(_ message: Message, _ exposure: Exposure) -> Bool {
+    private func exceeds(_ message: Message, _ exposure: Exposure, _ newer: NewerMessages?) -> Bool {
         let limits = exposure.limits
         let sent = min(message.timestamp, now).millisecondsSinceEpoch
         if now.millisecondsSinceEpoch - sent >= limits.maxAge ?? .max { return true }
-        guard let amount = newer?[sizeScope(of: message, exposure)] else { return false }
-        return amount.messages >= limits.maxMessages ?? .max || amount.bytes >= limits.maxBytes ?? .max
+        return newer?.fill(limits, in: exposure.scope) ?? false
     }
 
-    private mutating func addToNewer(_ message: Message, _ exposure: Exposure) {
-        let scope = sizeScope(of: message, exposure)
-        guard let amount = newer?[scope, default: (0, 0)] else { return }
-        let bytes = Command.unstampedPayload(of: Draft(copying: message)).count
-        newer?[scope] = (amount.messages + 1, amount.bytes + UInt64(bytes))
+    private mutating func takeFromExcess(_ message: Message, _ exposure: Exposure) -> Bool {
+        guard let rest = excessBytes, rest > 0, exposure.scope.isShared else { return false }
+        guard !exposure.isKept || difference.after.dropsUnhandled else { return false }
+        excessBytes = max(0, rest - message.payloadBytes - Self.recordOverhead)
+        return true
     }
 
-    private func sizeScope(of message: Message, _ exposure: Exposure) -> ExactText {
-        exposure.rule == nil ? "" : ExactText(message.recipient)
+    private mutating func addToNewer(_ message: Message, _ old: Exposure, _ new: Exposure) {
+        guard newer != nil else { return }
+        let bytes = message.payloadBytes
+        if !old.isCleaned { newer?.before.add(bytes: bytes, to: old.scope) }
+        if !new.isCleaned { newer?.after.add(bytes: bytes, to: new.scope) }
     }
 }
 
-extension RetentionPolicy {
-    fileprivate func isStricter(than other: RetentionPolicy) -> Bool { !tightened(from: other).isUnlimited }
+extension Message {
+    fileprivate var payloadBytes: Int { Command.unstampedPayload(of: Draft(copying: self)).count }
+}
 
+extension RetentionPolicy {
     /// Only the limits that are lower than those of `old`.
     func tightened(from old: RetentionPolicy) -> RetentionPolicy {
         func lower(_ new: UInt64?, _ old: UInt64?) -> UInt64? { (new ?? .max) < (old ?? .max) ? new : nil }

@@ -10,6 +10,8 @@ struct ScanPlan {
         case scheduled(MessageFilter)
         case older(MessageFilter, thanMilliseconds: UInt64)
         case newestFirst(MessageFilter)
+        /// The oldest messages, until their removal would bring the log within the policy's `maxBytes`.
+        case excess
     }
 
     /// Comparing every pair of changed queues could take longer than the scans that it saves.
@@ -20,13 +22,11 @@ struct ScanPlan {
     private(set) var optionalScans: [Scan] = []
 
     private let difference: SetupDifference
-    /// No limit above this size is exceeded.
-    private let logSize: RetentionPolicy
     private let cleanedByRules: [MessageFilter]
 
-    init(_ difference: SetupDifference, logBytes: UInt64) {
+    /// - Parameter logSize: upper bounds of the number and the size of all stored messages.
+    init(_ difference: SetupDifference, logSize: RetentionPolicy) {
         self.difference = difference
-        logSize = RetentionPolicy(maxMessages: difference.before.consumers.log.applied, maxBytes: logBytes)
         cleanedByRules = difference.after.rules.sorted.filter { $0.untilHandled }.map { $0.filter }
         let moving = difference.queues.filter(\.changesJobs)
         let takers = Array(moving.filter { $0.new != nil }.prefix(Self.takersMax))
@@ -36,7 +36,9 @@ struct ScanPlan {
             addLosses(of: queue, takers: takers)
             addCleanup(of: queue)
         }
-        addRetention()
+        scans += LimitPlan(difference, logSize: logSize).scans
+        var seen: Set<Scan> = []
+        scans = scans.filter { seen.insert($0).inserted }
     }
 
     private mutating func addGains(of queue: QueueChange, lastPassed: UInt64) {
@@ -49,8 +51,12 @@ struct ScanPlan {
         let passed = difference.after.consumers.lanes(of: new).frontier
         guard passed > 0 else { return }
         if queue.old != nil, !queue.isReset { optionalScans.append(.stored(gained, after: 0, through: passed)) }
-        // To these rules, the messages that a queue with `keep` is already past count as handled.
+        // To its cleanup and these rules, the messages that a queue with `keep` is already past count as handled.
         guard new.settings.keep, new.settings.filter != queue.old?.settings.filter else { return }
+        let restartsCleanup = queue.isReset || (queue.old != nil && queue.old?.settings.removeHandled == nil)
+        if restartsCleanup, new.settings.removeHandled != nil {
+            scans.append(.stored(gained, after: 0, through: passed))
+        }
         for filter in cleanedByRules {
             if let shared = gained.intersection(filter) { scans.append(.stored(shared, after: 0, through: passed)) }
         }
@@ -84,38 +90,15 @@ struct ScanPlan {
     private mutating func addCleanup(of queue: QueueChange) {
         guard let new = queue.new?.settings, let age = new.removeHandled else { return }
         let recipients = new.filter.recipientsOnly
-        let covered = queue.old?.settings.removeHandled == nil ? nil : queue.old?.settings.filter.recipientsOnly
+        let continuesCleanup = queue.old?.settings.removeHandled != nil && queue.old?.created == queue.new?.created
+        let covered = continuesCleanup ? queue.old?.settings.filter.recipientsOnly : nil
         guard new.filter != recipients, let added = recipients.subtracting(covered) else { return }
         scans.append(.older(added, thanMilliseconds: UInt64(age / .milliseconds(1))))
-    }
-
-    private mutating func addRetention() {
-        let (before, after) = (difference.before, difference.after)
-        if before.rules != after.rules {
-            for rule in before.rules.sorted where difference.withdraws(rule) {
-                scans.append(.stored(rule.filter, after: 0, through: .max))
-            }
-            for rule in after.rules.sorted where rule != before.rules[rule.name] {
-                let old = before.rules[rule.name].flatMap { difference.withdraws($0) ? nil : $0 }
-                addLimits(of: rule) { isKept in old.map { before.limits(of: $0, isKept: isKept) } }
-            }
-        }
-        addLimits(of: nil) { before.limits(of: nil, isKept: $0) }
-    }
-
-    private mutating func addLimits(of rule: RetentionRule?, replacing old: (_ isKept: Bool) -> RetentionPolicy?) {
-        let filter = rule?.filter ?? MessageFilter()
-        let tightened = [false, true].map { isKept in
-            difference.after.limits(of: rule, isKept: isKept).tightened(from: old(isKept) ?? RetentionPolicy())
-                .tightened(from: logSize)
-        }
-        if let age = tightened[0].maxAge { scans.append(.older(filter, thanMilliseconds: age)) }
-        if tightened.contains(where: { ($0.maxMessages ?? $0.maxBytes) != nil }) { scans.append(.newestFirst(filter)) }
     }
 }
 
 extension RetentionRule {
-    fileprivate var filter: MessageFilter {
+    var filter: MessageFilter {
         var filter = MessageFilter(recipient: isPrefix ? nil : recipient.text)
         if isPrefix, !recipient.text.isEmpty { filter.recipientPrefix = recipient }
         return filter

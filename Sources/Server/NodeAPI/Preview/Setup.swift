@@ -1,6 +1,7 @@
 import Consumers
 import Messaging
 import Node
+import Replica
 
 /// Everything that decides who gets a message, and how long it stays.
 struct Setup: Sendable {
@@ -8,13 +9,24 @@ struct Setup: Sendable {
     var rules: RetentionRules
     var policy: RetentionPolicy
     var options: RetentionOptions
+    private let logBytes: UInt64
+    private let unhandledBytes: UInt64
 
     init(_ consumers: ConsumerSnapshot, _ status: ReplicaStatus) {
         self.consumers = consumers
         rules = status.compaction.rules
         policy = status.retention
         options = status.compaction.options
+        logBytes = status.uncutBytes
+        unhandledBytes = UInt64(clamping: status.cleaning.usage?.total.unhandledBytes ?? 0)
     }
+
+    /// By how much the whole log exceeds the policy's `maxBytes`.
+    var excessBytes: UInt64 { logBytes - min(logBytes, policy.maxBytes ?? .max) }
+    /// The size beyond which the policy removes unhandled messages now.
+    var unhandledBytesMax: UInt64 { (limits(of: nil, isKept: true).maxBytes ?? .max) / (excessBytes > 0 ? 2 : 1) }
+    /// This rests on the latest usage report, so it can miss recent messages.
+    var dropsUnhandled: Bool { unhandledBytes > unhandledBytesMax }
 
     /// The limits of a rule, or else of the policy, that remove messages instead of refusing them.
     ///
@@ -59,5 +71,16 @@ struct QueueChange: Sendable {
     let isReset: Bool
 
     var changesJobs: Bool { isReset || old?.settings.filter != new?.settings.filter }
+    /// Whether it holds, keeps or cleans up other messages than before.
+    var changesClaim: Bool {
+        changesJobs || old?.settings.keep != new?.settings.keep
+            || old?.settings.removeHandled != new?.settings.removeHandled
+    }
+    /// Whether its `removeHandled` may stop covering stored messages. A seek does not change that.
+    var endsCleanup: Bool {
+        guard old?.settings.removeHandled != nil else { return false }
+        return new?.settings.removeHandled == nil || new?.created != old?.created
+            || new?.settings.filter.recipientsOnly != old?.settings.filter.recipientsOnly
+    }
     var losesKeep: Bool { old?.settings.keep == true && new?.settings.keep == false }
 }

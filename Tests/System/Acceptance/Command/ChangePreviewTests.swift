@@ -128,6 +128,25 @@ final class ChangePreviewTests: SecuredClusterTestCase {
         )
     }
 
+    func testALowerQuotaCountsTheJobsOfAQueueWithoutKeep() async throws {
+        try await expect(
+            #"""
+            quota() { apply "rules: {x: {recipient: x, untilHandled: true, whenFull: refuse, maxMessages: $1}}"; }
+            apply 'queues: {fast: {recipient: x, keep: true}, slow: {recipient: x}}'
+            quota 20; grep -o 'can remove unhandled jobs of slow' errors
+            send 10 x; work fast
+            quota 4
+            tandem queue set slow --keep true >log
+            quota 4
+            work slow; runs
+            """#,
+            prints: "can remove unhandled jobs of slow",
+            "status 1",
+            "delete 6",
+            "20 runs of 10 jobs"
+        )
+    }
+
     func testOtherCommandsCountJobsInEveryStateAndStillSucceed() async throws {
         try await expect(
             #"""
