@@ -2,6 +2,7 @@ import Consumers
 import HTTPAPI
 import Messaging
 import Replica
+import Security
 import TandemAPI
 
 /// One way in which changes affect a message.
@@ -87,7 +88,7 @@ struct EffectJudge {
             let late = receivers.after.filter { changes[$0.name]?.old != nil && $0.settings.filter.matches(message) }
             effects += late.map { MessageEffect.passed(by: $0.name) }
         }
-        if losesProtection(message, envelope, isAbandoned: !lost.isEmpty) {
+        if losesProtection(message, envelope, isAbandoned: !lost.isEmpty), isVisible(message) {
             effects.append(.unprotected(recipient: ExactText(message.recipient)))
         }
         return effects
@@ -147,6 +148,11 @@ struct EffectJudge {
     }
 
     // MARK: Retention
+
+    /// Through a shared limit, a change also affects recipients that the caller must not learn of.
+    private func isVisible(_ message: Message) -> Bool {
+        caller.has(.admin) || caller.mayConsume(MessageFilter(recipient: message.recipient))
+    }
 
     /// If a message loses its queue or its rule, any stricter limit counts. A limit that the caller sets deliberately
     /// counts only for the messages that already exceed it.

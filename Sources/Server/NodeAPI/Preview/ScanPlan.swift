@@ -107,7 +107,7 @@ extension RetentionRule {
 
 extension MessageFilter {
     /// A filter for at least the messages that match this one but not `other`; nil if there can't be any.
-    fileprivate func subtracting(_ other: MessageFilter?) -> MessageFilter? {
+    func subtracting(_ other: MessageFilter?) -> MessageFilter? {
         guard let other, other.sender == nil || other.sender == sender else { return self }
         let allowsAttributes = other.match.allSatisfy { name, values in
             match[name]?.allSatisfy { values.contains($0) } ?? false

@@ -78,9 +78,9 @@ struct QueueChange: Sendable {
     }
     /// Whether its `removeHandled` may stop covering stored messages. A seek does not change that.
     var endsCleanup: Bool {
-        guard old?.settings.removeHandled != nil else { return false }
-        return new?.settings.removeHandled == nil || new?.created != old?.created
-            || new?.settings.filter.recipientsOnly != old?.settings.filter.recipientsOnly
+        guard let old, old.settings.removeHandled != nil else { return false }
+        guard let new, new.settings.removeHandled != nil, new.created == old.created else { return true }
+        return old.settings.filter.recipientsOnly.subtracting(new.settings.filter.recipientsOnly) != nil
     }
     var losesKeep: Bool { old?.settings.keep == true && new?.settings.keep == false }
 }

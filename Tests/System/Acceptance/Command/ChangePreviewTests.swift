@@ -147,6 +147,24 @@ final class ChangePreviewTests: SecuredClusterTestCase {
         )
     }
 
+    func testOnlyAnAdministratorSeesTheMessagesThatAChangeDisplaces() async throws {
+        try await expect(
+            #"""
+            apply '{queues: {shop/a: {recipient: shop/a, removeHandled: 1d}}, retention: {maxMessages: 5}}'
+            send 3 other; send 2 shop/b; send 5 shop/a; work shop/a
+            preview() {
+                curl -fsSk --noproxy '*' --oauth2-bearer $(tandem token new app "$@") https://$TANDEM_URL/preview \
+                    -d '{"changes":[{"method":"DELETE","path":"/consumers/shop%2Fa"}]}' >body
+                echo $(grep -oE '"unprotected":[0-9]+' body) $(grep -c other body)
+            }
+            preview --scope admin
+            preview --prefix shop/ --scope send receive
+            """#,
+            prints: #""unprotected":5 1"#,
+            #""unprotected":2 0"#
+        )
+    }
+
     func testOtherCommandsCountJobsInEveryStateAndStillSucceed() async throws {
         try await expect(
             #"""
