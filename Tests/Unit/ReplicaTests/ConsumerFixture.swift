@@ -19,9 +19,10 @@ final class ConsumerFixture {
         retention: RetentionPolicy? = nil,
         format: Format = .latest,
         tuning: ReplicaSettings.Tuning = ReplicaSettings.Tuning(),
+        raft: RaftSettings = RaftSettings(),
         _ configure: (inout ConsumerSettings) -> Void = { _ in }
     ) throws {
-        replica = try ReplicaOnPaper(["a"], format: format, tuning: tuning, retention: retention)
+        replica = try ReplicaOnPaper(["a"], format: format, tuning: tuning, raft: raft, retention: retention)
         replica.core.campaign()
         try settle()
         var settings = ConsumerSettings(recipient: "q")

@@ -72,6 +72,19 @@ final class ConsumerSearchTests: XCTestCase {
         XCTAssertEqual(try work(on: queue), job)
     }
 
+    func testEvictedEntriesCauseASearchOnlyIfTheyIncludeMessages() throws {
+        let queue = try ConsumerFixture(raft: RaftSettings(retainedBytesMax: 0))
+        XCTAssertEqual(try queue.lease(), [])
+        let job = try sendRareJob(to: queue, group: "a")
+        XCTAssertEqual(try queue.lease().map(\.id), job)
+
+        try queue.request(.consumer("other", .put(ConsumerSettings(recipient: "other"))))
+        let told = queue.start(.lease(max: 1))
+        XCTAssertEqual(queue.replica.shell.reads.count, 0)
+        try queue.settle()
+        XCTAssertEqual(told.leased, [])
+    }
+
     func testIdleWorkerStoresItsPositionOnlyAfterManyMessages() throws {
         let queue = try consumerOfRareJobs()
         queue.scanBudget = 5000

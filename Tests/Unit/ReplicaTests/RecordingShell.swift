@@ -61,6 +61,7 @@ struct ReplicaOnPaper {
         _ members: [NodeID],
         format: Format = .first,
         tuning: ReplicaSettings.Tuning = ReplicaSettings.Tuning(),
+        raft: RaftSettings = RaftSettings(),
         retention: RetentionPolicy? = nil,
         isNewCluster: Bool = true,
         hasMessage: Bool = false,
@@ -90,7 +91,7 @@ struct ReplicaOnPaper {
             entries.append(Entry(id: EntryID(term: 1, index: 2), kind: .command, payload: payload, after: first.chain))
         }
         try directory.begin(HardState(term: 1, vote: nil), entries)
-        var settings = ReplicaSettings(url: "http://\(members[0])", flagged: [:], raft: RaftSettings(), seed: 1)
+        var settings = ReplicaSettings(url: "http://\(members[0])", flagged: [:], raft: raft, seed: 1)
         settings.tuning = tuning
         // Otherwise a single node would upgrade to the latest format at once.
         if format >= .third { settings.raft.reads = format }

@@ -156,11 +156,11 @@ final class ConsumerSession: ReplicaComponent {
     }
 
     private func observeApplied() {
-        let applied = applier.broker.appliedIndex
-        defer { observed = applied }
-        guard observed < applied, dispatcher.wantsMessages else { return }
-        guard let entries = node.entries(in: LogIndex(observed + 1)...LogIndex(applied)) else {
-            return dispatcher.missed(through: applied)
+        defer { observed = applier.broker.appliedIndex }
+        // Only messages count as missed. A search stores its progress in a record, which must not cause another search.
+        guard let last = applier.broker.lastID, observed < last, dispatcher.wantsMessages else { return }
+        guard let entries = node.entries(in: LogIndex(observed + 1)...LogIndex(last)) else {
+            return dispatcher.missed(through: last)
         }
         for entry in entries where entry.kind == .command {
             dispatcher.observe(entry.payload, id: entry.index.rawValue)
