@@ -112,6 +112,9 @@ final class ConsumerStateTests: XCTestCase {
     func testLeaseRoundTripsAndInvalidTextIsRejected() {
         let lease = Lease(id: .max, stamp: HybridTimestamp(rawValue: .max))
         XCTAssertEqual(Lease(lease.description), lease)
+        for text in ["1-1", "9-f", "10-10", "7-fffffffffffffff", "7-1000000000000000"] {
+            XCTAssertEqual(Lease(text)?.description, text)
+        }
         for text in ["", "-", "1", "1-", "-1", "0-1", "1-0", "1-g", "1-1-1", "1-\u{308}", "18446744073709551616-1"] {
             XCTAssertNil(Lease(text), text)
         }

@@ -1,3 +1,4 @@
+import Coding
 package import Messaging
 
 /// A named position in the log. Every matching message up to `after` is either handled or open.
@@ -90,7 +91,14 @@ package struct Lease: Hashable, Sendable, LosslessStringConvertible {
         self.init(id: id, stamp: HybridTimestamp(rawValue: stamp))
     }
 
-    package var description: String { String(id) + "-" + String(stamp.rawValue, radix: 16) }
+    package var description: String {
+        let stampDigits = max(1, 16 - stamp.rawValue.leadingZeroBitCount / 4)
+        return String(capacity: 37) { text in
+            text.write(decimal: id)
+            text.write("-")
+            text.write(stamp.rawValue, digits: stampDigits, radix: 16)
+        }
+    }
 }
 
 /// A leased message.

@@ -51,7 +51,11 @@ package struct ConsumerState: Sendable {
             + receivers.encodedSize + history.encodedSize
     }
 
-    subscript(name: ExactText) -> Consumer? { table[name].map(withCounts) }
+    subscript(name: ExactText) -> Consumer? {
+        // `map(withCounts)` would copy the whole state into a closure.
+        guard let consumer = table[name] else { return nil }
+        return withCounts(consumer)
+    }
 
     func withCounts(_ consumer: Consumer) -> Consumer {
         var consumer = consumer
