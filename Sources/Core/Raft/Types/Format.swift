@@ -12,10 +12,12 @@ package enum Format: UInt8, Comparable, Sendable {
     case fourth = 4
     /// Adds `removeHandled`, changes of filters, the totals of consumers, and key stubs that last for days.
     case fifth = 5
-    /// The format of version 0.5.0. It can change without a migration until that version is released.
+    /// Adds pipelined appends, and the workers, timeouts, cancellations and outcomes of jobs.
     case sixth = 6
+    /// The format of version 0.6.0. It can change without a migration until that version is released.
+    case seventh = 7
 
-    package static let latest = Format.sixth
+    package static let latest = Format.seventh
 
     package static func < (one: Format, other: Format) -> Bool { one.rawValue < other.rawValue }
 }
