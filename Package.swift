@@ -26,85 +26,105 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
     ],
+    // Module names are global in an application, so the C targets and all that the client libraries link have a prefix.
     targets: [
-        library("Sources/Core/Raft", ["CChecksum", "Coding", deque]),
-        library("Sources/Core/Messaging", ["Coding"]),
-        library("Sources/Core/Consumers", ["Coding", "Messaging", deque]),
-        library("Sources/Core/Coding"),
-        library("Sources/Core/Storage", ["CSystem", "Coding", "Raft"]),
-        library("Sources/Core/Replica", ["Coding", "Consumers", "Messaging", "Raft", "Storage", deque, heap]),
+        library("Sources/Core/Raft", ["CTandemChecksum", "TandemCoding", deque]),
+        library("Sources/Core/Messaging", ["TandemCoding"]),
+        library("Sources/Core/Consumers", ["Messaging", "TandemCoding", deque]),
+        library("Sources/Core/Coding", name: "TandemCoding"),
+        library("Sources/Core/Storage", ["CTandemSystem", "Raft", "TandemCoding"]),
+        library("Sources/Core/Replica", ["Consumers", "Messaging", "Raft", "Storage", "TandemCoding", deque, heap]),
 
         library("Sources/Server/MessageQueries", ["Messaging"]),
-        library("Sources/Server/MessageIndex", ["CIndexVFS", "Coding", "Messaging", "Raft", "Storage", heap]),
-        library("Sources/Server/Security", ["CGnuTLS", "Coding", "Messaging", "TandemAPI"]),
+        library(
+            "Sources/Server/MessageIndex",
+            ["CTandemIndexVFS", "Messaging", "Raft", "Storage", "TandemCoding", heap]
+        ),
+        library("Sources/Server/Security", ["CTandemGnuTLS", "Messaging", "TandemAPI", "TandemCoding"]),
         library(
             "Sources/Server/Node",
             [
-                "CSystem", "Coding", "Consumers", "HTTPClient", "HTTPTransport", "MessageIndex", "MessageQueries",
-                "Messaging", "Raft", "Replica", "Security", "Storage", "TandemAPI", "Threads", deque, httpTypes,
+                "CTandemSystem", "Consumers", "MessageIndex", "MessageQueries", "Messaging", "Raft", "Replica",
+                "Security", "Storage", "TandemAPI", "TandemCoding", "TandemHTTPClient", "TandemHTTPTransport",
+                "TandemThreads", deque, httpTypes,
                 logging,
             ]
         ),
-        cTarget("Sources/Server/COpenAPI"),
-        cTarget("Sources/Console", name: "CConsole", exclude: ["Web"]),
+        cTarget("Sources/Server/COpenAPI", name: "CTandemOpenAPI"),
+        cTarget("Sources/Console", name: "CTandemConsole", exclude: ["Web"]),
         library(
             "Sources/Server/HTTPAPI",
             [
-                "COpenAPI", "CZlib", "Coding", "Consumers", "HTTPServer", "HTTPTransport", "MessageQueries",
-                "Messaging",
-                "Security", "TandemAPI", "Threads", httpTypes, logging,
+                "CTandemOpenAPI", "CTandemZlib", "Consumers", "HTTPServer", "MessageQueries", "Messaging", "Security",
+                "TandemAPI", "TandemCoding", "TandemHTTPTransport", "TandemThreads", httpTypes, logging,
             ]
         ),
         library(
             "Sources/Server/NodeAPI",
             [
-                "CConsole", "Coding", "Consumers", "HTTPAPI", "HTTPClient", "HTTPServer", "HTTPTransport",
-                "MessageQueries", "Messaging", "Node", "Raft", "Replica", "Security", "TandemAPI", "Threads", httpTypes,
+                "CTandemConsole", "Consumers", "HTTPAPI", "HTTPServer", "MessageQueries", "Messaging", "Node", "Raft",
+                "Replica", "Security", "TandemAPI", "TandemCoding", "TandemHTTPClient", "TandemHTTPTransport",
+                "TandemThreads", httpTypes,
                 logging,
             ]
         ),
         library(
             "Sources/Server/SQS",
             [
-                "Coding", "Consumers", "HTTPAPI", "HTTPServer", "HTTPTransport", "Messaging", "NodeAPI", "Security",
+                "Consumers", "HTTPAPI", "HTTPServer", "Messaging", "NodeAPI", "Security", "TandemCoding",
+                "TandemHTTPTransport",
                 httpTypes, logging,
             ]
         ),
 
         library(
             "Sources/Network/HTTPServer",
-            ["CMicroHTTPD", "Coding", "Security", "Threads", deque, httpTypes, logging]
+            ["CTandemMicroHTTPD", "Security", "TandemCoding", "TandemThreads", deque, httpTypes, logging]
         ),
-        library("Sources/Network/HTTPTransport", [httpTypes]),
-        library("Sources/Network/URLSessionTransport", ["HTTPTransport", httpTypes]),
-        library("Sources/Network/HTTPClient", ["CCurl", "Coding", "HTTPTransport", "Threads", deque, httpTypes]),
+        library("Sources/Network/HTTPTransport", name: "TandemHTTPTransport", [httpTypes]),
+        library(
+            "Sources/Network/URLSessionTransport",
+            name: "TandemURLSessionTransport",
+            ["TandemHTTPTransport", httpTypes]
+        ),
+        library(
+            "Sources/Network/HTTPClient",
+            name: "TandemHTTPClient",
+            ["CTandemCurl", "TandemCoding", "TandemHTTPTransport", "TandemThreads", deque, httpTypes]
+        ),
 
         library("Sources/Client/TandemAPI", ["Messaging"]),
         library(
             "Sources/Client/TandemClient",
             [
-                "Coding", "HTTPTransport", "Messaging", "TandemAPI", httpTypes,
-                .target(name: "HTTPClient", condition: .when(platforms: [.linux])),
-                .target(name: "URLSessionTransport", condition: .when(platforms: applePlatforms)),
+                "Messaging", "TandemAPI", "TandemCoding", "TandemHTTPTransport", httpTypes,
+                .target(name: "TandemHTTPClient", condition: .when(platforms: [.linux])),
+                .target(name: "TandemURLSessionTransport", condition: .when(platforms: applePlatforms)),
             ]
         ),
-        library("Sources/Client/TandemURLSession", ["HTTPTransport", "TandemClient", "URLSessionTransport"]),
-        library("Sources/Client/TandemTesting", ["HTTPClient", "HTTPTransport", "TandemClient", httpTypes]),
+        library(
+            "Sources/Client/TandemURLSession",
+            ["TandemClient", "TandemHTTPTransport", "TandemURLSessionTransport"]
+        ),
+        library(
+            "Sources/Client/TandemTesting",
+            ["TandemClient", "TandemHTTPClient", "TandemHTTPTransport", httpTypes]
+        ),
 
         library(
             "Sources/Command/CommandSupport",
             [
-                "CSystem", "Coding", "HTTPAPI", "HTTPClient", "HTTPServer", "HTTPTransport", "Messaging", "Security",
-                "TandemAPI", "Threads", argumentParser, httpTypes, logging,
+                "CTandemSystem", "HTTPAPI", "HTTPServer", "Messaging", "Security", "TandemAPI", "TandemCoding",
+                "TandemHTTPClient", "TandemHTTPTransport", "TandemThreads", argumentParser, httpTypes, logging,
             ]
         ),
-        library("Sources/Command/YAML", ["CYAML"]),
+        library("Sources/Command/YAML", ["CTandemYAML"]),
         program(
             "Sources/Command/tandem",
             [
-                "CSystem", "Coding", "CommandSupport", "HTTPAPI", "HTTPClient", "HTTPServer", "HTTPTransport",
-                "MessageIndex", "Messaging", "Node", "NodeAPI", "Raft", "SQS", "Security", "Storage", "TandemAPI",
-                "TandemClient", "Threads", "YAML", argumentParser, httpTypes, logging,
+                "CTandemSystem", "CommandSupport", "HTTPAPI", "HTTPServer", "MessageIndex", "Messaging", "Node",
+                "NodeAPI", "Raft", "SQS", "Security", "Storage", "TandemAPI", "TandemClient", "TandemCoding",
+                "TandemHTTPClient", "TandemHTTPTransport", "TandemThreads", "YAML", argumentParser, httpTypes, logging,
             ]
         ),
 
@@ -115,18 +135,18 @@ let package = Package(
         ),
         program("Sources/Simulator/simulate", ["Raft", "Simulation", argumentParser]),
 
-        cTarget("Sources/System/CChecksum"),
-        cTarget("Sources/System/CSystem"),
-        library("Sources/System/Threads", ["CSystem"]),
-        cTarget("Sources/System/CIndexVFS", ["CChecksum"], links: "sqlite3"),
-        cTarget("Sources/System/CGnuTLS", links: "gnutls"),
-        cTarget("Sources/System/CMicroHTTPD", links: "microhttpd"),
-        cTarget("Sources/System/CCurl", links: "curl"),
-        .systemLibrary(name: "CYAML", path: "Sources/System/CYAML", providers: [.apt(["libyaml-dev"])]),
-        .systemLibrary(name: "CZlib", path: "Sources/System/CZlib", providers: [.apt(["zlib1g-dev"])]),
+        cTarget("Sources/System/CChecksum", name: "CTandemChecksum"),
+        cTarget("Sources/System/CSystem", name: "CTandemSystem"),
+        library("Sources/System/Threads", name: "TandemThreads", ["CTandemSystem"]),
+        cTarget("Sources/System/CIndexVFS", name: "CTandemIndexVFS", ["CTandemChecksum"], links: "sqlite3"),
+        cTarget("Sources/System/CGnuTLS", name: "CTandemGnuTLS", links: "gnutls"),
+        cTarget("Sources/System/CMicroHTTPD", name: "CTandemMicroHTTPD", links: "microhttpd"),
+        cTarget("Sources/System/CCurl", name: "CTandemCurl", links: "curl"),
+        .systemLibrary(name: "CTandemYAML", path: "Sources/System/CYAML", providers: [.apt(["libyaml-dev"])]),
+        .systemLibrary(name: "CTandemZlib", path: "Sources/System/CZlib", providers: [.apt(["zlib1g-dev"])]),
 
         tests("Tests/Unit/RaftTests", ["Raft"]),
-        tests("Tests/Unit/MessagingTests", ["Coding", "Messaging"]),
+        tests("Tests/Unit/MessagingTests", ["Messaging", "TandemCoding"]),
         tests("Tests/Unit/ConsumersTests", ["Consumers", "Messaging", "Raft"]),
         tests("Tests/Unit/MessageQueriesTests", ["MessageQueries", "Messaging"]),
         tests("Tests/Unit/SecurityTests", ["Messaging", "Security"]),
@@ -137,37 +157,42 @@ let package = Package(
         tests("Tests/Unit/StorageTests", ["Raft", "SimulatedDisk", "Storage"]),
         tests(
             "Tests/Unit/MessageIndexTests",
-            ["CIndexVFS", "MessageIndex", "Messaging", "Raft", "SimulatedDisk", "Storage"]
+            ["CTandemIndexVFS", "MessageIndex", "Messaging", "Raft", "SimulatedDisk", "Storage"]
         ),
         tests(
             "Tests/Unit/HTTPServerTests",
             [
-                "CGnuTLSClient", "HTTPClient", "HTTPServer", "HTTPTransport", "Security", "SocketTestSupport",
-                "TandemTesting", "Threads", httpTypes, logging,
+                "CTandemGnuTLSClient", "HTTPServer", "Security", "SocketTestSupport", "TandemHTTPClient",
+                "TandemHTTPTransport", "TandemTesting", "TandemThreads", httpTypes, logging,
             ]
         ),
-        tests("Tests/Unit/HTTPClientTests", ["HTTPClient", "HTTPTransport", "SocketTestSupport", httpTypes]),
+        tests(
+            "Tests/Unit/HTTPClientTests",
+            ["SocketTestSupport", "TandemHTTPClient", "TandemHTTPTransport", httpTypes]
+        ),
         tests(
             "Tests/Unit/TandemClientTests",
             [
-                "HTTPTransport", "Messaging", "SocketTestSupport", "TandemClient", "TandemURLSession", "brief-client",
+                "Messaging", "SocketTestSupport", "TandemClient", "TandemHTTPTransport", "TandemURLSession",
+                "brief-client",
                 httpTypes,
             ]
         ),
         tests(
             "Tests/Unit/NodeTests",
             [
-                "Coding", "Consumers", "HTTPClient", "HTTPServer", "HTTPTransport", "MessageIndex", "MessageQueries",
-                "Messaging", "Node", "Raft", "Replica", "SimulatedDisk", "Storage", "TandemAPI", "Threads", httpTypes,
+                "Consumers", "HTTPServer", "MessageIndex", "MessageQueries", "Messaging", "Node", "Raft", "Replica",
+                "SimulatedDisk", "Storage", "TandemAPI", "TandemCoding", "TandemHTTPClient", "TandemHTTPTransport",
+                "TandemThreads", httpTypes,
                 logging,
             ]
         ),
         tests(
             "Tests/Unit/APITests",
             [
-                "APITestSupport", "Coding", "Consumers", "HTTPAPI", "HTTPClient", "HTTPServer", "HTTPTransport",
-                "MessageQueries", "Messaging", "Node", "NodeAPI", "OpenAPITestSupport", "Raft", "Replica", "Security",
-                "SimulatedDisk", "SocketTestSupport", "Storage", "TandemAPI", httpTypes, logging,
+                "APITestSupport", "Consumers", "HTTPAPI", "HTTPServer", "MessageQueries", "Messaging", "Node",
+                "NodeAPI", "OpenAPITestSupport", "Raft", "Replica", "Security", "SimulatedDisk", "SocketTestSupport",
+                "Storage", "TandemAPI", "TandemCoding", "TandemHTTPClient", "TandemHTTPTransport", httpTypes, logging,
             ]
         ),
         tests("Tests/Unit/SQSTests", ["HTTPServer", "Messaging", "SQS", "Security", httpTypes]),
@@ -181,8 +206,9 @@ let package = Package(
         tests(
             "Tests/Unit/ContractTests",
             [
-                "APITestSupport", "Consumers", "HTTPAPI", "HTTPServer", "HTTPTransport", "MessageQueries", "Messaging",
-                "Node", "NodeAPI", "OpenAPITestSupport", "Raft", "Replica", "Security", "TandemAPI", httpTypes, logging,
+                "APITestSupport", "Consumers", "HTTPAPI", "HTTPServer", "MessageQueries", "Messaging", "Node",
+                "NodeAPI", "OpenAPITestSupport", "Raft", "Replica", "Security", "TandemAPI", "TandemHTTPTransport",
+                httpTypes, logging,
             ]
         ),
         tests(
@@ -196,16 +222,17 @@ let package = Package(
             "Tests/System/Acceptance",
             name: "AcceptanceTests",
             [
-                "HTTPClient", "HTTPTransport", "OpenAPITestSupport", "ProcessTestSupport", "Security",
-                "SocketTestSupport", "TandemClient", "TandemTesting", "TandemURLSession", httpTypes,
+                "OpenAPITestSupport", "ProcessTestSupport", "Security", "SocketTestSupport", "TandemClient",
+                "TandemHTTPClient", "TandemHTTPTransport", "TandemTesting", "TandemURLSession", httpTypes,
             ]
         ),
         tests(
             "Tests/System/Chaos",
             name: "ChaosTests",
             [
-                "HTTPClient", "HTTPTransport", "ProcessTestSupport", "Raft", "Security", "SocketTestSupport", "Storage",
-                "TandemClient", "TandemTesting", "messages-example", "queue-worker", httpTypes,
+                "ProcessTestSupport", "Raft", "Security", "SocketTestSupport", "Storage", "TandemClient",
+                "TandemHTTPClient", "TandemHTTPTransport", "TandemTesting", "messages-example", "queue-worker",
+                httpTypes,
             ]
         ),
         tests(
@@ -218,7 +245,7 @@ let package = Package(
             exclude: ["API", "Directories", "Encodings.txt", "Interface.txt", "Packages", "releases.txt"]
         ),
 
-        .systemLibrary(name: "CGnuTLSClient", path: "Tests/Support/CGnuTLSClient"),
+        .systemLibrary(name: "CTandemGnuTLSClient", path: "Tests/Support/CGnuTLSClient"),
         library("Tests/Support/SocketTestSupport"),
         program(
             "deploy/examples",
@@ -231,8 +258,8 @@ let package = Package(
         library(
             "Tests/Support/APITestSupport",
             [
-                "Consumers", "HTTPAPI", "HTTPServer", "HTTPTransport", "MessageQueries", "Messaging", "Node", "NodeAPI",
-                "Raft", "Replica", httpTypes, logging,
+                "Consumers", "HTTPAPI", "HTTPServer", "MessageQueries", "Messaging", "Node", "NodeAPI", "Raft",
+                "Replica", "TandemHTTPTransport", httpTypes, logging,
             ]
         ),
         library("Tests/Support/OpenAPITestSupport", ["YAML", httpTypes]),
@@ -244,12 +271,12 @@ let package = Package(
 if Context.environment["WITH_LIBNATS"] != nil {
     package.products.append(.executable(name: "tandem-gateway", targets: ["tandem-gateway"]))
     package.targets += [
-        .systemLibrary(name: "CNATS", path: "Sources/System/CNATS", providers: [.apt(["libnats-dev"])]),
+        .systemLibrary(name: "CTandemNATS", path: "Sources/System/CNATS", providers: [.apt(["libnats-dev"])]),
         library(
             "Sources/Gateway/JetStream",
             [
-                "CNATS", "Coding", "Consumers", "HTTPAPI", "HTTPServer", "HTTPTransport", "MessageQueries", "Messaging",
-                "Security", "Threads", deque, httpTypes, logging,
+                "CTandemNATS", "Consumers", "HTTPAPI", "HTTPServer", "MessageQueries", "Messaging", "Security",
+                "TandemCoding", "TandemHTTPTransport", "TandemThreads", deque, httpTypes, logging,
             ]
         ),
         program(
@@ -273,7 +300,7 @@ for target in package.targets where serverModules.contains(target.name) {
 // Only `deploy/test` sets this variable, for a build that is otherwise unoptimized. The simulator and the tests spend
 // most of their time in these modules. A frontend flag takes precedence over the -Onone of the command line.
 if Context.environment["TANDEM_OPTIMIZE_CORE"] == "1" {
-    let core = ["Coding", "Consumers", "Messaging", "Raft", "Replica", "SimulatedDisk", "Simulation", "Storage"]
+    let core = ["Consumers", "Messaging", "Raft", "Replica", "SimulatedDisk", "Simulation", "Storage", "TandemCoding"]
     for target in package.targets where core.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-Xfrontend", "-O", "-assert-config", "Debug"]))
     }
@@ -281,8 +308,8 @@ if Context.environment["TANDEM_OPTIMIZE_CORE"] == "1" {
 
 // Only `deploy/test fuzz` sets this variable. Modules without a parser are not instrumented, to save build time.
 if Context.environment["TANDEM_BUILD_FUZZER"] != nil {
-    let optimized = ["Coding", "Messaging", "Security"]
-    let parsers = optimized + ["CGnuTLS", "Consumers", "HTTPAPI", "HTTPServer", "Node", "NodeAPI", "Raft", "SQS"]
+    let optimized = ["Messaging", "Security", "TandemCoding"]
+    let parsers = optimized + ["CTandemGnuTLS", "Consumers", "HTTPAPI", "HTTPServer", "Node", "NodeAPI", "Raft", "SQS"]
     for target in package.targets where parsers.contains(target.name) {
         target.swiftSettings?.append(.unsafeFlags(["-sanitize=fuzzer,address"]))
         if optimized.contains(target.name) { target.swiftSettings?.append(.unsafeFlags(["-O"])) }
@@ -314,14 +341,14 @@ func tests(_ path: String, name: String? = nil, _ dependencies: [Target.Dependen
 
 func cTarget(
     _ path: String,
-    name: String? = nil,
+    name: String,
     _ dependencies: [Target.Dependency] = [],
     exclude: [String] = [],
     links library: String? = nil
 ) -> Target {
     let linkerSettings: [LinkerSetting]? = library.map { [.linkedLibrary($0)] }
     return .target(
-        name: name ?? folder(of: path),
+        name: name,
         dependencies: dependencies,
         path: path,
         exclude: exclude,

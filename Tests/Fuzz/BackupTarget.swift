@@ -1,8 +1,8 @@
-import Coding
 import Consumers
 import Messaging
 import Raft
 import Replica
+import TandemCoding
 
 @testable import Node
 

@@ -1,7 +1,7 @@
-import Coding
 import HTTPTypes
 import Messaging
 import Security
+import TandemCoding
 
 @testable import HTTPAPI
 @testable import HTTPServer

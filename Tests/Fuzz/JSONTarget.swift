@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 /// JSON texts and message files. An accepted message must survive being written and read again.
 struct JSONTarget: FuzzTarget {

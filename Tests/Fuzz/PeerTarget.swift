@@ -1,10 +1,10 @@
-import Coding
 import FoundationEssentials
 import Messaging
 import Raft
 import Replica
 import Storage
 import TandemAPI
+import TandemCoding
 
 @testable import Node
 

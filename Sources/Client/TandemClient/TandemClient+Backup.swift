@@ -1,5 +1,5 @@
-import HTTPTransport
 import HTTPTypes
+import TandemHTTPTransport
 
 extension TandemClient {
     static let download = HTTPClientRequest.Streaming(mediaType: "application/octet-stream", silenceMax: .seconds(60))

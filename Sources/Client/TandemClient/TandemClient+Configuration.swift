@@ -1,4 +1,4 @@
-package import HTTPTransport
+package import TandemHTTPTransport
 
 extension TandemClient {
     /// A client's limits and credentials. The defaults suit a cluster with default settings.

@@ -1,6 +1,6 @@
-import HTTPTransport
 import HTTPTypes
 public import Messaging
+import TandemHTTPTransport
 
 extension TandemClient {
     /// Returns a page of messages, ordered by id.

@@ -1,5 +1,5 @@
-import Coding
 package import HTTPTypes
+import TandemCoding
 
 /// A request that changes something.
 package struct PlannedWrite: Sendable {

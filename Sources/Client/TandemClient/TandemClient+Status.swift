@@ -1,6 +1,6 @@
-import HTTPTransport
 import HTTPTypes
 public import TandemAPI
+import TandemHTTPTransport
 
 extension TandemClient {
     /// "?" until a node has responded.

@@ -1,13 +1,13 @@
-package import HTTPTransport
 import HTTPTypes
 @_exported public import Messaging
 import Synchronization
 @_exported public import TandemAPI
+package import TandemHTTPTransport
 
 #if os(Linux)
-    import HTTPClient
+    import TandemHTTPClient
 #else
-    import URLSessionTransport
+    import TandemURLSessionTransport
 #endif
 
 /// Sends and receives messages through a Tandem cluster.

@@ -1,7 +1,7 @@
 import Foundation
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
+import TandemHTTPClient
+import TandemHTTPTransport
 
 /// Asks nodes for their state.
 struct StatusProbe: Sendable {

@@ -1,6 +1,6 @@
-import HTTPTransport
 @_exported public import TandemClient
-import URLSessionTransport
+import TandemHTTPTransport
+import TandemURLSessionTransport
 
 #if canImport(FoundationNetworking)
     import Foundation

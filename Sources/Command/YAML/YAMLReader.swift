@@ -1,4 +1,4 @@
-import CYAML
+import CTandemYAML
 
 /// Builds nodes from libyaml's events. libyaml's own loader rejects a redefined anchor, and hides explicit tags.
 package struct YAMLReader {

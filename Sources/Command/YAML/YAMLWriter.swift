@@ -1,4 +1,4 @@
-import CYAML
+import CTandemYAML
 
 /// Writes a document with libyaml: mappings as blocks, sequences in brackets, and no folded lines.
 package final class YAMLWriter {

@@ -1,6 +1,6 @@
 import ArgumentParser
 import CommandSupport
-import HTTPClient
+import TandemHTTPClient
 
 /// The `tandem` command: a node, and the tools to use and observe a cluster.
 @main

@@ -1,4 +1,4 @@
-package import Coding
+package import TandemCoding
 
 /// The snapshot encoding of the state machine, part of the disk and wire formats. Numbers are little-endian.
 ///

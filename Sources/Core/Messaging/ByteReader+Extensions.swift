@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 extension ByteReader {
     private static let firstOptionalTag: UInt64 = 128

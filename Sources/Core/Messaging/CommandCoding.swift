@@ -1,4 +1,4 @@
-package import Coding
+package import TandemCoding
 
 /// The encoding of a command, part of the disk and wire formats. Numbers are little-endian.
 ///

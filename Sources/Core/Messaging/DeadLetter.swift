@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// The origin of a message that a consumer moved to its `deadTo` recipient.
 public struct DeadLetter: Hashable, Codable, Sendable {

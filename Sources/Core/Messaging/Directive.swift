@@ -1,4 +1,4 @@
-package import Coding
+package import TandemCoding
 
 /// An entry's instruction to every node, including witnesses.
 package enum Directive: Hashable, Sendable {

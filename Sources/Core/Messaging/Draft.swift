@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// A message as a client sends it, before the cluster assigns its id and timestamp.
 @dynamicMemberLookup

@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// A draft that borrows its UTF-8, usually from the request body, so that it can be stored without creating strings. It
 /// is valid only inside the closure that receives it.

@@ -1,4 +1,4 @@
-package import Coding
+package import TandemCoding
 
 /// A message in its stored encoding. A page can be written as JSON from these without decoding them.
 package struct EncodedMessage: Sendable {

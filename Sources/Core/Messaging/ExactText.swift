@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// Text that is compared by its UTF-8 bytes, mainly for names. Swift strings compare by canonical equivalence, so `Zoë`
 /// with a precomposed `ë` would equal `Zoë` with a combining diaeresis.

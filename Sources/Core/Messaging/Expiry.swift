@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// When a message expires. An expired message is not delivered, and is removed later.
 public enum Expiry: Hashable, Sendable {

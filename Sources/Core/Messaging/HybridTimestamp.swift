@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// One reading of the hybrid logical clock: wall milliseconds in the upper 48 bits, a counter in the lower 16.
 ///

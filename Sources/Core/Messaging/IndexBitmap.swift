@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// A set of log indexes that grows at its end and shrinks at its start. It is paged, so that neither a query nor a
 /// change to a copy visits the whole set.

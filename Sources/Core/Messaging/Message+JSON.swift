@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 extension [UInt8] {
     /// - Parameter embeddingJSON: writes JSON content as a value. Released clients only accept a string.

@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// The fields that most messages lack, with their rules and encodings. They share one allocation, so a plain message
 /// pays only for a nil pointer.

@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// Parsers for JSON content, times and priorities.
 extension MessageFields {

@@ -1,4 +1,4 @@
-package import Coding
+package import TandemCoding
 
 /// The fields of one message as a sender wrote them: in JSON, a form or a URL.
 package struct MessageFields: Equatable {

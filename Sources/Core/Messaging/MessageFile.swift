@@ -1,4 +1,4 @@
-package import Coding
+package import TandemCoding
 
 /// Parses a file of JSON messages incrementally: NDJSON, indented objects, or arrays of objects.
 ///

@@ -1,4 +1,4 @@
-package import Coding
+package import TandemCoding
 
 /// The positions of the fields in a message's payload, for reading them without decoding the message.
 struct MessageLayout {

@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// Identifies one of the messages that a recurring message has stored.
 public struct Occurrence: Hashable, Codable, Sendable {

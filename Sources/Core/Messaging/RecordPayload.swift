@@ -1,4 +1,4 @@
-package import Coding
+package import TandemCoding
 
 /// The envelope of a record, part of the disk and wire formats. Numbers are little-endian.
 ///

@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// Invalidates all tokens issued to a subject so far, or permanently invalidates all tokens of an issuer.
 package struct Revocation: Hashable, Sendable {

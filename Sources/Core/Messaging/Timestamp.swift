@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// A moment in wall-clock time, in whole milliseconds since 1970-01-01T00:00:00Z.
 ///

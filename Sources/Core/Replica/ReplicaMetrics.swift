@@ -1,5 +1,5 @@
-package import Coding
 package import Consumers
+package import TandemCoding
 
 /// A replica's metrics. Counters start at zero on each boot.
 package struct ReplicaMetrics: Hashable, Sendable {

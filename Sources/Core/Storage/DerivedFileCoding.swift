@@ -1,5 +1,5 @@
-import Coding
 import Raft
+import TandemCoding
 
 /// The fields that several files share.
 extension [UInt8] {

@@ -1,5 +1,5 @@
-import Coding
 import Raft
+import TandemCoding
 
 extension [UInt8] {
     func word(at offset: Int) -> UInt64 { littleEndian(at: offset) }

@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// The frame of a checksummed file: a magic (8 bytes), a version (4), the contents, and a CRC-32C of all preceding
 /// bytes (4).

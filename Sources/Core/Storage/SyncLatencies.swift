@@ -1,6 +1,6 @@
-package import Coding
 import Raft
 import Synchronization
+package import TandemCoding
 
 /// Tracks the latency of syncs.
 package final class SyncLatencies: Sendable {

@@ -2,7 +2,7 @@ import Dispatch
 package import HTTPAPI
 package import MessageQueries
 package import Messaging
-import Threads
+import TandemThreads
 
 extension JetStreamLog {
     package func beginRead(_ read: LogRead, completion: @escaping @Sendable (Result<LogView, ReadFailure>) -> Void) {

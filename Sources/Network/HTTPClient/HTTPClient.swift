@@ -1,6 +1,6 @@
-package import HTTPTransport
 import Synchronization
-import Threads
+package import TandemHTTPTransport
+import TandemThreads
 
 /// Tandem's HTTP client, used for peer RPCs, forwarding, the command line and the Swift library.
 ///

@@ -1,4 +1,4 @@
-import HTTPTransport
+import TandemHTTPTransport
 
 /// A request that was submitted to an `HTTPClient`.
 package struct HTTPClientCall: StreamSource {

@@ -1,5 +1,5 @@
 import Synchronization
-import Threads
+import TandemThreads
 
 /// The IP address of a URL's host, for requests that can't wait for a name server.
 ///

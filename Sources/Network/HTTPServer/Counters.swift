@@ -1,5 +1,5 @@
 import Synchronization
-import Threads
+import TandemThreads
 
 /// The counters of one loop. Its thread and the acceptor write them, and any thread may read them.
 final class LoopCounters: Sendable {

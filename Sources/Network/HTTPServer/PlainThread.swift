@@ -1,6 +1,6 @@
 import Dispatch
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Starts the server's long-running threads.
 enum PlainThread {

@@ -1,6 +1,6 @@
 import Foundation
-import HTTPTransport
 import HTTPTypes
+import TandemHTTPTransport
 
 #if canImport(FoundationNetworking)
     import FoundationNetworking

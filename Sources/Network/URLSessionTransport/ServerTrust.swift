@@ -1,5 +1,5 @@
 import Foundation
-import HTTPTransport
+import TandemHTTPTransport
 
 /// The private certificate authorities that replace the system's.
 struct ServerTrust {

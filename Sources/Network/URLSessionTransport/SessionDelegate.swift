@@ -1,6 +1,6 @@
 import Foundation
-import HTTPTransport
 import Synchronization
+import TandemHTTPTransport
 
 #if canImport(FoundationNetworking)
     import FoundationNetworking

@@ -1,7 +1,7 @@
 import Foundation
-import HTTPTransport
 import HTTPTypes
 import Synchronization
+import TandemHTTPTransport
 
 #if canImport(FoundationNetworking)
     import FoundationNetworking

@@ -1,6 +1,6 @@
-package import HTTPTransport
 import HTTPTypes
 import Synchronization
+package import TandemHTTPTransport
 
 #if canImport(FoundationNetworking)
     import Foundation

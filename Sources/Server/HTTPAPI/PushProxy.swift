@@ -1,6 +1,6 @@
 import HTTPServer
-import HTTPTransport
 import TandemAPI
+import TandemHTTPTransport
 
 /// The HTTP proxy of `--push-proxy`.
 package struct PushProxy: Sendable {

@@ -1,4 +1,4 @@
-import CIndexVFS
+import CTandemIndexVFS
 
 /// Why index files were discarded. Their entries are indexed again from the log.
 package struct IndexLoss: Error, Equatable, Sendable {

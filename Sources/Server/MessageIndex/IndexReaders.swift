@@ -1,4 +1,4 @@
-import CIndexVFS
+import CTandemIndexVFS
 import FoundationEssentials
 import Synchronization
 

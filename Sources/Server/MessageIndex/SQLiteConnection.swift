@@ -1,4 +1,4 @@
-import CIndexVFS
+import CTandemIndexVFS
 
 struct SQLiteError: Error, CustomStringConvertible {
     /// The extended result code.

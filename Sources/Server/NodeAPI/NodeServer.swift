@@ -1,10 +1,10 @@
 package import HTTPAPI
-import HTTPClient
 import HTTPServer
 package import Logging
 import Node
 import Raft
 import TandemAPI
+import TandemHTTPClient
 
 /// A node's HTTP interface for clients and peers.
 package final class NodeServer: Sendable {

@@ -1,8 +1,8 @@
-import Coding
 import Consumers
 package import HTTPAPI
 import Messaging
 import TandemAPI
+import TandemCoding
 
 /// What the API configures with a `PUT`. It lets `tandem apply` check a body with the handlers' own parsers.
 package enum ResourceKind: CaseIterable, Sendable {

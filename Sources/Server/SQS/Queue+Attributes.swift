@@ -1,7 +1,7 @@
-import Coding
 import Consumers
 import HTTPAPI
 import Messaging
+import TandemCoding
 
 /// Reads and changes the attributes of a queue.
 extension Queue {

@@ -1,4 +1,3 @@
-import Coding
 package import HTTPAPI
 package import HTTPServer
 import HTTPTypes
@@ -7,6 +6,7 @@ package import Messaging
 package import NodeAPI
 package import Security
 import Synchronization
+import TandemCoding
 
 /// The JSON protocol of Amazon SQS, on top of consumers.
 package final class SQSAdapter: ConsumerAdapter {

@@ -1,4 +1,3 @@
-import Coding
 import Consumers
 import HTTPAPI
 import HTTPServer
@@ -6,6 +5,7 @@ import Logging
 import Messaging
 import NodeAPI
 import Security
+import TandemCoding
 
 /// The actions on queues, their attributes and their tags.
 extension SQSCall {

@@ -1,10 +1,10 @@
-import Coding
 import Consumers
 import HTTPAPI
 import HTTPServer
 import Messaging
 import NodeAPI
 import Security
+import TandemCoding
 
 /// `ReceiveMessage`.
 extension SQSCall {

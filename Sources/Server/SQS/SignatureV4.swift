@@ -1,8 +1,8 @@
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
 import Messaging
 import Security
+import TandemHTTPTransport
 
 /// The `Authorization` header of AWS Signature Version 4.
 struct SignatureV4 {

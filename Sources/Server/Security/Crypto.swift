@@ -1,4 +1,4 @@
-import CGnuTLS
+import CTandemGnuTLS
 
 /// Cryptographic primitives from GnuTLS.
 package enum Crypto {

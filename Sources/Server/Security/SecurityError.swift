@@ -1,4 +1,4 @@
-import CGnuTLS
+import CTandemGnuTLS
 import Glibc
 
 /// A secret or certificate is unusable. The description never contains key material.

@@ -1,4 +1,4 @@
-import CSystem
+import CTandemSystem
 import Glibc
 
 /// A counting semaphore whose timeouts use the monotonic clock. Unlike `DispatchSemaphore` on Linux, it is not affected

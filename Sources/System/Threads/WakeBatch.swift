@@ -1,4 +1,4 @@
-import CSystem
+import CTandemSystem
 
 /// A queue whose receiving thread may be asleep.
 package protocol Wakeable: AnyObject {

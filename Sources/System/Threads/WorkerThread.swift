@@ -1,4 +1,4 @@
-import CSystem
+import CTandemSystem
 import Dispatch
 import Glibc
 import Synchronization

@@ -1,6 +1,6 @@
-package import HTTPTransport
 import NodeAPI
 import Synchronization
+package import TandemHTTPTransport
 
 /// Records the requests that would be forwarded to the primary, and returns the results that a test sets.
 package final class FakeSender: RequestSending {

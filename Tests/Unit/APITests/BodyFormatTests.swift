@@ -1,9 +1,9 @@
 import APITestSupport
 import Foundation
-import HTTPTransport
 import HTTPTypes
 import Messaging
 import Replica
+import TandemHTTPTransport
 import XCTest
 
 @testable import HTTPAPI

@@ -1,14 +1,14 @@
 import APITestSupport
 import Glibc
-import HTTPClient
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
 import Logging
 import Messaging
 import Raft
 import Replica
 import SocketTestSupport
+import TandemHTTPClient
+import TandemHTTPTransport
 import XCTest
 
 @testable import HTTPAPI

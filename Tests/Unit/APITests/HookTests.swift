@@ -1,12 +1,12 @@
 import APITestSupport
 import Consumers
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
 import Messaging
 import Raft
 import Replica
 import Security
+import TandemHTTPTransport
 import XCTest
 
 @testable import HTTPAPI

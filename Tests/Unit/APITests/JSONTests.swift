@@ -1,7 +1,7 @@
 import APITestSupport
-import Coding
 import Foundation
 import Messaging
+import TandemCoding
 import XCTest
 
 /// Compares Tandem's JSON codec with Foundation's.

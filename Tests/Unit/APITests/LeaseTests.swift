@@ -1,11 +1,11 @@
 import APITestSupport
 import Consumers
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
 import Messaging
 import Raft
 import Replica
+import TandemHTTPTransport
 import XCTest
 
 @testable import HTTPAPI

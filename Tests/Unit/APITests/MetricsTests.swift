@@ -1,11 +1,11 @@
 import APITestSupport
-import Coding
 import HTTPServer
 import HTTPTypes
 import Raft
 import Replica
 import Storage
 import TandemAPI
+import TandemCoding
 import XCTest
 
 @testable import Node

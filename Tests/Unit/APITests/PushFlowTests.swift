@@ -1,7 +1,7 @@
 import Consumers
-import HTTPTransport
 import HTTPTypes
 import Messaging
+import TandemHTTPTransport
 import XCTest
 
 @testable import NodeAPI

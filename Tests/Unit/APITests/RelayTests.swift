@@ -1,9 +1,9 @@
 import APITestSupport
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
 import Raft
 import Replica
+import TandemHTTPTransport
 import XCTest
 
 @testable import HTTPAPI

@@ -1,10 +1,10 @@
 import APITestSupport
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
 import MessageQueries
 import Raft
 import Replica
+import TandemHTTPTransport
 import XCTest
 
 @testable import HTTPAPI

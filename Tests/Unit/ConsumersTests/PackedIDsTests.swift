@@ -1,5 +1,5 @@
-import Coding
 import Raft
+import TandemCoding
 import XCTest
 
 @testable import Consumers

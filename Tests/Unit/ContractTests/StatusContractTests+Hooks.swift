@@ -1,11 +1,11 @@
 import APITestSupport
 import Consumers
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
 import Messaging
 import Replica
 import Security
+import TandemHTTPTransport
 
 @testable import HTTPAPI
 

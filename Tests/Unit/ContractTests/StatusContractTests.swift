@@ -1,11 +1,11 @@
 import APITestSupport
-import HTTPTransport
 import HTTPTypes
 import MessageQueries
 import OpenAPITestSupport
 import Raft
 import Replica
 import TandemAPI
+import TandemHTTPTransport
 import XCTest
 
 @testable import HTTPAPI

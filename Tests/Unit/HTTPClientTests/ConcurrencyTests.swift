@@ -1,8 +1,8 @@
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import SocketTestSupport
 import Synchronization
+import TandemHTTPClient
+import TandemHTTPTransport
 import XCTest
 
 /// Concurrent requests, limits, cancellation and closing.

@@ -1,7 +1,7 @@
-import HTTPTransport
 import HTTPTypes
 import SocketTestSupport
 import Synchronization
+import TandemHTTPTransport
 import XCTest
 
 /// The reuse of keep-alive connections, and what happens when they close.

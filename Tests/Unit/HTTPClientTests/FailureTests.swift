@@ -1,8 +1,8 @@
 import Glibc
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import SocketTestSupport
+import TandemHTTPClient
+import TandemHTTPTransport
 import XCTest
 
 /// The error for each kind of failure, and whether a retry is safe.

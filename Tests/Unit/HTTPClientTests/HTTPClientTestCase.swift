@@ -1,8 +1,8 @@
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import SocketTestSupport
 import Synchronization
+import TandemHTTPClient
+import TandemHTTPTransport
 import XCTest
 
 /// Gives each test a client and servers, and cleans them up afterwards.

@@ -1,7 +1,7 @@
-import HTTPTransport
+import TandemHTTPTransport
 import XCTest
 
-@testable import HTTPClient
+@testable import TandemHTTPClient
 
 final class HostQueuesTests: XCTestCase {
     func testRequestsBeyondTheLimitAreQueuedInOrder() {

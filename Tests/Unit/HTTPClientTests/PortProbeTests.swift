@@ -1,6 +1,6 @@
 import Glibc
-import HTTPClient
 import SocketTestSupport
+import TandemHTTPClient
 import XCTest
 
 final class PortProbeTests: XCTestCase {

@@ -1,8 +1,8 @@
 import Glibc
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import SocketTestSupport
+import TandemHTTPClient
+import TandemHTTPTransport
 import XCTest
 
 /// The bytes of requests, and the parsing of responses.

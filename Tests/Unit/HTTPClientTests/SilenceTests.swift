@@ -1,6 +1,6 @@
-import HTTPClient
-import HTTPTransport
 import SocketTestSupport
+import TandemHTTPClient
+import TandemHTTPTransport
 import XCTest
 
 /// What a timeout does to the request's connection, and to the others.

@@ -1,7 +1,7 @@
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import SocketTestSupport
+import TandemHTTPClient
+import TandemHTTPTransport
 import XCTest
 
 /// Streaming responses.

@@ -1,4 +1,4 @@
-import Threads
+import TandemThreads
 import XCTest
 
 @testable import HTTPServer

@@ -1,4 +1,4 @@
-import CIndexVFS
+import CTandemIndexVFS
 import Foundation
 import Raft
 import XCTest

@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 import XCTest
 
 @testable import Messaging

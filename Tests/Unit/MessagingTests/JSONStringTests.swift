@@ -1,5 +1,5 @@
-import Coding
 import Foundation
+import TandemCoding
 import XCTest
 
 final class JSONStringTests: XCTestCase {

@@ -1,5 +1,4 @@
 import Glibc
-import HTTPClient
 import HTTPServer
 import HTTPTypes
 import Messaging
@@ -9,6 +8,7 @@ import SimulatedDisk
 import Storage
 import Synchronization
 import TandemAPI
+import TandemHTTPClient
 import XCTest
 
 @testable import Node

@@ -1,7 +1,7 @@
-import Coding
 import Messaging
 import Raft
 import Replica
+import TandemCoding
 import XCTest
 
 @testable import Node

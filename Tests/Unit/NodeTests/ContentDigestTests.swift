@@ -1,10 +1,10 @@
-import HTTPTransport
 import HTTPTypes
 import Messaging
 import Raft
 import Replica
 import Synchronization
 import TandemAPI
+import TandemHTTPTransport
 import XCTest
 
 @testable import Node

@@ -1,7 +1,7 @@
 import Dispatch
 import Raft
 import Synchronization
-import Threads
+import TandemThreads
 import XCTest
 
 @testable import Node

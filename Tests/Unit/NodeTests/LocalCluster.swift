@@ -1,6 +1,5 @@
 import FoundationEssentials
 import Glibc
-import HTTPClient
 import HTTPServer
 import HTTPTypes
 import Logging
@@ -13,6 +12,7 @@ import SimulatedDisk
 import Storage
 import Synchronization
 import TandemAPI
+import TandemHTTPClient
 import XCTest
 
 @testable import Node

@@ -1,11 +1,11 @@
 import Foundation
-import HTTPTransport
 import HTTPTypes
 import MessageQueries
 import Messaging
 import Raft
 import Replica
 import Storage
+import TandemHTTPTransport
 import XCTest
 
 @testable import Node

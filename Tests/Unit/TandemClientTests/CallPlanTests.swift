@@ -1,5 +1,5 @@
-import HTTPTransport
 import HTTPTypes
+import TandemHTTPTransport
 import XCTest
 
 @testable import TandemClient

@@ -1,7 +1,7 @@
-import HTTPTransport
 import HTTPTypes
 import SocketTestSupport
 import Synchronization
+import TandemHTTPTransport
 import XCTest
 
 @testable import TandemClient

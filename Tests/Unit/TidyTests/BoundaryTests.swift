@@ -8,9 +8,10 @@ final class BoundaryTests: XCTestCase {
 
     func testPureCoreImportsNoIOModules() throws {
         let allowed: [String: Set<String>] = [
-            "Raft": ["CChecksum", "Coding", "DequeModule", "HeapModule"], "Messaging": ["Coding"], "Coding": [],
-            "Consumers": ["Coding", "DequeModule", "Messaging"],
-            "Replica": ["Coding", "Consumers", "DequeModule", "HeapModule", "Messaging", "Raft", "Storage"],
+            "Raft": ["CTandemChecksum", "TandemCoding", "DequeModule", "HeapModule"], "Messaging": ["TandemCoding"],
+            "TandemCoding": [],
+            "Consumers": ["TandemCoding", "DequeModule", "Messaging"],
+            "Replica": ["TandemCoding", "Consumers", "DequeModule", "HeapModule", "Messaging", "Raft", "Storage"],
             "Simulation": [
                 "Consumers", "DequeModule", "HeapModule", "Messaging", "Raft", "Replica", "SimulatedDisk", "Storage",
                 "Synchronization",
@@ -34,11 +35,11 @@ final class BoundaryTests: XCTestCase {
             pending += imported.filter { modules.insert($0).inserted }
         }
         XCTAssertTrue(modules.contains("HTTPAPI"))
-        let cluster: Set = ["CConsole", "MessageIndex", "Node", "NodeAPI", "Raft", "Replica", "Storage"]
+        let cluster: Set = ["CTandemConsole", "MessageIndex", "Node", "NodeAPI", "Raft", "Replica", "Storage"]
         XCTAssertEqual(modules.intersection(cluster), [])
     }
 
-    private static let pure = ["Coding", "Consumers", "Raft", "Messaging", "Replica", "Simulation"]
+    private static let pure = ["TandemCoding", "Consumers", "Raft", "Messaging", "Replica", "Simulation"]
 
     func testPureCoreUsesNoSystemClockOrRandomness() throws {
         for file in try SourceTree.swiftSources() where Self.pure.contains(file.target) {
@@ -52,7 +53,7 @@ final class BoundaryTests: XCTestCase {
     }
 
     func testTheServerDoesNotImportAllOfFoundation() throws {
-        let exempt = ["TandemTesting", "TandemURLSession", "URLSessionTransport"]
+        let exempt = ["TandemTesting", "TandemURLSession", "TandemURLSessionTransport"]
         for file in try SourceTree.swiftSources() where !exempt.contains(file.target) {
             let modules = imports(of: file, onLinux: true)
             XCTAssertEqual(modules.intersection(exempt + ["Foundation", "FoundationNetworking"]), [], file.path)
@@ -61,8 +62,8 @@ final class BoundaryTests: XCTestCase {
 
     func testTheClientImportsOnlyPortableModulesOnApplePlatforms() throws {
         let targets = [
-            "Coding", "HTTPTransport", "Messaging", "TandemAPI", "TandemClient", "TandemURLSession",
-            "URLSessionTransport",
+            "TandemCoding", "TandemHTTPTransport", "Messaging", "TandemAPI", "TandemClient", "TandemURLSession",
+            "TandemURLSessionTransport",
         ]
         let allowed = targets + ["Darwin", "Dispatch", "Foundation", "HTTPTypes", "Synchronization"]
         for file in try SourceTree.swiftSources() where targets.contains(file.target) {
@@ -126,10 +127,10 @@ final class BoundaryTests: XCTestCase {
         switch file.target {
         case "HTTPServer": file.name.hasPrefix("MHD")
         case "YAML": file.name == "YAMLWriter.swift"
-        case "HTTPClient": file.name.hasPrefix("Curl")
+        case "TandemHTTPClient": file.name.hasPrefix("Curl")
         case "JetStream": file.name == "NATSConnection.swift"
         case "Security": file.name.hasPrefix("TLS")
-        case "Threads": ["Semaphore.swift", "ThreadStart.swift", "WakeBatch.swift"].contains(file.name)
+        case "TandemThreads": ["Semaphore.swift", "ThreadStart.swift", "WakeBatch.swift"].contains(file.name)
         default: false
         }
     }

@@ -33,7 +33,11 @@ struct SourceTree {
         }
 
         /// The target the file belongs to: `Raft`.
-        var target: String { path.split(separator: "/").dropFirst(2).first.map(String.init) ?? "" }
+        var target: String {
+            let folder = path.split(separator: "/").dropFirst(2).first.map(String.init) ?? ""
+            let hasPrefix = ["Coding", "HTTPClient", "HTTPTransport", "Threads", "URLSessionTransport"].contains(folder)
+            return hasPrefix ? "Tandem" + folder : folder
+        }
 
         var name: String { path.split(separator: "/").last.map(String.init) ?? path }
     }

@@ -1,5 +1,5 @@
-import HTTPTransport
 import HTTPTypes
+import TandemHTTPTransport
 
 /// One API call, independent of the node that receives it.
 struct Call: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import HTTPTransport
 import HTTPTypes
+import TandemHTTPTransport
 
 /// Decides after each attempt whether a call is finished, or where and when to retry it. Does no I/O.
 ///

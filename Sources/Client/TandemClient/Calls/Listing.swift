@@ -1,6 +1,6 @@
-import Coding
-import HTTPTransport
 import HTTPTypes
+import TandemCoding
+import TandemHTTPTransport
 
 /// A response that has one array, and possibly a link to the next page.
 struct Listing<Item: Decodable & Sendable>: Decodable, Sendable {

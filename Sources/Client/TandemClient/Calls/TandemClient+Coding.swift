@@ -1,5 +1,5 @@
-import HTTPTransport
 import HTTPTypes
+import TandemHTTPTransport
 
 #if canImport(FoundationEssentials)
     import FoundationEssentials

@@ -1,5 +1,5 @@
-import HTTPTransport
 package import HTTPTypes
+import TandemHTTPTransport
 
 extension TandemClient {
     /// Performs a call that can safely be repeated, for callers that work on the API's JSON.

@@ -1,6 +1,6 @@
-import Coding
 import HTTPTypes
 public import Messaging
+import TandemCoding
 
 extension TandemClient {
     /// Returns a handle for a consumer, without contacting the cluster. Call `create` or `set` to create it.

@@ -1,5 +1,5 @@
-import HTTPTransport
 import Messaging
+import TandemHTTPTransport
 
 #if canImport(FoundationEssentials)
     import FoundationEssentials

@@ -1,5 +1,5 @@
-import Coding
 public import Messaging
+import TandemCoding
 
 #if canImport(FoundationEssentials)
     public import FoundationEssentials

@@ -1,6 +1,6 @@
-import Coding
 import Logging
 import Messaging
+import TandemCoding
 
 /// One log line before it is formatted.
 struct LogLine: Sendable {

@@ -1,9 +1,9 @@
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import Logging
 package import Security
-import Threads
+import TandemHTTPClient
+import TandemHTTPTransport
+import TandemThreads
 
 /// Keeps the keys of one identity provider current. Each has its own thread, so that an outage delays no other.
 package final class KeyRefresher: Sendable {

@@ -1,7 +1,7 @@
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import TandemClient
+import TandemHTTPClient
+import TandemHTTPTransport
 
 /// Closed-loop clients: each sends its next request after the previous response.
 struct BenchLoad: Sendable {

@@ -1,7 +1,7 @@
-import Coding
 import CommandSupport
 import Messaging
 import TandemClient
+import TandemCoding
 
 /// Turns the lines of standard input into messages. Does no I/O.
 struct MessageInput {

@@ -1,6 +1,6 @@
-import Coding
 import CommandSupport
 import Messaging
+import TandemCoding
 
 /// Splits bytes into lines of UTF-8 text. Does no I/O.
 ///

@@ -1,7 +1,6 @@
 import CommandSupport
 import Dispatch
 import HTTPAPI
-import HTTPClient
 import HTTPServer
 import Logging
 import MessageIndex
@@ -11,7 +10,8 @@ import Raft
 import Replica
 import Security
 import Storage
-import Threads
+import TandemHTTPClient
+import TandemThreads
 
 /// One node: creates and connects its components, and runs them until it is stopped.
 struct Server {

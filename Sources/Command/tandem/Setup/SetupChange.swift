@@ -1,8 +1,8 @@
-import Coding
 import CommandSupport
 import HTTPAPI
 import HTTPTypes
 import NodeAPI
+import TandemCoding
 
 /// The difference between an entry of the file and the cluster, with the requests that remove it.
 struct SetupChange {

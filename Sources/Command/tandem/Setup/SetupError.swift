@@ -1,5 +1,5 @@
-import Coding
 import CommandSupport
+import TandemCoding
 
 /// A mistake in a set-up file.
 struct SetupError: Error {

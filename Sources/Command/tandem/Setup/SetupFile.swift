@@ -1,8 +1,8 @@
-import Coding
 import CommandSupport
 import Glibc
 import Messaging
 import NodeAPI
+import TandemCoding
 
 /// A set-up file that has passed the checks that need no cluster.
 struct SetupFile {

@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 import YAML
 
 // MARK: Reading

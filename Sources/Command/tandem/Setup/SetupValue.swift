@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 /// A JSON value from a set-up file or a response. It keeps the order of members and the spelling of numbers, because
 /// both belong to a message's content.

@@ -1,7 +1,7 @@
 import CommandSupport
-import HTTPTransport
 import Security
 import Synchronization
+import TandemHTTPTransport
 
 /// Trusts the CAs of a secret file or a CA file, and follows their rotation.
 final class ReloadingTrust: HTTPClientTLSSource {

@@ -1,9 +1,9 @@
-import CSystem
+import CTandemSystem
 import CommandSupport
 import Glibc
 import Synchronization
 import TandemClient
-import Threads
+import TandemThreads
 
 /// Copies a command's standard error to that of the worker, and remembers its end.
 ///

@@ -1,11 +1,11 @@
-import CSystem
+import CTandemSystem
 import CommandSupport
 import Dispatch
 import FoundationEssentials
 import Glibc
 import Synchronization
 import TandemClient
-import Threads
+import TandemThreads
 
 /// Runs the command of `tandem work` as a child process.
 struct JobProcess {

@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 /// Which log records hold the details of open messages' failures. Compaction carries those records.
 struct DetailTable: Sendable {

@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 /// The messages that have most recently left a consumer without an ack. Acks are not listed, so they cost nothing.
 ///

@@ -1,5 +1,5 @@
-import Coding
 package import Messaging
+import TandemCoding
 
 /// A change of the `JobHistory`.
 package enum HistoryChange: Hashable, Sendable {

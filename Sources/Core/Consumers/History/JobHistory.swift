@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 /// What the state remembers in order to report on jobs. Every part is bounded, and is empty before format 6.
 struct JobHistory: Sendable {

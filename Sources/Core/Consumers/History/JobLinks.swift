@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// Leads from the id that a sender got to the messages that have it as `scheduled`. It covers the latest of them.
 struct JobLinks: Sendable {

@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 /// The copy of a dead letter in `deadTo`.
 package struct MovedCopy: Hashable, Sendable {

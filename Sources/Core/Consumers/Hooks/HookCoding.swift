@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 // The encoding, in the terms of `FieldCoding`:
 //

@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 /// Grants leases, and decides the requests of the workers that hold them.
 final class Leases: DispatcherPart {

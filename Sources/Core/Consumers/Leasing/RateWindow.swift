@@ -1,6 +1,6 @@
-import Coding
 import DequeModule
 package import Messaging
+import TandemCoding
 
 /// The recent leases or requests that count towards a rate, each until its own end. It reads no clock.
 package struct RateWindow<Instant: Comparable & Sendable>: Sendable {

@@ -1,5 +1,5 @@
-import Coding
 package import Messaging
+import TandemCoding
 
 /// Which messages of a consumer's recipients its `removeHandled` covers.
 package struct Cleanup: Hashable, Sendable {

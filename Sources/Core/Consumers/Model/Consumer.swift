@@ -1,5 +1,5 @@
-import Coding
 package import Messaging
+import TandemCoding
 
 /// A named position in the log. Every matching message up to `after` is either handled or open.
 package struct Consumer: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import Coding
 package import Messaging
+import TandemCoding
 
 /// How many messages have left a consumer without an ack. See `Consumer.isWatched`.
 package struct Departures: Hashable, Sendable {

@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 /// A cron expression with five fields, as in crontab(5). Times are in seconds since 1970.
 package struct CronExpression: Hashable, Sendable {

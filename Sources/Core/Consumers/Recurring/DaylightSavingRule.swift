@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 /// The two yearly clock changes of a zone, from the end of its TZif file: for example `CET-1CEST,M3.5.0,M10.5.0/3`.
 struct DaylightSavingRule {

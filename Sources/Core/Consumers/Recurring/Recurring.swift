@@ -1,5 +1,5 @@
-import Coding
 package import Messaging
+import TandemCoding
 
 /// When a recurring message is due.
 package enum Timetable: Hashable, Sendable {

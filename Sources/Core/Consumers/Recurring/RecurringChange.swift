@@ -1,5 +1,5 @@
-import Coding
 package import Messaging
+import TandemCoding
 
 /// A decision about a recurring message. It requires format 4.
 package enum RecurringChange: Hashable, Sendable {

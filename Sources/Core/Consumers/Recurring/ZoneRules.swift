@@ -1,4 +1,4 @@
-package import Coding
+package import TandemCoding
 
 /// The offsets of a time zone from UTC. Times are in seconds since 1970, and offsets in seconds east of Greenwich.
 package struct ZoneRules: Sendable {

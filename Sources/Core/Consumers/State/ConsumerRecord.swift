@@ -1,5 +1,5 @@
-package import Coding
 package import Messaging
+package import TandemCoding
 
 /// One decision of the primary. It holds absolute values, so applying it needs no clock and no log.
 package enum ConsumerChange: Hashable, Sendable {

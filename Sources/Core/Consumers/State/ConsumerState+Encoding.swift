@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 extension ConsumerState {
     /// The oldest encoding version that can hold this state, so that a cluster in format 3 never writes version 2.

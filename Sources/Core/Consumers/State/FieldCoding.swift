@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 // The encodings that records and the state share. Numbers are little-endian. Times and durations are milliseconds in
 // 6 bytes. A text has a length of 2 bytes, and a list has a count of 4 bytes.

@@ -1,5 +1,5 @@
-import Coding
 package import Messaging
+import TandemCoding
 
 /// A consumer's position in one lane, which is the series of its messages with the same group and priority.
 package struct LaneCursor: Hashable, Comparable, Sendable {

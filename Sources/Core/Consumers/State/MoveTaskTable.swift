@@ -1,5 +1,5 @@
-import Coding
 package import Messaging
+import TandemCoding
 
 /// The latest move tasks of each consumer, newest first. Only the newest one can be running.
 struct MoveTaskTable: Sendable {

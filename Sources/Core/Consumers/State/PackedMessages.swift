@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 /// The older dead letters of a consumer, in eight bytes each. Only the id, attempt count and expiry are kept.
 struct PackedMessages: Sendable {

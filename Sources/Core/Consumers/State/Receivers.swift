@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 /// Leads from a message to the consumers that concern its retention. All but `formers` is derived from the consumers.
 struct Receivers: Sendable {

@@ -1,5 +1,5 @@
-import Coding
 package import Messaging
+import TandemCoding
 
 /// The ids that a carry omits.
 package struct Removal: Sendable {

@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// Encodes each row of a table as its difference from the previous row. A node holds several encoded copies of the
 /// table while it takes a snapshot, and neighboring consumers differ in little more than their names.

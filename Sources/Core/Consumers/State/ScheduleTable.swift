@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 /// The pending schedules. Schedules from format 3 are stored here in full; later ones are stored in their log records
 /// and only indexed here.

@@ -1,5 +1,5 @@
-import Coding
 package import Messaging
+import TandemCoding
 
 /// A message that was stored with `sendOnce`.
 package struct SentKey: Hashable, Sendable {

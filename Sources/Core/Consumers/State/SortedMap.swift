@@ -1,4 +1,4 @@
-public import Coding
+public import TandemCoding
 
 /// An ordered map in copy-on-write chunks. A change after a copy duplicates one chunk instead of all elements.
 ///

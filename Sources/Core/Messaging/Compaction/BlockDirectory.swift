@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// The part of a carry's block that no later carry has replaced, and the log entry that holds it.
 package struct Block: Hashable, Sendable {

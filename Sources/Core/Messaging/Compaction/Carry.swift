@@ -1,4 +1,4 @@
-package import Coding
+package import TandemCoding
 
 /// A log record that replaces a range of ids with a *block*, which holds copies of the items still needed. Items that
 /// the block omits are removed. The copies keep their ids and bytes, so the original entries can be trimmed.

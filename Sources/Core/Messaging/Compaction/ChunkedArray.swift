@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// An array in copy-on-write chunks. A change after a copy duplicates the chunks that it touches and the short list of
 /// chunks, instead of all elements.

@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// The replicated state of retention rules, compaction and erasure. It exists only from format 4 on.
 package struct CompactionState: Hashable, Sendable {

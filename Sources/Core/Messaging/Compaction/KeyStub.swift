@@ -1,4 +1,4 @@
-package import Coding
+package import TandemCoding
 
 /// A summary of a write that has an idempotency key. Compaction keeps it, so that a retry is still recognized after
 /// the messages are removed. It holds no content and no names.

@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// The parts of the retention policy that the fourth format adds. In a change, nil leaves an option as it is.
 package struct RetentionOptions: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// How long the messages of one recipient, or of all recipients with a prefix, are kept. It replaces the cluster's
 /// policy for them, and its limits apply to each recipient separately.

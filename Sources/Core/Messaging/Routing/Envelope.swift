@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// The fields of a message that decide who receives it, and in which order.
 package struct Envelope: Sendable {

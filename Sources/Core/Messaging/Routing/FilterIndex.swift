@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// Finds the filters that match a message without testing all of them.
 ///

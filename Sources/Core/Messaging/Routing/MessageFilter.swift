@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// Selects messages for pages, long polls, streams and consumers. A message must meet every condition that is set.
 ///

@@ -1,4 +1,4 @@
-package import Coding
+package import TandemCoding
 
 /// Encodes a membership entry: the cluster ID and the members. Part of the disk and wire formats.
 ///

@@ -1,4 +1,4 @@
-import CChecksum
+import CTandemChecksum
 
 /// CRC-32C (Castagnoli; RFC 3720 appendix B.4).
 package struct CRC32C: Sendable {

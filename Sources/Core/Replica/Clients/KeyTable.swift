@@ -1,8 +1,8 @@
-import Coding
 import DequeModule
 package import Messaging
 package import Raft
 package import Storage
+import TandemCoding
 
 /// Maps the idempotency keys of stored messages to their ids. Keeps at least the latest `capacity` keys.
 package struct KeyTable: Sendable {

@@ -1,6 +1,6 @@
-package import Coding
 package import Messaging
 package import Raft
+package import TandemCoding
 
 /// Prevents a write that is retried with the same idempotency key from being stored twice.
 ///

@@ -1,8 +1,8 @@
-import Coding
 import Consumers
 import Messaging
 import Raft
 import Storage
+import TandemCoding
 
 /// The sizes and intervals of compaction. The simulator uses smaller ones.
 package struct CleaningTuning: Sendable {

@@ -1,7 +1,7 @@
-import Coding
 import Messaging
 import Raft
 import Storage
+import TandemCoding
 
 /// An estimate of how much of the log is still needed. It splits the log into a few hundred parts of equal size and
 /// samples one random entry in each.

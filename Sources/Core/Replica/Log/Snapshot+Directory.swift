@@ -1,6 +1,6 @@
-import Coding
 package import Raft
 package import Storage
+import TandemCoding
 
 extension Snapshot {
     /// The data directory's snapshot; nil if the log starts at entry 1.

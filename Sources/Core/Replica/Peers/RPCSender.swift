@@ -1,7 +1,7 @@
-import Coding
 import Messaging
 package import Raft
 import Storage
+import TandemCoding
 
 /// Sends RPCs and handles their results. Owns what they reveal about peers: addresses, reachability and formats.
 package final class RPCSender: ReplicaComponent {

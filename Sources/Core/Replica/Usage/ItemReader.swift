@@ -1,7 +1,7 @@
-import Coding
 import Messaging
 import Raft
 import Storage
+import TandemCoding
 
 /// Visits the stored messages and records in ranges of ids, whether they are in blocks or in their own entries.
 struct ItemReader {

@@ -1,6 +1,6 @@
-import Coding
 import Consumers
 import Messaging
+import TandemCoding
 
 /// What each recipient stores, as of one applied state. Every data node derives a ledger from its log.
 ///

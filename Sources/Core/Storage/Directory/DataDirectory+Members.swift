@@ -1,6 +1,6 @@
-import Coding
 package import Raft
 import Synchronization
+import TandemCoding
 
 /// An in-memory cache of the log's membership entries. If one of them becomes corrupt on disk, the node still knows
 /// which members to ask for a copy.

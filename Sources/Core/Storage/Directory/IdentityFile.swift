@@ -1,5 +1,5 @@
-import Coding
 import Raft
+import TandemCoding
 
 /// The file `identity`, which is replaced atomically.
 ///

@@ -1,5 +1,5 @@
-import Coding
 import Raft
+import TandemCoding
 
 /// The format of the file `peers`, which is stored twice (`MirroredFile`).
 ///

@@ -1,5 +1,5 @@
-import Coding
 import Raft
+import TandemCoding
 
 /// The format of the snapshot file `base`, which is stored twice (`MirroredFile`).
 ///

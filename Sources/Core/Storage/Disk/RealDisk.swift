@@ -1,4 +1,4 @@
-import CSystem
+import CTandemSystem
 import Glibc
 import Synchronization
 

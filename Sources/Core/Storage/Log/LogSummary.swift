@@ -1,5 +1,5 @@
-import Coding
 package import Raft
+import TandemCoding
 
 /// The bounds, terms and membership indexes of a log.
 package struct LogSummary: Hashable, Sendable {

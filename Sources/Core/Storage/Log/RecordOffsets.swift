@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// The offsets of one segment's entry records. An entry is identified by its position in the segment, from 0.
 ///

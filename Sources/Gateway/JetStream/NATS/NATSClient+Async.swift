@@ -1,6 +1,6 @@
 import Dispatch
 import Synchronization
-import Threads
+import TandemThreads
 
 extension NATSClient {
     /// Sends a request, and returns the data of its reply.

@@ -2,7 +2,7 @@ import Dispatch
 import Logging
 import Security
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Requests and subscriptions on one connection. No call blocks, and every request has a deadline.
 ///

@@ -1,5 +1,5 @@
 // The Swift wrapper around libnats.
-import CNATS
+import CTandemNATS
 import Glibc
 
 /// A message from NATS, valid only during the callback.

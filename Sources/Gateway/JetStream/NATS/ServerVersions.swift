@@ -1,5 +1,5 @@
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Warns about versions of NATS that the tests do not cover.
 final class ServerVersions: Sendable {

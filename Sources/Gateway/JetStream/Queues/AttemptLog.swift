@@ -1,6 +1,6 @@
 import Consumers
 import HTTPAPI
-import Threads
+import TandemThreads
 
 /// Tells attempts from deliveries. NATS counts every delivery, also one that is released or that reaches no worker.
 ///

@@ -1,7 +1,7 @@
-import Coding
 import Consumers
 import HTTPAPI
 import Messaging
+import TandemCoding
 
 extension ConsumerSettings {
     private static let supported: Set<String> = [

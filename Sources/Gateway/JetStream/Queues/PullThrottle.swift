@@ -1,5 +1,5 @@
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Allows one pull at a time for each queue while the account is nearly full, and pauses after a withheld job.
 ///

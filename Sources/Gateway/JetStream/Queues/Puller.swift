@@ -1,5 +1,5 @@
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Pulls messages from NATS consumers.
 ///

@@ -1,8 +1,8 @@
-import Coding
 import Consumers
 import HTTPAPI
 import Messaging
-import Threads
+import TandemCoding
+import TandemThreads
 
 extension QueueBroker {
     /// Copies jobs to `deadTo`, and acknowledges them only then.

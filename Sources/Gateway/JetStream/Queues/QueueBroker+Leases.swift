@@ -1,10 +1,10 @@
 import Consumers
 import HTTPAPI
-import HTTPTransport
 import Logging
 import Messaging
 import Synchronization
-import Threads
+import TandemHTTPTransport
+import TandemThreads
 
 extension QueueBroker {
     struct LeaseRequest: Sendable {

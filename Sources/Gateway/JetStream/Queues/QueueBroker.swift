@@ -2,7 +2,7 @@ import Consumers
 import HTTPAPI
 import Logging
 import Messaging
-import Threads
+import TandemThreads
 
 /// Grants and ends leases through NATS consumers.
 ///

@@ -4,7 +4,7 @@ import HTTPAPI
 import Logging
 import Messaging
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Applies `removeHandled`: it purges a recipient's messages up to the first one that is too young, or that any
 /// consumer needs.

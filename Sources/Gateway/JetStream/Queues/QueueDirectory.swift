@@ -1,7 +1,7 @@
 import HTTPAPI
 import Messaging
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Finds, stores and removes the NATS consumers.
 ///

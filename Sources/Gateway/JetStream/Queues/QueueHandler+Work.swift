@@ -1,10 +1,10 @@
 import Consumers
 import HTTPAPI
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
 import Messaging
-import Threads
+import TandemHTTPTransport
+import TandemThreads
 
 /// The actions on a consumer: lease, ack, nack, release and extend.
 extension QueueHandler {

@@ -1,7 +1,7 @@
 import DequeModule
 import Dispatch
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Limits the concurrent requests whose replies may be large.
 ///

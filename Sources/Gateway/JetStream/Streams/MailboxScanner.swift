@@ -3,7 +3,7 @@ import Logging
 import MessageQueries
 import Messaging
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Reads pages of a recipient's messages from the stream's leader.
 ///

@@ -3,7 +3,7 @@ import FoundationEssentials
 import HTTPAPI
 import MessageQueries
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Reads one partition's stream from its leader.
 ///

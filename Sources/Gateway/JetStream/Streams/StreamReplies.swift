@@ -1,6 +1,6 @@
-import Coding
 import FoundationEssentials
 import Messaging
+import TandemCoding
 
 /// A reply of the JetStream API, with the fields that the gateway uses.
 struct APIReply: Decodable {

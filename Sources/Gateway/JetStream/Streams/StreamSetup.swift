@@ -1,7 +1,7 @@
-import Coding
 import Dispatch
 import Logging
-import Threads
+import TandemCoding
+import TandemThreads
 
 /// Creates the streams that are missing, and checks the others. It retries until NATS is ready.
 struct StreamSetup: Sendable {

@@ -2,7 +2,7 @@ import Consumers
 import HTTPAPI
 import Messaging
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Keeps the end of the NATS account's storage free, because a job must store its result or its dead letter before it
 /// can be acknowledged and removed.

@@ -4,7 +4,7 @@ import HTTPServer
 import HTTPTypes
 import Messaging
 import Security
-import Threads
+import TandemThreads
 
 /// `POST /messages`.
 extension JetStreamLog {

@@ -2,7 +2,7 @@ import Dispatch
 import HTTPAPI
 import Logging
 import Synchronization
-import Threads
+import TandemThreads
 
 extension JetStreamLog {
     /// The sequence number is that of the publication's last message.

@@ -1,7 +1,7 @@
 import HTTPAPI
 import Messaging
 import Security
-import Threads
+import TandemThreads
 
 /// Messages that NATS stores together or not at all.
 final class Publication: Sendable {

@@ -1,5 +1,5 @@
-import CCurl
-import HTTPTransport
+import CTandemCurl
+import TandemHTTPTransport
 
 /// libcurl's multi interface over epoll. One thread creates, uses and destroys it.
 final class CurlEngine {

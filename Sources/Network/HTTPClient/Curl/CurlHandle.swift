@@ -1,6 +1,6 @@
-import CCurl
-import HTTPTransport
+import CTandemCurl
 import HTTPTypes
+import TandemHTTPTransport
 
 /// An easy handle of libcurl and the Swift side of its callbacks. Belongs to one client's thread.
 ///

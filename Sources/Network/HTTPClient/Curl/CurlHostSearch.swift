@@ -1,4 +1,4 @@
-import CCurl
+import CTandemCurl
 
 /// Finds a reachable address of a host.
 enum CurlHostSearch {

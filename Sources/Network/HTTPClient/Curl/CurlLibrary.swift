@@ -1,4 +1,4 @@
-import CCurl
+import CTandemCurl
 
 /// The libcurl that this process loaded, which can be older than the one it was built with.
 package enum CurlLibrary {

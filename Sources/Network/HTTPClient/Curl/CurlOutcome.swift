@@ -1,7 +1,7 @@
-import CCurl
+import CTandemCurl
 import Glibc
-import HTTPTransport
 import HTTPTypes
+import TandemHTTPTransport
 
 extension HTTPTransfer {
     /// Translates libcurl's outcome of this transfer.

@@ -1,4 +1,4 @@
-import CCurl
+import CTandemCurl
 import Glibc
 
 /// Checks whether a process listens on a port.

@@ -1,4 +1,4 @@
-import CCurl
+import CTandemCurl
 import Glibc
 
 /// A descriptor that wakes a client's thread. It stays open until the last reference is released, so that a late signal

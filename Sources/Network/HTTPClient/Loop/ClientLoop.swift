@@ -1,5 +1,5 @@
-import HTTPTransport
-import Threads
+import TandemHTTPTransport
+import TandemThreads
 
 /// The loop of a client's thread: takes requests from the inbox, lets libcurl transfer them, and calls completions.
 struct ClientLoop {

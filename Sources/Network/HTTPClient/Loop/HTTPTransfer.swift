@@ -1,5 +1,5 @@
-import HTTPTransport
 import HTTPTypes
+import TandemHTTPTransport
 
 /// What a transfer does with a chunk of the response body.
 enum ChunkOutcome {

@@ -1,6 +1,6 @@
-import HTTPTransport
 import Synchronization
-import Threads
+import TandemHTTPTransport
+import TandemThreads
 
 /// A request on its way to the client's thread.
 final class Job: Sendable {

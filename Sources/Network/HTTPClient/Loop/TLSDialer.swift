@@ -1,5 +1,5 @@
-import HTTPTransport
 import HTTPTypes
+import TandemHTTPTransport
 
 /// How one attempt of a request reaches its server.
 struct Destination {

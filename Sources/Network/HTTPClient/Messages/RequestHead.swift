@@ -1,6 +1,6 @@
-import Coding
-import HTTPTransport
 import HTTPTypes
+import TandemCoding
+import TandemHTTPTransport
 
 /// Formats a request's header fields for libcurl.
 enum RequestHead {

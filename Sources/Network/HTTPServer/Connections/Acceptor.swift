@@ -1,7 +1,7 @@
 import Logging
 import Security
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Accepts connections on one thread and assigns each to a loop based on its first request. libmicrohttpd cannot do
 /// this: it cannot move a connection between daemons, and at its limit it leaves clients waiting without a response.

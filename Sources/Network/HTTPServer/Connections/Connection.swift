@@ -1,4 +1,4 @@
-import Threads
+import TandemThreads
 
 /// A connection's slot in its loop. The generation distinguishes it from earlier connections in the same slot.
 struct ConnectionID: Equatable, Sendable {

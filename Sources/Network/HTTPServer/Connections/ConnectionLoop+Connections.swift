@@ -1,4 +1,4 @@
-import Threads
+import TandemThreads
 
 extension ConnectionLoop {
     func connectionOpened(_ library: MHDConnection, _ socket: Socket) -> Connection {

@@ -1,4 +1,4 @@
-import Threads
+import TandemThreads
 
 extension ConnectionLoop {
     /// Handles all connections whose deadline has passed.

@@ -1,4 +1,4 @@
-import Threads
+import TandemThreads
 
 extension ConnectionLoop {
     func process(_ message: LoopMessage, _ daemon: MHDDaemon) {

@@ -1,5 +1,5 @@
 import HTTPTypes
-import Threads
+import TandemThreads
 
 extension ConnectionLoop {
     /// The library has enough memory for this many URL parameters together with the largest URL and headers.

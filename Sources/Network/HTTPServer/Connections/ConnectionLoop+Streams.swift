@@ -1,5 +1,5 @@
 import HTTPTypes
-import Threads
+import TandemThreads
 
 extension ConnectionLoop {
     /// Sends the head of a streamed response. The library then requests the body.

@@ -1,5 +1,5 @@
 import Logging
-import Threads
+import TandemThreads
 
 /// An event loop that drives a libmicrohttpd daemon, sends the responses from its inbox and enforces deadlines. It runs
 /// on a single thread. Other threads communicate with it only through the ``LoopInbox``.

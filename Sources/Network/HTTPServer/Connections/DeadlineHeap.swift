@@ -1,4 +1,4 @@
-import Threads
+import TandemThreads
 
 /// An indexed binary min-heap with at most one deadline per connection. Postponing a deadline is free: the heap keeps
 /// the earlier deadline, and the loop checks again when that expires. A busy connection therefore costs a heap

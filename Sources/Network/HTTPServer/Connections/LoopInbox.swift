@@ -1,5 +1,5 @@
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Messages from other threads to a loop's thread.
 enum LoopMessage: Sendable {

@@ -1,5 +1,5 @@
 // Swift wrappers for the C shim's daemon. The callbacks only unwrap their context and forward the call.
-import CMicroHTTPD
+import CTandemMicroHTTPD
 import Glibc
 import HTTPTypes
 

@@ -1,5 +1,5 @@
 // Swift wrappers for the C shim's connection functions.
-import CMicroHTTPD
+import CTandemMicroHTTPD
 import HTTPTypes
 
 /// The library's connection. Valid from `connectionOpened` to `connectionClosed`, on the loop's thread only.

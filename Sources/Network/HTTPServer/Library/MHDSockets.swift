@@ -1,5 +1,5 @@
 // Swift wrappers for the C shim's socket, epoll and eventfd functions.
-import CMicroHTTPD
+import CTandemMicroHTTPD
 import Glibc
 
 /// A socket descriptor. Its last owner must close it. The library closes the sockets that are transferred to it.

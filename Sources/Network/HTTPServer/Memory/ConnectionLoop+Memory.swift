@@ -1,4 +1,4 @@
-import Threads
+import TandemThreads
 
 // Applies the memory budget to connections: requests wait for memory, and stalled clients lose theirs.
 extension ConnectionLoop {

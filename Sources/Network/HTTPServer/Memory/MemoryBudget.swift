@@ -1,7 +1,7 @@
 import DequeModule
 import Dispatch
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Limits the memory that request bodies, responses and streams hold.
 ///

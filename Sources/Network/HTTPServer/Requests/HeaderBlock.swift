@@ -1,5 +1,5 @@
-import Coding
 import HTTPTypes
+import TandemCoding
 
 /// A request's headers as packed by the C shim: for each, two 16-bit little-endian lengths, the name and the value.
 /// They stay packed because most handlers need only one or two.

@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// Percent-decoding (RFC 3986 §2.1), stricter than usual: text that does not decode to UTF-8, or contains NUL, is
 /// refused.

@@ -1,5 +1,5 @@
-import Coding
 package import HTTPTypes
+import TandemCoding
 
 /// A fully received request. It is a class, so that passing it through many layers is cheap.
 package final class Request: Sendable {

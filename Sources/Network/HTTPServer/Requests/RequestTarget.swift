@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// The parts of a request target (RFC 9112 §3.2). The library's own decoding loses bytes after %00, and turns "+" into
 /// a space everywhere.

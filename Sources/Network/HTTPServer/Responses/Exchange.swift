@@ -1,5 +1,5 @@
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Receives the outcome of a request, on its connection's thread.
 package protocol ResponseObserver: AnyObject, Sendable {

@@ -1,5 +1,5 @@
 import Security
-import Threads
+import TandemThreads
 
 /// Performs TLS handshakes on its own thread, decrypts the head of the first request, and passes the connection to a
 /// loop. Peers and clients have separate threads, so handshakes delay neither replication nor established connections.

@@ -1,5 +1,5 @@
 import Security
-import Threads
+import TandemThreads
 
 /// The TLS connections of one loop. A tunnel outlives its HTTP connection until the last response has been flushed, and
 /// counts as an open connection until then, so that a drain waits for it.

@@ -1,7 +1,7 @@
-import Coding
 package import Consumers
 import HTTPServer
 import HTTPTypes
+import TandemCoding
 
 package struct AckRequest: Sendable {
     /// Empty if the ack has `through`.

@@ -1,6 +1,6 @@
-import Coding
 package import Consumers
 import Messaging
+import TandemCoding
 
 /// The body of `PUT` or `PATCH /consumers/{name}`, as a JSON merge patch (RFC 7396). `PUT` applies it to the defaults.
 ///

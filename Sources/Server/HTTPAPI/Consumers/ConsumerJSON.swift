@@ -1,6 +1,6 @@
-import Coding
 package import Consumers
 package import Messaging
+import TandemCoding
 
 extension [UInt8] {
     /// Adds a consumer's name and settings, except `push`.

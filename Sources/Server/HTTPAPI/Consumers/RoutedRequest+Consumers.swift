@@ -1,7 +1,7 @@
 package import Consumers
 package import HTTPServer
-import HTTPTransport
 package import Messaging
+import TandemHTTPTransport
 
 extension RoutedRequest {
     package func consumerName() throws(Problem) -> ExactText { try name(of: "consumer") }

@@ -1,4 +1,4 @@
-import COpenAPI
+import CTandemOpenAPI
 import HTTPServer
 import HTTPTypes
 import TandemAPI

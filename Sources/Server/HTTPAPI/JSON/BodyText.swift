@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 /// Checks that a request body is UTF-8. If not, the error names the likely encoding.
 enum BodyText {

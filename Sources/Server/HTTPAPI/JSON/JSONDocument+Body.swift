@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 extension JSONDocument {
     /// Parses a request body. A leading byte order mark is allowed (RFC 8259 §8.1).

@@ -1,5 +1,5 @@
-package import Coding
 package import Messaging
+package import TandemCoding
 
 /// A JSON object with known field names. Each accessor validates its field, and returns nil if it is absent.
 package struct JSONFields {

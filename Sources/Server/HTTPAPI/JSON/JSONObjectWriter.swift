@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// Writes the members of a JSON object.
 extension [UInt8] {

@@ -1,6 +1,6 @@
 package import MessageQueries
 package import Messaging
-package import Threads
+package import TandemThreads
 
 /// Where the message handlers store and read messages: a replica, or an external engine.
 package protocol MessageLog: Sendable {

@@ -1,4 +1,4 @@
-package import Coding
+package import TandemCoding
 
 /// Metrics in the text format of Prometheus, version 0.0.4.
 package struct MetricsText {

@@ -1,6 +1,6 @@
-import Coding
 import HTTPServer
 import Synchronization
+import TandemCoding
 
 /// Counts a route's responses by status and latency. Thread-safe.
 final class RouteMetrics: Sendable {

@@ -1,9 +1,9 @@
-import Coding
 package import HTTPServer
-import HTTPTransport
 package import HTTPTypes
 import Security
 package import TandemAPI
+import TandemCoding
+import TandemHTTPTransport
 
 /// An error that can be sent to the client.
 package protocol ResponseError: Error {

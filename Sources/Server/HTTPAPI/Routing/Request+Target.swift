@@ -1,5 +1,5 @@
 package import HTTPServer
-import HTTPTransport
+import TandemHTTPTransport
 
 extension Request {
     /// Whether another node forwarded the request, assuming that this node is the primary.

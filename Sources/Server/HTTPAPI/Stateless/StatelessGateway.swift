@@ -2,7 +2,7 @@ import HTTPServer
 import HTTPTypes
 package import Logging
 import Security
-import Threads
+import TandemThreads
 
 /// The HTTP API for messages in an external engine. It is stateless, so any number can run side by side.
 package final class StatelessGateway: Sendable {

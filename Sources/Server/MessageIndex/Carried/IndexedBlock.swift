@@ -1,5 +1,5 @@
-package import Coding
 package import Messaging
+package import TandemCoding
 
 /// The rows that the index gets for one carry: for each recipient, sender and lane, the slices with its messages.
 package struct IndexedBlock: Sendable {

@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 /// The rows of the newest blocks, until they are written together with the other `RecentMessages`.
 struct RecentBlocks: Sendable {

@@ -1,6 +1,6 @@
-import Coding
 import Raft
 import Storage
+import TandemCoding
 
 /// The backup file format: the magic `TandemK1`, then frames. Numbers are little-endian.
 ///

@@ -1,6 +1,6 @@
-import Coding
 import Raft
 import Storage
+import TandemCoding
 
 /// Splits a backup into frames and verifies their checksums. It buffers one frame.
 package struct BackupParser {

@@ -1,9 +1,9 @@
-import Coding
 import Consumers
 package import Messaging
 import Raft
 import Replica
 package import Storage
+import TandemCoding
 
 /// What a backup contains.
 package struct BackupSummary: Sendable {

@@ -1,4 +1,4 @@
-import CSystem
+import CTandemSystem
 
 /// The kernel's synchronization status for this machine's wall clock.
 package struct KernelClock: Hashable, Sendable {

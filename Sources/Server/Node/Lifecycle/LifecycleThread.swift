@@ -2,7 +2,7 @@ import Logging
 import Raft
 package import Replica
 import Synchronization
-import Threads
+import TandemThreads
 
 extension BootstrapRequest: CodableWireValue {}
 extension BootstrapReply: CodableWireValue {}

@@ -1,10 +1,10 @@
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import Logging
 import Raft
 import Replica
 import TandemAPI
+import TandemHTTPClient
+import TandemHTTPTransport
 
 /// Sends a `NodeLifecycle`'s requests over HTTP. Only the `LifecycleThread` uses it.
 final class ServerLifecycleShell: LifecycleShell, ReplicaReporter {

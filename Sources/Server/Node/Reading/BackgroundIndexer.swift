@@ -4,7 +4,7 @@ import Messaging
 import Raft
 import Storage
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Updates the message index in large batches on its own thread, off the write path. Retries after a failure even if no
 /// new entries are applied.

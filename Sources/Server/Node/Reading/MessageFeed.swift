@@ -3,7 +3,7 @@ import MessageQueries
 import Messaging
 import Raft
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Notifies subscribers of new messages. It has its own thread, to stay off the write path.
 final class MessageFeed: Sendable {

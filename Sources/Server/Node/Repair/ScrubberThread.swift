@@ -1,10 +1,10 @@
-import HTTPClient
 import Logging
 import Raft
 import Replica
 import Storage
 import Synchronization
-import Threads
+import TandemHTTPClient
+import TandemThreads
 
 /// Runs the `LogScrubber` once the node belongs to a cluster.
 final class ScrubberThread: ScrubberShell, ReplicaReporter, Sendable {

@@ -1,6 +1,6 @@
 import Raft
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Handles an inbox's elements on a sender's thread, in place of the sleeping receiver.
 protocol InboxSubstitute: AnyObject, Sendable {

@@ -2,7 +2,7 @@ import Logging
 import Raft
 import Replica
 import Storage
-import Threads
+import TandemThreads
 
 /// Runs the `LogWriter`. All writes that arrive during one sync share the next one.
 final class LogWriterThread: ReplicaReporter, Sendable {

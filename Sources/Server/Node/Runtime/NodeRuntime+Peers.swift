@@ -1,9 +1,9 @@
 import Dispatch
-import HTTPClient
 package import Raft
 import Replica
 import Storage
 import TandemAPI
+import TandemHTTPClient
 
 // Peer RPCs and connection events.
 extension NodeRuntime {

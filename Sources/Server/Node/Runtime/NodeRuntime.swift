@@ -1,12 +1,12 @@
 import Consumers
-package import HTTPClient
 package import Logging
 package import MessageIndex
 import Raft
 import Replica
 package import Storage
 import Synchronization
-import Threads
+package import TandemHTTPClient
+import TandemThreads
 
 /// Runs one replica in the server, and is the entry point for clients and peers.
 ///

@@ -1,8 +1,8 @@
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import Raft
 import Synchronization
+import TandemHTTPClient
+import TandemHTTPTransport
 
 /// Asks the other members for their primary before a forced promotion. A node that is partitioned, or runs on a copied
 /// data directory, may know of no primary even though the others have one.

@@ -1,8 +1,8 @@
-import Coding
 import Raft
 import Replica
 import Synchronization
-import Threads
+import TandemCoding
+import TandemThreads
 
 /// Runs the replica's turns: gives it its inputs and the time, and publishes its status.
 ///

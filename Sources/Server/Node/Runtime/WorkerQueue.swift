@@ -1,4 +1,4 @@
-import Threads
+import TandemThreads
 
 /// A thread that runs work items serially.
 final class WorkerQueue: Sendable {

@@ -1,5 +1,5 @@
-package import HTTPTransport
 package import Security
+package import TandemHTTPTransport
 
 extension Credentials {
     /// The settings for every connection to another node. Nil without a secret.

@@ -1,6 +1,6 @@
-import HTTPTransport
 import HTTPTypes
 import Replica
+import TandemHTTPTransport
 
 extension HTTPClientRequest {
     /// The time for TCP's and TLS's handshakes with a peer. They can take longer than Raft's timers.

@@ -1,5 +1,5 @@
-import HTTPClient
 import Synchronization
+import TandemHTTPClient
 
 /// Caches the IP address of each peer URL for all connections to that peer.
 final class PeerDNSCache: Sendable {

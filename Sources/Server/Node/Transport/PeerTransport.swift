@@ -1,11 +1,11 @@
 import Dispatch
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import Raft
 import Replica
 import Storage
 import TandemAPI
+import TandemHTTPClient
+import TandemHTTPTransport
 
 /// Sends RPCs to peers over HTTP, and reports their replies.
 final class PeerTransport: Sendable {

@@ -1,11 +1,11 @@
-import HTTPClient
-import HTTPTransport
 import Logging
 import Raft
 import Replica
 import Security
 import TandemAPI
-import Threads
+import TandemHTTPClient
+import TandemHTTPTransport
+import TandemThreads
 
 /// The periodic work of a node with a secret: reloads its files, logs their problems, and keeps connections warm.
 final class TLSMaintenance: Sendable {

@@ -1,5 +1,5 @@
-import Coding
 package import Raft
+import TandemCoding
 
 /// The wire format of log entries. Each entry carries its chain value, so that the receiver can verify it.
 ///

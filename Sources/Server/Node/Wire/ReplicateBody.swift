@@ -1,5 +1,5 @@
-import Coding
 package import Raft
+import TandemCoding
 
 /// The body of `POST /replicate`: entries or a heartbeat.
 package struct ReplicateBody: WireObject {

@@ -1,7 +1,7 @@
-import Coding
 import FoundationEssentials
-import HTTPTransport
 import HTTPTypes
+import TandemCoding
+import TandemHTTPTransport
 
 /// Encodes and decodes the JSON of RPCs. Also decodes a `CompactFrame` if a peer sends one instead.
 enum WireJSON {

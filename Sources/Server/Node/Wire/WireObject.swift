@@ -1,4 +1,4 @@
-package import Coding
+package import TandemCoding
 
 /// A value that has a placeholder for the decoder to overwrite.
 package protocol WirePlaceholder: WireValue {

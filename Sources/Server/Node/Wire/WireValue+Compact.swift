@@ -1,5 +1,5 @@
-package import Coding
 import Messaging
+package import TandemCoding
 
 // The values in a `CompactFrame`. Integers are little-endian, strings and collections start with a 4-byte count, and an
 // optional field starts with a byte that says whether it is present.

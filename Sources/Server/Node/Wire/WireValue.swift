@@ -1,6 +1,6 @@
-package import Coding
 import FoundationEssentials
 import Messaging
+package import TandemCoding
 
 /// A value in an RPC, as JSON or in a `CompactFrame`. Frequent values avoid `Codable`, which is ten times slower.
 package protocol WireValue: Sendable {

@@ -4,7 +4,7 @@ import Node
 import Raft
 import Replica
 import TandemAPI
-import Threads
+import TandemThreads
 
 /// `POST /leader`: a planned leadership transfer.
 extension AdministrationHandler {

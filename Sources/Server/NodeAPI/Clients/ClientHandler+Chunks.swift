@@ -1,10 +1,10 @@
 import Dispatch
 import HTTPAPI
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
 import MessageQueries
 import Replica
+import TandemHTTPTransport
 
 /// Streams on a witness or a stalled node, which lacks the messages: it relays chunks from the primary in sequence.
 extension ClientHandler {

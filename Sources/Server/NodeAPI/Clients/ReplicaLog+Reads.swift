@@ -3,7 +3,7 @@ import MessageQueries
 import Node
 import Raft
 import Replica
-import Threads
+import TandemThreads
 
 extension ReplicaLog {
     typealias ViewCompletion = @Sendable (Result<LogView, ReadFailure>) -> Void

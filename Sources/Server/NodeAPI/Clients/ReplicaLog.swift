@@ -4,7 +4,7 @@ import Messaging
 import Node
 import Raft
 import Replica
-import Threads
+import TandemThreads
 
 /// A node's replica as a `MessageLog`. It relays requests that the replica can't serve to the primary.
 final class ReplicaLog: MessageLog {

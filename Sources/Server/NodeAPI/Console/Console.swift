@@ -1,4 +1,4 @@
-import CConsole
+import CTandemConsole
 import HTTPAPI
 import HTTPServer
 import HTTPTypes

@@ -2,7 +2,7 @@ import Consumers
 import HTTPAPI
 import MessageQueries
 import Messaging
-import Threads
+import TandemThreads
 
 /// The messages of a consumer that wait for a worker.
 struct Backlog: Sendable {

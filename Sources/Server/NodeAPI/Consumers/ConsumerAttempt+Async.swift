@@ -5,7 +5,7 @@ import MessageQueries
 import Messaging
 import Node
 import Security
-import Threads
+import TandemThreads
 
 /// The steps as `async` functions, for every route but sends, leases and acks, which can't afford a task.
 extension ConsumerAttempt {

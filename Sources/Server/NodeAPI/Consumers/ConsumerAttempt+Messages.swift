@@ -1,13 +1,13 @@
 package import Consumers
 package import HTTPAPI
 package import HTTPServer
-import HTTPTransport
 import HTTPTypes
 import MessageQueries
 package import Messaging
 import Node
 import Security
-import Threads
+import TandemHTTPTransport
+import TandemThreads
 
 /// The steps that lease, store or schedule messages, within the memory budget.
 extension ConsumerAttempt {

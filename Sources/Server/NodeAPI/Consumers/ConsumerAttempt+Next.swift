@@ -1,4 +1,3 @@
-import Coding
 import Consumers
 import HTTPAPI
 import HTTPServer
@@ -7,6 +6,7 @@ import Messaging
 import Replica
 import Security
 import Synchronization
+import TandemCoding
 
 /// `next` in an ack.
 ///

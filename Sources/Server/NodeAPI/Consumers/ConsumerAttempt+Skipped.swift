@@ -5,7 +5,7 @@ import MessageQueries
 package import Messaging
 import Node
 import Raft
-import Threads
+import TandemThreads
 
 extension ConsumerAttempt {
     /// Counts the unread messages that a seek, a purge or a new filter will skip, because the replica can't.

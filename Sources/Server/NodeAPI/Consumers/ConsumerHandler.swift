@@ -1,4 +1,3 @@
-import Coding
 import Consumers
 import HTTPAPI
 import HTTPServer
@@ -7,6 +6,7 @@ import Messaging
 import Node
 import Raft
 import Security
+import TandemCoding
 
 /// Creates, inspects and removes consumers.
 struct ConsumerHandler: RouteHandler {

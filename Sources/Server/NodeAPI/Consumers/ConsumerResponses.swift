@@ -1,10 +1,10 @@
-import Coding
 import Consumers
 import HTTPAPI
 import HTTPServer
 import HTTPTypes
 import Messaging
 import Security
+import TandemCoding
 
 extension ConsumerAttempt {
     /// Performs a request, and responds with its result and its durability.

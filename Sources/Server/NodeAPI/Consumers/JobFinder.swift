@@ -3,7 +3,7 @@ import HTTPAPI
 import MessageQueries
 import Messaging
 import Node
-import Threads
+import TandemThreads
 
 /// What has become of one job in one consumer.
 struct FoundJob: Sendable {

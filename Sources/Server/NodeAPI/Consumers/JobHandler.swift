@@ -1,11 +1,11 @@
-import Coding
 import Consumers
 import HTTPAPI
 import HTTPServer
-import HTTPTransport
 import Messaging
 import Node
-import Threads
+import TandemCoding
+import TandemHTTPTransport
+import TandemThreads
 
 /// `GET /consumers/{name}/messages/{id}` and `POST /consumers/{name}/cancel`.
 struct JobHandler: RouteHandler {

@@ -1,9 +1,9 @@
 import Consumers
 import HTTPAPI
-import HTTPTransport
 import Node
 import Synchronization
-import Threads
+import TandemHTTPTransport
+import TandemThreads
 
 /// Wakes the requests that wait for a job to finish. Each of them has a connection, which bounds their number.
 ///

@@ -1,12 +1,12 @@
 import Consumers
 import HTTPAPI
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
 import Logging
 import Messaging
 import Node
 import Replica
+import TandemHTTPTransport
 
 /// Releases the leases of a response that did not reach its client, so that they don't count as attempts.
 ///

@@ -1,8 +1,8 @@
-import Coding
 import Consumers
 import HTTPAPI
 import Messaging
 import TandemAPI
+import TandemCoding
 
 /// The body of `POST /consumers/{name}/redrive`.
 struct RedriveRequest: Sendable {

@@ -1,4 +1,3 @@
-import Coding
 import Consumers
 import HTTPAPI
 import HTTPServer
@@ -6,6 +5,7 @@ import HTTPTypes
 import MessageQueries
 import Messaging
 import Security
+import TandemCoding
 
 /// Schedules messages, and inspects and cancels them.
 struct ScheduleHandler: RouteHandler, MessageScheduler {

@@ -1,11 +1,11 @@
 import HTTPAPI
-package import HTTPClient
 import HTTPServer
-package import HTTPTransport
 import HTTPTypes
 import Raft
 import Replica
 import Synchronization
+package import TandemHTTPClient
+package import TandemHTTPTransport
 
 /// Sends HTTP requests: an `HTTPClient`, or a fake in tests.
 package protocol RequestSending: Sendable {

@@ -1,7 +1,7 @@
-import HTTPTransport
 import Raft
 import Replica
 import Synchronization
+import TandemHTTPTransport
 
 /// Tracks forwarded requests that are safe to retry.
 ///

@@ -1,8 +1,8 @@
 import HTTPAPI
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
-import Threads
+import TandemHTTPTransport
+import TandemThreads
 
 /// A client request that only the primary can serve.
 struct PendingRequest: Sendable {

@@ -1,8 +1,8 @@
-import HTTPTransport
 import Node
 import Raft
 import Replica
 import Synchronization
+import TandemHTTPTransport
 
 /// Finds out whether this node can connect to the primary. Heartbeats don't show that, because the primary opens
 /// their connections.

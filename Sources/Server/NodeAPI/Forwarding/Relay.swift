@@ -1,11 +1,11 @@
 import HTTPAPI
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
 import Node
 import Replica
 import Security
-import Threads
+import TandemHTTPTransport
+import TandemThreads
 
 /// Handles requests that this node's replica did not accept.
 struct Relay: Sendable {

@@ -1,7 +1,7 @@
-import Coding
 import Consumers
 import HTTPAPI
 import Messaging
+import TandemCoding
 
 /// The body of `PUT /hooks/NAME`.
 struct HookBody: Sendable {

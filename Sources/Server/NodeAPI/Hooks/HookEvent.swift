@@ -1,9 +1,9 @@
-import Coding
 import Consumers
 import HTTPAPI
 import HTTPServer
 import HTTPTypes
 import Messaging
+import TandemCoding
 
 /// A verified webhook, as the log stores it.
 struct HookEvent: Sendable {

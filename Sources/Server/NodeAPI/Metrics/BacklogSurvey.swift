@@ -3,7 +3,7 @@ import HTTPAPI
 import Logging
 import Messaging
 import Synchronization
-import Threads
+import TandemThreads
 
 /// Keeps the `BacklogTable` current, at a cost that does not grow with the number of consumers.
 ///

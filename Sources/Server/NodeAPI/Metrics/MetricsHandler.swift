@@ -1,4 +1,3 @@
-import Coding
 import HTTPAPI
 import HTTPServer
 import Messaging
@@ -6,6 +5,7 @@ import Node
 import Raft
 import Replica
 import TandemAPI
+import TandemCoding
 
 /// `GET /metrics` for Prometheus and similar tools.
 struct MetricsHandler: RouteHandler {

@@ -1,7 +1,7 @@
 import Consumers
 import HTTPAPI
 import Messaging
-import Threads
+import TandemThreads
 
 /// Searches, sorts and sums all consumers in one scan. It keeps only the rows up to the end of the requested page.
 struct ConsumerRanking {

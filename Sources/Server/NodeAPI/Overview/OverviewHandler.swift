@@ -1,9 +1,9 @@
-import Coding
 import Consumers
 import HTTPAPI
 import Messaging
 import Node
-import Threads
+import TandemCoding
+import TandemThreads
 
 /// What operators see of the consumers' work. The primary responds, because only it knows their recent history.
 struct OverviewHandler: RouteHandler {

@@ -5,7 +5,7 @@ import MessageQueries
 import Messaging
 import Node
 import TandemAPI
-import Threads
+import TandemThreads
 
 /// Reads the messages of a `ScanPlan` within a time limit, and adds up their effects.
 struct EffectCount {

@@ -1,7 +1,7 @@
 import HTTPAPI
 import HTTPServer
 import TandemAPI
-import Threads
+import TandemThreads
 
 /// `POST /preview`: counts what changes would do to messages. It works on a snapshot, outside the replica's turns.
 struct PreviewHandler: RouteHandler {

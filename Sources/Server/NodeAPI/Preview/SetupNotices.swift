@@ -3,7 +3,7 @@ import HTTPAPI
 import Messaging
 import Security
 import TandemAPI
-import Threads
+import TandemThreads
 
 /// Finds the ways in which some changes put future jobs at risk. It omits the risks that the cluster already has,
 /// unless their limit changes.

@@ -1,8 +1,8 @@
 import Consumers
 import HTTPAPI
-import HTTPClient
-import HTTPTransport
 import Synchronization
+import TandemHTTPClient
+import TandemHTTPTransport
 
 /// The HTTP clients for webhooks. They are separate from the node's others, so a receiver never sees its certificate.
 ///

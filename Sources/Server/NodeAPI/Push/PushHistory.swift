@@ -1,10 +1,10 @@
 import Consumers
 import FoundationEssentials
 import HTTPAPI
-import HTTPTransport
 import HTTPTypes
 import Messaging
 import Synchronization
+import TandemHTTPTransport
 
 /// Counts webhook requests, and keeps each push consumer's last success and failure while this node is the primary.
 final class PushHistory: Sendable {

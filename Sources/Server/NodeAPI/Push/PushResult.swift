@@ -1,6 +1,6 @@
-import HTTPTransport
 import HTTPTypes
 import Messaging
+import TandemHTTPTransport
 
 /// Classifies the outcome of one webhook request.
 struct PushResult: Hashable, Sendable {

@@ -1,12 +1,12 @@
 import Consumers
 import HTTPAPI
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import Logging
 import Messaging
 import Node
 import Replica
+import TandemHTTPClient
+import TandemHTTPTransport
 
 // Posts leased messages, and stores the results.
 extension Pusher {

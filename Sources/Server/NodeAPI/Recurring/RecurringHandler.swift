@@ -1,4 +1,3 @@
-import Coding
 import Consumers
 import HTTPAPI
 import HTTPServer
@@ -6,6 +5,7 @@ import HTTPTypes
 import Messaging
 import Node
 import Security
+import TandemCoding
 
 /// Creates, inspects, runs and removes recurring messages.
 struct RecurringHandler: RouteHandler {

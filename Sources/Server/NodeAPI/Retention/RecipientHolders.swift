@@ -2,7 +2,7 @@ import Consumers
 import HTTPAPI
 import MessageQueries
 import Messaging
-import Threads
+import TandemThreads
 
 /// Finds the consumers that have unhandled messages of a recipient.
 struct RecipientHolders {

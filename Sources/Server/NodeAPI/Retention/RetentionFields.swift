@@ -1,7 +1,7 @@
-import Coding
 import HTTPAPI
 import Messaging
 import TandemAPI
+import TandemCoding
 
 // Parses the bodies of `PUT /retention`, and of `PUT` and `PATCH /retention/rules/{name}`.
 

@@ -1,5 +1,5 @@
-import Coding
 import Messaging
+import TandemCoding
 
 /// Scopes for the tokens of an identity provider: `NAME=SCOPES`, or `NAME:CLAIM=VALUE=SCOPES` for only some tokens.
 ///

@@ -1,6 +1,6 @@
-import Coding
 import Messaging
 import TandemAPI
+import TandemCoding
 
 /// Which tokens of an identity provider a node accepts, and what they may do.
 package struct ProviderSettings: Sendable {

@@ -1,5 +1,5 @@
-import CGnuTLS
-import Coding
+import CTandemGnuTLS
+import TandemCoding
 
 /// A key from a JSON Web Key Set (RFC 7517) that verifies signatures.
 struct PublicKey: Equatable, Sendable {

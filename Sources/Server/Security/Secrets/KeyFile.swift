@@ -1,7 +1,7 @@
-import CGnuTLS
-import Coding
+import CTandemGnuTLS
 import Glibc
 import Messaging
+import TandemCoding
 
 /// Reads and writes the small text files that hold keys and certificates.
 package enum KeyFile {

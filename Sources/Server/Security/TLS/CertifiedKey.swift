@@ -1,4 +1,4 @@
-import CGnuTLS
+import CTandemGnuTLS
 import Glibc
 
 /// The names in minted certificates that do not depend on a node's address.

@@ -1,4 +1,4 @@
-import CGnuTLS
+import CTandemGnuTLS
 
 /// A certificate and its key, loaded into GnuTLS.
 // Immutable, and GnuTLS lets threads share credentials.

@@ -1,4 +1,4 @@
-import CGnuTLS
+import CTandemGnuTLS
 
 /// The server side of a TLS connection on a non-blocking socket, which the caller owns.
 // One thread uses a session at a time: first a handshake thread, then a connection loop.

@@ -1,6 +1,6 @@
-import Coding
 import FoundationEssentials
 import Messaging
+import TandemCoding
 
 /// Signs and verifies JSON Web Tokens (RFC 7519). Tokens that are derived from the secret use HS256.
 package enum JWT {

@@ -1,6 +1,6 @@
-import Coding
 import Glibc
 package import Messaging
+import TandemCoding
 
 /// Why a token is rejected, or can't be created.
 package enum TokenError: Error, Equatable {

@@ -1,4 +1,4 @@
-import Coding
+import TandemCoding
 
 /// A JSON object without duplicate names, such as the header or the payload of a token.
 struct TokenObject {

@@ -1,6 +1,6 @@
-import Coding
 import Messaging
 import Synchronization
+import TandemCoding
 
 /// A token with a valid signature.
 package final class VerifiedToken: Sendable {

@@ -1,6 +1,6 @@
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
+import TandemHTTPClient
+import TandemHTTPTransport
 import XCTest
 
 /// The main path of the SQS protocol. The phase `sqs` tests it thoroughly with real clients.

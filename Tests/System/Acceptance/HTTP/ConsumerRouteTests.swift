@@ -1,7 +1,7 @@
 import Foundation
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
+import TandemHTTPClient
+import TandemHTTPTransport
 import XCTest
 
 /// Consumers over plain HTTP. Every response is also checked against openapi.yaml.

@@ -1,9 +1,9 @@
 import Foundation
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import ProcessTestSupport
 import TandemClient
+import TandemHTTPClient
+import TandemHTTPTransport
 import TandemTesting
 import XCTest
 

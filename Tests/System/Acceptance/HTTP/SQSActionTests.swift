@@ -1,7 +1,7 @@
 import Foundation
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
+import TandemHTTPClient
+import TandemHTTPTransport
 import XCTest
 
 /// The actions of the SQS API over plain HTTP. The phase `sqs` tests them with real SDKs.

@@ -1,8 +1,8 @@
 import Foundation
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import OpenAPITestSupport
+import TandemHTTPClient
+import TandemHTTPTransport
 import XCTest
 
 /// Plain HTTP access to one node. It bypasses `TandemClient`, so that tests can check the exact bytes and fields of

@@ -1,7 +1,7 @@
 import Dispatch
 import Foundation
-import HTTPClient
 import ProcessTestSupport
+import TandemHTTPClient
 import TandemTesting
 import XCTest
 

@@ -1,9 +1,9 @@
 import Foundation
-import HTTPClient
-import HTTPTransport
 import ProcessTestSupport
 import Security
 import TandemClient
+import TandemHTTPClient
+import TandemHTTPTransport
 import TandemTesting
 import XCTest
 

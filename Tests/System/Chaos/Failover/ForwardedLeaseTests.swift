@@ -1,8 +1,8 @@
 import Foundation
-import HTTPClient
-import HTTPTransport
 import Synchronization
 import TandemClient
+import TandemHTTPClient
+import TandemHTTPTransport
 import TandemTesting
 import XCTest
 

@@ -1,7 +1,7 @@
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import TandemClient
+import TandemHTTPClient
+import TandemHTTPTransport
 import TandemTesting
 import XCTest
 

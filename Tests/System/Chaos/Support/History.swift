@@ -1,7 +1,7 @@
 import Foundation
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
+import TandemHTTPClient
+import TandemHTTPTransport
 import XCTest
 
 /// All messages of a cluster, as a client reads them.

@@ -1,10 +1,10 @@
 import Foundation
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import Raft
 import Storage
 import TandemClient
+import TandemHTTPClient
+import TandemHTTPTransport
 import TandemTesting
 import XCTest
 

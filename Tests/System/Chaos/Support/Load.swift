@@ -1,8 +1,8 @@
 import Foundation
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import Synchronization
+import TandemHTTPClient
+import TandemHTTPTransport
 
 /// Clients that each send one message at a time until they are stopped.
 ///

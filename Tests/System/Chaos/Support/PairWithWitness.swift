@@ -1,8 +1,8 @@
 import Foundation
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import TandemClient
+import TandemHTTPClient
+import TandemHTTPTransport
 import TandemTesting
 import XCTest
 

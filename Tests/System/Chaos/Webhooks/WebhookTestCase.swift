@@ -1,9 +1,9 @@
 import Foundation
-import HTTPClient
-import HTTPTransport
 import SocketTestSupport
 import Synchronization
 import TandemClient
+import TandemHTTPClient
+import TandemHTTPTransport
 import TandemTesting
 import XCTest
 

@@ -1,6 +1,5 @@
 import APITestSupport
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
 import MessageQueries
 import Messaging
@@ -9,6 +8,7 @@ import Raft
 import Replica
 import Security
 import TandemAPI
+import TandemHTTPTransport
 import XCTest
 
 @testable import HTTPAPI

@@ -1,11 +1,11 @@
 import APITestSupport
-import HTTPTransport
 import HTTPTypes
 import Messaging
 import Node
 import Raft
 import Replica
 import Security
+import TandemHTTPTransport
 import XCTest
 
 @testable import Consumers

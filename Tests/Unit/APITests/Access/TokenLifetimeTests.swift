@@ -1,12 +1,12 @@
 import APITestSupport
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
 import Messaging
 import Node
 import Raft
 import Replica
 import Security
+import TandemHTTPTransport
 import XCTest
 
 @testable import HTTPAPI

@@ -1,11 +1,11 @@
 import APITestSupport
-import HTTPClient
-import HTTPTransport
 import HTTPTypes
 import Logging
 import OpenAPITestSupport
 import Raft
 import Replica
+import TandemHTTPClient
+import TandemHTTPTransport
 import XCTest
 
 @testable import HTTPAPI

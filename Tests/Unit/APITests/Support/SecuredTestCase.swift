@@ -1,6 +1,5 @@
 import APITestSupport
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
 import Messaging
 import Node
@@ -8,6 +7,7 @@ import Raft
 import Replica
 import Security
 import TandemAPI
+import TandemHTTPTransport
 import XCTest
 
 @testable import HTTPAPI

@@ -1,4 +1,4 @@
-import CGnuTLSClient
+import CTandemGnuTLSClient
 import Foundation
 import XCTest
 

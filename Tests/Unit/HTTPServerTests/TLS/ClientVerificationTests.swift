@@ -1,8 +1,8 @@
 import Foundation
-import HTTPClient
 import HTTPServer
-import HTTPTransport
 import HTTPTypes
+import TandemHTTPClient
+import TandemHTTPTransport
 import XCTest
 
 @testable import Security

@@ -1,5 +1,5 @@
-import Coding
 import Raft
+import TandemCoding
 
 /// Encodes one batch and collects the changes that it makes to the log.
 struct BatchEncoder {

@@ -1,5 +1,5 @@
-import Coding
 import Raft
+import TandemCoding
 
 /// The first 64 bytes of a segment. They are written when the file is created and never change.
 ///

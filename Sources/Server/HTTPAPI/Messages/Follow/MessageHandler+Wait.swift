@@ -1,7 +1,7 @@
 import HTTPServer
 import MessageQueries
 import Messaging
-import Threads
+import TandemThreads
 
 /// Long polls: `GET /messages?wait=20s` returns an empty page on timeout, or when the node can no longer learn of new
 /// messages.

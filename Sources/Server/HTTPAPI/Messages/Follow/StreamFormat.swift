@@ -1,8 +1,8 @@
-import Coding
 package import HTTPServer
 import HTTPTypes
 import MessageQueries
 package import Messaging
+import TandemCoding
 
 /// The output formats of a message stream.
 package enum StreamFormat: String, Sendable {

@@ -1,6 +1,6 @@
-import Coding
-import HTTPTransport
 package import Messaging
+import TandemCoding
+import TandemHTTPTransport
 
 // The query parameters that filter messages.
 extension MessageFilter {

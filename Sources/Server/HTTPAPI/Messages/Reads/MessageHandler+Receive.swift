@@ -1,7 +1,7 @@
 import HTTPServer
 import MessageQueries
 import Messaging
-import Threads
+import TandemThreads
 
 /// A validated `GET /messages`.
 package struct MessageRead: Sendable {

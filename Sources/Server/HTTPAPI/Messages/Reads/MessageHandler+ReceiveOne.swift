@@ -2,7 +2,7 @@ import HTTPServer
 import HTTPTypes
 import MessageQueries
 import Messaging
-import Threads
+import TandemThreads
 
 /// `GET /messages/{id}`.
 extension MessageHandler {

@@ -1,8 +1,8 @@
-import Coding
 import HTTPServer
 import HTTPTypes
 import MessageQueries
 import Messaging
+import TandemCoding
 
 /// The response with one page of messages.
 struct MessageList: Sendable {

@@ -1,6 +1,6 @@
-import Coding
 import MessageQueries
 package import Messaging
+import TandemCoding
 
 /// The parsed query of `GET /messages`.
 package struct MessageSelection: Hashable, Sendable {

@@ -1,6 +1,6 @@
-import Coding
 import HTTPServer
 import Messaging
+import TandemCoding
 
 /// Parses an HTML form into an object of strings, so that it is validated like a JSON message.
 enum FormFields {

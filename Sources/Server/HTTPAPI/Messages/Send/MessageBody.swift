@@ -1,5 +1,5 @@
-import Coding
 package import Messaging
+import TandemCoding
 
 /// The body of `POST /messages`: one message, or a batch that is stored atomically.
 package struct MessageBody: Sendable {

@@ -1,6 +1,6 @@
 package import Messaging
 import Synchronization
-package import Threads
+package import TandemThreads
 
 /// The state of a validated `POST /messages`. It is a class so that callbacks capture one reference.
 package final class MessageWrite: Sendable {

@@ -1,4 +1,4 @@
-import CZlib
+import CTandemZlib
 import HTTPServer
 import HTTPTypes
 

@@ -1,7 +1,7 @@
-import Coding
 package import HTTPServer
 import HTTPTypes
 package import Messaging
+import TandemCoding
 
 /// How safely a write is stored: the header field `Durability`.
 package enum Durability: Sendable {
