@@ -2953,8 +2953,14 @@ paths:
         The node responds immediately from its local state, even without a primary and during startup or bootstrap.
 
         ```
-        curl -s http://127.0.0.1:12345/status
+        curl -s 'http://127.0.0.1:12345/status?pretty'
         ```
+      parameters:
+        - name: pretty
+          in: query
+          description: Indent the JSON.
+          allowEmptyValue: true
+          schema: { type: string }
       responses:
         '200':
           description: The status.
@@ -2965,6 +2971,8 @@ paths:
               schema: { $ref: '#/components/schemas/Status' }
               x-gateway-schema: { $ref: '#/components/schemas/GatewayStatus' }
               example:
+                health: ok
+                summary: a is the primary; 2 of 2 copies are current
                 node:
                   id: a
                   incarnation: 5d0c4b7a1e9f8360
@@ -4829,12 +4837,23 @@ components:
       properties:
         id: { type: string }
         url: { type: string, format: uri }
+    Health:
+      type: string
+      x-extensible-enum: [ok, warning, unavailable]
+      description: |
+        `unavailable` if writes fail, for example without a primary, a quorum or disk space. `warning` if they succeed,
+        but a copy is not current, or this node or the primary has `problems`. The HTTP status is 200 in each case.
+    HealthSummary:
+      type: string
+      description: One sentence for people that explains `health`. Its wording can change.
     Status:
       type: object
       required:
         [node, cluster, role, state, term, leader, lastIndex, lastTerm, commitIndex, appliedIndex, firstId, lastId,
-          messages, idempotencyKeys, degraded, members, clock, storage, problems, notices]
+          messages, idempotencyKeys, degraded, members, clock, storage, problems, notices, health, summary]
       properties:
+        health: { $ref: '#/components/schemas/Health' }
+        summary: { $ref: '#/components/schemas/HealthSummary' }
         node: { $ref: '#/components/schemas/StatusNode' }
         cluster: { $ref: '#/components/schemas/StatusCluster' }
         role: { type: string, x-extensible-enum: [primary, backup, learner, witness] }
@@ -5045,8 +5064,10 @@ components:
     GatewayStatus:
       type: object
       description: The status of `tandem-gateway`. It is refreshed every two seconds.
-      required: [engine, version, uptimeSeconds, connected, partitions, problems]
+      required: [health, summary, engine, version, uptimeSeconds, connected, partitions, problems]
       properties:
+        health: { $ref: '#/components/schemas/Health' }
+        summary: { $ref: '#/components/schemas/HealthSummary' }
         engine: { type: string, x-extensible-enum: [jetstream] }
         version: { type: string }
         uptimeSeconds: { type: integer, minimum: 0 }

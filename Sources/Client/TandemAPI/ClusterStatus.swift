@@ -2,6 +2,10 @@ public import Messaging
 
 /// The state of a node and its cluster, as the node sees it: `GET /status`.
 public struct ClusterStatus: Hashable, Codable, Sendable {
+    /// `ok`, `warning` if something needs attention, or `unavailable` if writes fail. Nil from older nodes.
+    public package(set) var health: String?
+    /// One sentence for people that explains `health`, or nil from older nodes.
+    public package(set) var summary: String?
     /// The responding node.
     public package(set) var node: Node = Node()
     /// The cluster it belongs to.

@@ -32,6 +32,7 @@ function sections(monitor, status) {
       h("span", "", event.text), h("time", "end", time(event.time))))
   return [
     h("div", "row", h("h1", "", "Cluster"), badge(...health(monitor, status)),
+      status.summary && h("span", "muted", status.summary),
       id && h("small", { class: "end", title: id }, "ID ", h("code", "", id.slice(0, 8)))),
     summary(monitor, status),
     h("div", "split live",
@@ -50,12 +51,12 @@ function sections(monitor, status) {
 
 /** @param {Monitor} monitor @param {Status} status @returns {[import("./widgets.js").Tone, string]} */
 export function health(monitor, status) {
-  const problems = problemList(monitor).length
   if (monitor.isOffline) return ["neutral", "Last known state"]
-  if (!status.leader) return ["bad", "Unavailable"]
-  if (problems) return ["warn", plural(problems, "problem")]
-  if (monitor.members.some(({ reachable }) => reachable === false)) return ["warn", "Member unreachable"]
-  return status.role === "primary" ? ["good", "Healthy"] : ["neutral", "Partial view"]
+  if (status.health === "unavailable" || !status.leader) return ["bad", "Unavailable"]
+  // A backup can have a problem that the primary does not know.
+  const isWarned = [...monitor.reports.values()].some((report) => report.status.health === "warning")
+  if (isWarned || status.problems.length > 0) return ["warn", "Warning"]
+  return ["good", status.role === "primary" ? "Healthy" : "Healthy (partial view)"]
 }
 
 /** @param {Monitor} monitor @param {Status} status */

@@ -155,6 +155,7 @@ package final class JetStreamLog: ExternalEngine {
         return EngineStatus(
             isConnected: isConnected,
             unreadiness: unreadiness,
+            isFull: space.problem != nil,
             partitions: partitions,
             problems: unreadiness.map { [$0] } ?? shortages + zip(streams, partitions).compactMap(Self.problem),
             warnings: warnings

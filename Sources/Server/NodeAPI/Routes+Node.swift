@@ -15,6 +15,7 @@ extension Routes {
         let administration = AdministrationHandler(node: node, pusher: pusher)
         let health = HealthHandler(lifecycle: node.lifecycle) { node.replica.status.readinessChecks(node.relay.probe) }
         let clients = ClientHandler(node: node)
+        let status = StatusHandler(node: node, reportedHealth: peers.reportedHealth)
         return messages(send: clients.send, receive: clients.receive, receiveOne: node.messages.receiveOne) + [
             Route(.get, "/members", needs: .peerOr(.status), administration.listMembers),
             Route(.post, "/members", needs: .peerOr(.admin), administration.setMember),
@@ -34,7 +35,7 @@ extension Routes {
             Route(.post, "/preview", needs: .receive, query: ["wait"], PreviewHandler(node: node).preview),
             Route(.get, "/backup", needs: .scope(.admin), BackupHandler(node: node).backup),
 
-            Route(.get, "/status", needs: .peerOr(.status), StatusHandler(node: node).report),
+            Route(.get, "/status", needs: .peerOr(.status), query: ["pretty"], status.report),
             Route(.get, "/metrics", needs: .scope(.status), metrics.report),
             Route(.get, "/", needs: .nothing, HomeHandler(node: node, health: health).page),
             Route(.get, "/console/{file}", needs: .nothing, Console.file),

@@ -281,7 +281,7 @@ class BadInputTests: APITestCase {
             ("/messages/1.5", "invalid-parameter", "id", "numeric"),
             ("/messages/18446744073709551616", "invalid-parameter", "id", "numeric"),
             ("/messages/1?limit=1", "unknown-parameter", "limit", "consistency"),
-            ("/status?pretty", "unknown-parameter", "pretty", "accepts no parameters"),
+            ("/version?pretty", "unknown-parameter", "pretty", "accepts no parameters"),
             ("/readyz?exclude=luck", "invalid-parameter", "exclude", "caught-up"),
             ("/version?x=1", "unknown-parameter", "x", "accepts no parameters"),
         ]

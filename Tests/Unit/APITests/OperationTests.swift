@@ -41,7 +41,8 @@ class OperationTests: APITestCase {
         let text = reply.text.replacing(#/"uptimeSeconds":\d+/#, with: #""uptimeSeconds":0"#)
         XCTAssertEqual(
             text,
-            #"{"appliedIndex":1,"#
+            #"{"health":"unavailable","summary":"a is the primary, but refuses messages because a node can't store "#
+                + #"them; a reports disk-full","appliedIndex":1,"#
                 + #""clock":{"hlc":"018bcfe568010000","maxErrorMs":7,"offsetMs":0.25,"synchronized":true},"#
                 + #""cluster":{"epoch":0,"format":null,"id":"00000000000000010000000000000002"},"#
                 + #""commitIndex":8,"consumers":{"count":0,"holdingRetention":null,"scheduled":0,"stateBytes":61},"#
@@ -63,6 +64,14 @@ class OperationTests: APITestCase {
         )
     }
 
+    func testPrettyStatusIsIndentedAndHasTheSameFields() async throws {
+        let compact = try await ask(.get, "/status?pretty=false")
+        let pretty = try await ask(.get, "/status?pretty")
+        XCTAssertFalse(compact.text.contains("\n"))
+        XCTAssertTrue(pretty.text.hasPrefix("{\n  \"health\" : \"ok\",\n  \"summary\" : "), pretty.text)
+        XCTAssertEqual(Set(try pretty.object().keys), Set(try compact.object().keys))
+    }
+
     func testFormingNodeReportsUnknownValuesAsNull() async throws {
         replica.update { state in
             state.status = ReplicaStatus(nodeID: "b", url: "http://b:1", kind: .voter, role: .forming)
@@ -71,6 +80,7 @@ class OperationTests: APITestCase {
         let body = try await ask(.get, "/status").object()
         XCTAssertEqual(body["role"] as? String, "backup")
         XCTAssertEqual(body["state"] as? String, "forming")
+        XCTAssertEqual(body["health"] as? String, "unavailable")
         XCTAssertTrue(body["leader"] is NSNull)
         XCTAssertTrue(body["lastId"] is NSNull)
         XCTAssertTrue((body["storage"] as? [String: any Sendable])?["fsyncMsP99"] is NSNull)

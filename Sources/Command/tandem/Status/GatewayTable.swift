@@ -20,7 +20,8 @@ struct GatewayTable {
         let lines = reports.flatMap { report in
             let problems = report.gateway?.problems ?? report.error.map { [$0] } ?? []
             let warnings = (report.gateway?.warnings ?? []).map { "warning: \($0)" }
-            return (problems + warnings).map { "\(report.url): \($0)" }
+            let verdict = report.gateway?.health.map { ["\($0): \(report.gateway?.summary ?? "")"] } ?? []
+            return (verdict + problems + warnings).map { "\(report.url): \($0)" }
         }
         return lines.isEmpty ? [] : [""] + lines
     }

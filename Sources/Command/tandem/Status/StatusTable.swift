@@ -29,18 +29,29 @@ struct StatusTable {
         reports.lazy.compactMap(\.status).flatMap(\.members).first { $0.url == url }?.id
     }
 
-    private var summary: [String] {
-        func isOlder(_ one: ClusterStatus, _ other: ClusterStatus) -> Bool {
-            // Prefer a node that knows the primary. A removed node does not.
-            let (oneKnows, otherKnows) = (one.leader == nil ? 0 : 1, other.leader == nil ? 0 : 1)
-            return (one.cluster.epoch, one.term, oneKnows, one.commitIndex)
-                < (other.cluster.epoch, other.term, otherKnows, other.commitIndex)
+    /// The status of the best-informed node.
+    private var latest: ClusterStatus? {
+        func rank(_ status: ClusterStatus) -> (UInt64, UInt64, Int, UInt64) {
+            // Prefer the primary, and then a node that knows it. A removed node does not.
+            let knowledge = status.role == "primary" ? 2 : status.leader == nil ? 0 : 1
+            return (status.cluster.epoch, status.term, knowledge, status.commitIndex)
         }
-        guard let status = reports.compactMap(\.status).max(by: isOlder) else { return [] }
+        return reports.compactMap(\.status).max { rank($0) < rank($1) }
+    }
+
+    private var verdict: [String] {
+        // A backup can have a problem that the primary does not know.
+        let warned = latest?.health == "ok" ? reports.compactMap(\.status).first { $0.health == "warning" } : nil
+        guard let status = warned ?? latest, let health = status.health, let summary = status.summary else { return [] }
+        return ["\(health): \(summary)"]
+    }
+
+    private var summary: [String] {
+        guard let status = latest else { return [] }
         let epoch = status.cluster.epoch > 0 ? ", epoch \(status.cluster.epoch)" : ""
         let primary = status.leader.map { "primary \($0.id) at \($0.url)" } ?? "no primary"
         let degraded = status.degraded ? ", DEGRADED: reduced redundancy" : ""
-        return ["", "cluster \(status.cluster.id ?? "not formed yet")\(epoch), \(primary)\(degraded)"]
+        return ["", "cluster \(status.cluster.id ?? "not formed yet")\(epoch), \(primary)\(degraded)"] + verdict
     }
 
     /// Warns if the nodes belong to different clusters, which no single node can detect.

@@ -44,6 +44,9 @@ package struct Query: Sendable {
         return parameters[index].value
     }
 
+    /// A switch that needs no value, such as `?verbose`.
+    func flag(_ name: String) throws(Problem) -> Bool { try one(name).map { $0 != "false" && $0 != "0" } ?? false }
+
     /// A whole number in `range`, as decimal digits.
     package func number(_ name: String, in range: ClosedRange<UInt64>) throws(Problem) -> UInt64? {
         guard let text = try one(name) else { return nil }

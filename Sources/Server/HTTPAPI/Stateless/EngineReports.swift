@@ -1,5 +1,6 @@
 import HTTPServer
 import Security
+import TandemAPI
 
 /// `/status`, `/metrics` and `/` of a stateless gateway.
 struct EngineReports: Sendable {
@@ -24,7 +25,16 @@ struct EngineReports: Sendable {
             problems: status.problems + credentials.problems.map(\.detail),
             warnings: status.warnings + (http.authorizer?.refusals ?? [])
         )
-        call.exchange.respond(.json(report))
+        try call.respond(Self.verdict(of: status, problemCount: report.problems.count), details: report)
+    }
+
+    private static func verdict(of status: EngineStatus, problemCount: Int) -> HealthVerdict {
+        if let reason = status.unreadiness { return HealthVerdict(.unavailable, reason) }
+        if status.isFull { return HealthVerdict(.unavailable, "the gateway refuses messages because NATS is full") }
+        let available = status.partitions.count(where: \.available)
+        let verdict = HealthVerdict(.ok, "\(available) of \(status.partitions.count) partitions are available")
+        guard problemCount > 0 else { return verdict }
+        return verdict.addingWarning("the gateway reports \(problemCount) problem\(problemCount == 1 ? "" : "s")")
     }
 
     func metrics(_ call: RoutedRequest) throws(Problem) {

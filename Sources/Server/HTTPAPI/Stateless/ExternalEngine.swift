@@ -24,6 +24,8 @@ package struct EngineStatus: Sendable {
     let isConnected: Bool
     /// Why no request can be served; nil if some can.
     let unreadiness: String?
+    /// Whether the engine lacks the space for new messages.
+    let isFull: Bool
     let partitions: [GatewayStatus.Partition]
     let problems: [String]
     let warnings: [String]
@@ -31,12 +33,14 @@ package struct EngineStatus: Sendable {
     package init(
         isConnected: Bool,
         unreadiness: String?,
+        isFull: Bool,
         partitions: [GatewayStatus.Partition],
         problems: [String],
         warnings: [String]
     ) {
         self.isConnected = isConnected
         self.unreadiness = unreadiness
+        self.isFull = isFull
         self.partitions = partitions
         self.problems = problems
         self.warnings = warnings

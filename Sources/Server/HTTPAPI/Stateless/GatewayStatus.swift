@@ -18,6 +18,9 @@ package struct GatewayStatus: Codable, Sendable {
         package init(stream: String) { self.stream = stream }
     }
 
+    /// The fields of the `HealthVerdict`, which a gateway encodes separately. Versions before 0.6.0 have none.
+    package var health: String?
+    package var summary: String?
     let engine: String
     package let version: String
     package let uptimeSeconds: UInt64

@@ -45,7 +45,7 @@ package struct HealthHandler: Sendable {
         if let unknown = excluded.first(where: { name in !checks.contains { $0.name == name } }) {
             throw Query.invalid("exclude", unknown, "one of", checks.map(\.name))
         }
-        let isVerbose = try call.query.one("verbose").map { $0 != "false" && $0 != "0" } ?? false
+        let isVerbose = try call.query.flag("verbose")
         let counted = checks.filter { !excluded.contains($0.name) }
         let passes = counted.allSatisfy { $0.failure == nil }
         if passes, call.exchange.request.method == .options { return call.exchange.respond(call.siblings.options) }

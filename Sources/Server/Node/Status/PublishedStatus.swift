@@ -12,6 +12,7 @@ final class PublishedStatus: Sendable {
     private struct State {
         var status: ReplicaStatus
         var leaderContact: Instant?
+        var healthHeader: String?
         var problems = ProblemLog()
     }
 
@@ -50,6 +51,9 @@ final class PublishedStatus: Sendable {
 
     var leader: Primary? { state.withLock { $0.status.leader } }
 
+    /// The verdict to report to the other members; nil unless this node is the primary of an unhealthy cluster.
+    var healthHeader: String? { state.withLock { $0.healthHeader } }
+
     func beginTurn(at now: Instant) { turnStart.store(now.nanoseconds, ordering: .relaxed) }
 
     func endTurn() { turnStart.store(0, ordering: .relaxed) }
@@ -59,7 +63,9 @@ final class PublishedStatus: Sendable {
     }
 
     func publish(_ status: ReplicaStatus, leaderContact: Instant?) {
+        let healthHeader = status.role == .leader ? status.verdict().fieldValue : nil
         alter { state in
+            state.healthHeader = healthHeader
             state.status = status
             state.leaderContact = leaderContact
         }

@@ -51,6 +51,7 @@ final class PeerTransport: Sendable {
         } catch {
             return undelivered("can't encode the request: \(error)")
         }
+        if let health = node.published.healthHeader { outgoing.headers[HealthVerdict.fieldName] = health }
         let isControl = message.request.lane == .control
         if !isControl { outgoing.gracePeriod = Self.appendGracePeriod }
         outgoing.onLateResponse = { [self] response in

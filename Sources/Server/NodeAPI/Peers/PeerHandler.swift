@@ -10,6 +10,7 @@ struct PeerHandler: Sendable {
     let replica: any ReplicaService
     /// The timeout for a peer's request, which may wait for a slow disk.
     let limit: Duration
+    let reportedHealth = ReportedHealth()
 
     func handle(_ call: RoutedRequest) throws(Problem) {
         let exchange = call.exchange
@@ -21,10 +22,12 @@ struct PeerHandler: Sendable {
             Problem(.timedOut, "The node timed out while processing the request.").response(instance: nil, outcome: nil)
         }
         let digest = request.header(ContentDigest.fieldName)
+        let verdict = request.header(HealthVerdict.fieldName).flatMap(HealthVerdict.init(fieldValue:))
         replica.handleRPC(path: request.path, body: request.body, digest: digest) { response in
             switch response {
             case .answer(let body, let sender):
                 exchange.tagConnection(sender.rawValue)
+                if isReplicate { reportedHealth[sender] = verdict }
                 guard !CompactFrame.matches(body) else {
                     return exchange.respond(Response(status: .ok, headers: CompactMediaType.headers, body: body))
                 }

@@ -1,11 +1,13 @@
 import HTTPAPI
 import HTTPServer
 import Node
+import Replica
 import TandemAPI
 
 /// `/status`. Every node responds immediately, in any state.
 struct StatusHandler: RouteHandler {
     let node: NodeContext
+    let reportedHealth: ReportedHealth
 
     func report(_ call: RoutedRequest) throws(Problem) {
         try MediaType.requireAcceptsJSON(call.exchange.request)
@@ -15,7 +17,11 @@ struct StatusHandler: RouteHandler {
         var status = ClusterStatus(measured, credentials, version: configuration.version, uptime: node.lifecycle.uptime)
         status.setSchemes(for: call.exchange.request)
         let report = StatusReport(status: status, keyCount: measured.keyCount, consumers: consumers.summary)
-        call.exchange.respond(.json(report))
+        let verdict = measured.verdict(
+            reported: measured.leader.flatMap { reportedHealth[$0.id] },
+            reachesPrimary: node.relay.probe.checkLink(knowing: measured)
+        )
+        try call.respond(verdict, details: report)
     }
 }
 

@@ -14,6 +14,9 @@ struct StatusReport: Encodable, Sendable {
 
     func encode(to encoder: any Encoder) throws {
         var members = WithNulls(value: status).members
+        // The response begins with these two.
+        members["health"] = nil
+        members["summary"] = nil
         members["idempotencyKeys"] = WithNulls(value: ["known": keyCount, "limit": ReplicaStatus.keysMax])
         members["consumers"] = WithNulls(value: consumers)
         try members.encode(to: encoder)

@@ -226,6 +226,7 @@ final class GatewayContractTests: CommandTestCase {
     func testTheStatusCommandListsGatewaysAndPartitions() throws {
         let output: String = try tandem("status").output
         XCTAssertTrue(output.contains(/connected +4\/4/) && output.contains(/TANDEM_3 +nats-\d/), output)
+        XCTAssertTrue(output.contains(/(ok|warning): 4 of 4 partitions are available/), output)
     }
 
     func testTheCommandSendsAndReceives() throws {

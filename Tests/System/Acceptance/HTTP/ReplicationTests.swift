@@ -48,6 +48,7 @@ final class ReplicationTests: AcceptanceTestCase {
             let status = try reply.object()
             let members: Set = [
                 "node", "cluster", "role", "state", "term", "leader", "lastIndex", "lastTerm", "commitIndex",
+                "health", "summary",
                 "appliedIndex", "firstId", "lastId", "messages", "idempotencyKeys", "degraded", "members", "clock",
                 "storage", "problems", "notices", "security", "consumers",
             ]

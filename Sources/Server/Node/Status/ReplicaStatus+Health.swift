@@ -1,0 +1,76 @@
+import Raft
+import Replica
+package import TandemAPI
+
+// The `health` and `summary` of `/status`.
+extension ReplicaStatus {
+    /// A member with more missing entries is catching up, and not merely waiting for the latest writes.
+    private static let currentLagMax: UInt64 = 20_000
+
+    /// - Parameters:
+    ///   - reported: the verdict in the primary's latest replication request; nil if it had none.
+    ///   - reachesPrimary: false if this node can't forward requests.
+    package func verdict(reported: HealthVerdict? = nil, reachesPrimary: Bool = true) -> HealthVerdict {
+        if let outage = ownOutage { return HealthVerdict(.unavailable, outage) }
+        guard let primary = leader?.id else {
+            return HealthVerdict(.unavailable, "no primary is known; an election needs \(quorumText)")
+        }
+        guard reachesPrimary, !members.contains(where: { $0.id == primary && $0.reachable == false }) else {
+            return HealthVerdict(.unavailable, "\(nodeID) can't reach the primary, \(primary)")
+        }
+        let cluster = role == .leader ? verdictAsPrimary : reported ?? unreportedVerdict(of: primary)
+        guard !problems.isEmpty else { return cluster }
+        let names = Set(problems.map(\.name.rawValue)).sorted().joined(separator: ", ")
+        return cluster.addingWarning("\(nodeID) reports \(names)")
+    }
+
+    /// Why this node serves no writes, even if the rest of the cluster does.
+    private var ownOutage: String? {
+        if has(.notAMember) { return "\(nodeID) is not a member of the cluster" }
+        if has(.promotedApart) || historyDiffers { return "the log of \(nodeID) has diverged from another member's" }
+        if role == .forming { return "\(nodeID) has not formed or joined a cluster yet" }
+        return stall == nil ? nil : "\(nodeID) has stopped applying entries"
+    }
+
+    private var verdictAsPrimary: HealthVerdict {
+        let isPrimary = "\(nodeID) is the primary"
+        if diskFull || has(.diskFull) {
+            return HealthVerdict(.unavailable, "\(isPrimary), but refuses messages because a node can't store them")
+        }
+        guard voters.count(where: \.isWorking) >= quorum else {
+            return HealthVerdict(.unavailable, "\(isPrimary), but has no quorum; a write needs \(quorumText)")
+        }
+        return verdict(of: nodeID, currentCopies: dataMembers.count(where: isCurrent))
+    }
+
+    /// A primary reports no verdict while it is `ok`, unless its version can't report one at all.
+    private func unreportedVerdict(of primary: NodeID) -> HealthVerdict {
+        guard let format, format >= .seventh else {
+            return HealthVerdict(.warning, "\(primary) is the primary; an upgrade of the cluster is not finished")
+        }
+        return verdict(of: primary, currentCopies: dataMembers.count)
+    }
+
+    private func verdict(of primary: NodeID, currentCopies: Int) -> HealthVerdict {
+        let total = dataMembers.count
+        let verb = currentCopies == 1 ? "is" : "are"
+        let copies = total == 1 ? "it has the only copy" : "\(currentCopies) of \(total) copies \(verb) current"
+        return HealthVerdict(currentCopies == total ? .ok : .warning, "\(primary) is the primary; \(copies)")
+    }
+
+    private func isCurrent(_ member: Member) -> Bool {
+        let isOutOfSync = problems.contains { $0.name == .degraded && $0.member == member.id }
+        return member.isWorking && !isOutOfSync && member.lagEntries ?? 0 <= Self.currentLagMax
+    }
+
+    private func has(_ name: StatusProblemName) -> Bool { problems.contains { $0.name == name } }
+
+    private var dataMembers: [Member] { members.filter { $0.kind != .witness } }
+    private var voters: [Member] { members.filter { $0.kind != .learner } }
+    private var quorum: Int { voters.count / 2 + 1 }
+    private var quorumText: String { "\(quorum) of \(voters.count) voters" }
+}
+
+extension ReplicaStatus.Member {
+    fileprivate var isWorking: Bool { reachable != false && isStalled != true }
+}
