@@ -74,7 +74,7 @@ class TimeoutTests: XCTestCase {
         let server = try ServerUnderTest(
             self,
             configure: {
-                $0.receiveTimeout = .milliseconds(20)
+                $0.receiveTimeout = .milliseconds(500)
                 $0.replyBytesPerSecondMin = 1 << 30
             }
         ) {
