@@ -26,6 +26,10 @@ final class HealthTests: ChaosTestCase {
         try await expect("ok", "4 of 4 copies are current", in: cluster)
     }
 
+    func testOneNode() async throws {
+        try await expect("ok", "a is the primary; it has the only copy", in: startCluster(nodes: 1))
+    }
+
     func testPair() async throws {
         let cluster = try await startCluster(nodes: 2, flags: Self.steady)
         try await expect("ok", "2 of 2 copies are current", in: cluster)
@@ -56,7 +60,7 @@ final class HealthTests: ChaosTestCase {
         self.disk = disk
         let flags = Self.steady + ["--segment-size", "1MiB", "--reserve", "256KiB"]
         let cluster = try await startCluster(nodes: nodes, witness: witness, flags: flags, in: disk.path)
-        try await expect("ok", "is the primary", in: cluster)
+        try await expect("warning", "disk-filling", in: cluster)
         let client = cluster.client()
         let content = String(repeating: "x", count: 100_000)
         do throws(TandemError) {
