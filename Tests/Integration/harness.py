@@ -34,6 +34,13 @@ def recipe(heading, replacements, index=0, name="integrations"):
     return block
 
 
+def write_task_example(sandbox):
+    """Writes the manual's tasks.py and app.py. The application does not wait for the worker to create the queue."""
+    sandbox.write("tasks.py", recipe("Define and run a task", {}, name="tasks"))
+    application = recipe("Define and run a task", {'delay="10s", ': ""}, 2, name="tasks")
+    sandbox.write("app.py", f"import tasks\ntasks.emails.create()\n{application}")
+
+
 def wait_until(description, condition, timeout=TIMEOUT):
     deadline = time.monotonic() + timeout
     while not (result := condition()):

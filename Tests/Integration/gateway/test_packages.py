@@ -1,12 +1,11 @@
 """The Python package on a gateway: its defaults, its results, and an account that fills up."""
 
 import contextlib
-import re
 import sys
 import threading
 
 import pytest
-from harness import ROOT, TANDEM, recipe, wait_until
+from harness import TANDEM, recipe, wait_until, write_task_example
 from jetstream import Queue
 from tandem_client import Fail, Rejected, Tandem, Unavailable
 from test_cleanup import handle, start
@@ -101,13 +100,12 @@ def test_an_expired_result_frees_its_space_without_a_gap(sandbox):
     assert "deleted" not in str(gateway.status()["warnings"])
 
 
-def test_the_readme_runs_unchanged_and_its_queue_has_dead_letters(sandbox):
+def test_the_task_example_runs_and_its_queue_has_dead_letters(sandbox):
     _, gateway = start(sandbox)
-    programs = dict(re.findall(r"(?s)```python\n# (\w+)\.py\n(.*?)```", (ROOT / "README.md").read_text()))
+    write_task_example(sandbox)
     python = ["env", f"TANDEM_URL={gateway.url}", sys.executable]
-    sandbox.write("tasks.py", programs["tasks"])
     sandbox.start(*python, "-m", "tandem_client", "work", "tasks")
-    assert sandbox.run(*python, sandbox.write("app.py", programs["app"])) == "sent to a@example.com"
+    assert sandbox.run(*python, "app.py") == "welcomed user 18"
 
     client = Tandem(gateway.url)
     sandbox.run(TANDEM, "queue", "create", "command", "--url", gateway.url)

@@ -11,7 +11,7 @@ from subprocess import PIPE
 
 import pytest
 import requests
-from harness import EXAMPLES, ROOT, TANDEM, TIMEOUT, Sandbox, recipe, wait_until
+from harness import EXAMPLES, ROOT, TANDEM, TIMEOUT, Sandbox, recipe, wait_until, write_task_example
 from secured import Secret
 
 # A script can also install Python packages.
@@ -104,17 +104,26 @@ def clone(sandbox: Sandbox) -> Clone:
     return Clone(sandbox)
 
 
-def test_readme_runs_a_safe_queue_with_a_python_worker(clone: Clone) -> None:
+def assert_safe_and_empty(clone: Clone, name: str) -> None:
+    queue = requests.get(f"http://127.0.0.1:{clone.port + 1}/consumers/{name}", timeout=TIMEOUT).json()
+    assert {"keep": True, "removeHandled": "1d", "attempts": 10, "backlog": 0}.items() <= queue.items()
+
+
+def test_readme_follows_a_message_and_runs_a_safe_queue(clone: Clone) -> None:
     start, run_tests, *rest = commands("README.md")
     assert run_tests.startswith("deploy/test ")
-    for program in blocks("README.md", "python"):
-        clone.sandbox.write(program.splitlines()[0].removeprefix("# "), program)
     clone.start_cluster(start)
+    expected = ["201 Created", "2 of 2 copies", '"content":"hello"', "b is the primary", "resize photo 17"]
+    assert_in_order(clone.run(rest), expected)
+    assert_safe_and_empty(clone, "jobs")
 
-    assert_in_order(clone.run(rest), ["201 Created", "resize photo 17", "sent to a@example.com"])
-    for name in ["jobs", "emails"]:
-        queue = requests.get(f"http://127.0.0.1:{clone.port}/consumers/{name}", timeout=TIMEOUT).json()
-        assert {"keep": True, "removeHandled": "1d", "attempts": 10, "backlog": 0}.items() <= queue.items()
+
+def test_installed_python_package_runs_a_task(clone: Clone) -> None:
+    write_task_example(clone.sandbox)
+    clone.start_cluster("deploy/run")
+    install = ["python3 -m venv .venv", ". .venv/bin/activate", "pip install ./Sources/Client/Python"]
+    assert "welcomed user 18" in clone.run([*install, "python -m tandem_client work tasks &", "python app.py"])
+    assert_safe_and_empty(clone, "emails")
 
 
 def test_tour_survives_its_primary_and_starts_another_cluster(clone: Clone) -> None:
