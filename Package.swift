@@ -247,6 +247,7 @@ let package = Package(
 
         .systemLibrary(name: "CTandemGnuTLSClient", path: "Tests/Support/CGnuTLSClient"),
         library("Tests/Support/SocketTestSupport"),
+        library("Tests/Support/TestSelection"),
         program(
             "deploy/examples",
             name: "messages-example",
@@ -336,7 +337,10 @@ func program(_ path: String, name: String? = nil, _ dependencies: [Target.Depend
 }
 
 func tests(_ path: String, name: String? = nil, _ dependencies: [Target.Dependency], exclude: [String] = []) -> Target {
-    inSwift(.testTarget(name: name ?? folder(of: path), dependencies: dependencies, path: path, exclude: exclude))
+    let dependencies = dependencies + ["TestSelection"]
+    return inSwift(
+        .testTarget(name: name ?? folder(of: path), dependencies: dependencies, path: path, exclude: exclude)
+    )
 }
 
 func cTarget(

@@ -40,6 +40,35 @@ bypass_proxy_for_loopback() {
 # The same in a terminal and in a pipe: with other settings, everything would be compiled again.
 build_settings=(--no-color-diagnostics)
 
+# The build that deploy/run and deploy/test share. The optimizer would take most of its time. It has the run-time checks
+# of a debug build, but the release configuration compiles each module in one job instead of in many batches, and omits
+# the argument parser's self-checks, which take most of a short process's CPU time.
+quick_scratch=$root/.build-run
+quick_settings=(--configuration release -debug-info-format none -Xswiftc -Onone -Xswiftc -enforce-exclusivity=checked
+    -Xswiftc -enable-testing -Xswiftc -no-emit-module-separately-wmo -Xswiftc -use-ld=lld)
+
+# Runs `swift build`, and shortens its output to one line of progress, followed by the diagnostics.
+# Usage: build_with_progress LABEL [OPTION ...]
+build_with_progress() { swift build --package-path "$root" "${build_settings[@]}" "${@:2}" 2>&1 | show_progress "$1"; }
+
+show_progress() {
+    local line began=$SECONDS shown=$SECONDS diagnostics=()
+    local routine='^(\[[0-9]+/|Building |Build (of .* )?complete|Fetch|Comput|Updat|Creating working|Working copy|$)'
+    printf '%s ...' "$1"
+    while IFS= read -r line; do
+        if [[ ! $line =~ $routine ]]; then
+            diagnostics+=("$line")
+        elif [[ -t 1 ]]; then
+            printf '\r\e[K%.79s' "$1 ... $line"
+        elif ((SECONDS - shown >= 10)); then
+            shown=$SECONDS
+            printf .
+        fi
+    done
+    [[ ! -t 1 ]] || printf '\r\e[K%s ...' "$1"
+    say " $((SECONDS - began)) s" "${diagnostics[@]}"
+}
+
 # How the programs that people install are built: faster than by `swift build` alone, and slower to build.
 program_scratch=$root/.build-package
 program_settings=("${build_settings[@]}" --package-path "$root" --scratch-path "$program_scratch"

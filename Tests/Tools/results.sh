@@ -57,20 +57,9 @@ finish() {
 # Lets the current background job use only the processor time that other phases leave idle.
 lower_priority() { renice -n 19 -p "$BASHPID" >/dev/null; }
 
-# Shortens the output of `swift build` to its diagnostics, and a line of progress every half minute.
-show_build_progress() {
-    local line shown=$SECONDS routine='^(\[[0-9]+/|Building |Fetch|Comput|Creating working|Working copy|$)'
-    while IFS= read -r line; do
-        if [[ $line =~ $routine ]]; then
-            ((SECONDS - shown >= 30)) || continue
-            shown=$SECONDS
-        fi
-        say "$line"
-    done
-}
-
+# Usage: print_summary [NOTE ...]
 print_summary() {
-    say '' "All phases: $SECONDS s"
+    say '' "All phases: $SECONDS s" "$@"
     if ((skipped)); then
         say 'Skipped:'
         say "${skip_reasons[@]}" | sort | uniq --count

@@ -6,6 +6,7 @@ import MessageQueries
 import Messaging
 import Node
 import Raft
+import TestSelection
 import XCTest
 
 @testable import HTTPAPI
@@ -96,6 +97,7 @@ final class BacklogTests: APITestCase {
     }
 
     func testMetricsStayBoundedWithManyMailboxesAndStillShowAStalledQueue() async throws {
+        try skipUnlessExhaustive()
         for number in 100..<400 { create("mail-\(number)", jobs: 1) }
         create("paused") { $0.paused = true }
         create("x-large", jobs: 5)
@@ -142,6 +144,7 @@ final class BacklogTests: APITestCase {
     }
 
     func testConsumerAtItsOpenLimitIsReportedInLeasesAndStatus() async throws {
+        try skipUnlessExhaustive()
         for name in ["full", "other"] { create(name) }
         replica.update { state in
             state.consumers.open(1...UInt64(ConsumerLimits.openMax), of: "full", as: .dead)
@@ -156,6 +159,7 @@ final class BacklogTests: APITestCase {
     }
 
     func testNearlyFullConsumerStateIsReportedWithItsLargestPart() async throws {
+        try skipUnlessExhaustive()
         let draft = Draft(sender: "a", recipient: "b", content: String(repeating: "x", count: 75 << 20))
         let schedule = Schedule(draft, due: .latest)
         replica.update { state in

@@ -2,6 +2,7 @@ import APITestSupport
 import Foundation
 import Messaging
 import TandemCoding
+import TestSelection
 import XCTest
 
 /// Compares Tandem's JSON codec with Foundation's.
@@ -38,7 +39,8 @@ final class JSONTests: XCTestCase {
         }
     }
 
-    func testCorruptTextNeverTraps() {
+    func testCorruptTextNeverTraps() throws {
+        try skipUnlessExhaustive()
         var generator = SystemRandomNumberGenerator()
         let text = Array(
             #"{"sender":"alice","recipient":"b\u00e9\ud83d\ude00","content":[1,-2.5e-7,true,{"x":null}]}"#.utf8

@@ -2,6 +2,7 @@ import APITestSupport
 import HTTPAPI
 import Messaging
 import SimulatedDisk
+import TestSelection
 import XCTest
 
 @testable import Consumers
@@ -18,7 +19,8 @@ final class ScanPlanTests: XCTestCase {
     private var steps: [String] = []
     private var stamp: HybridTimestamp = FakeReplica.stamp(of: 100)
 
-    func testThePlanFindsEveryHarmOfRandomChanges() {
+    func testThePlanFindsEveryHarmOfRandomChanges() throws {
+        try skipUnlessExhaustive()
         let replica = FakeReplica()
         for number in 0..<18 { replica.store(from: "s\(number % 2)", to: Self.recipients[number % 3].text, "job") }
         let messages = replica.read(\.messages)

@@ -1,5 +1,6 @@
 import Messaging
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Consumers
@@ -74,6 +75,7 @@ final class ConsumerStateTests: XCTestCase {
     }
 
     func testConsumerTableAndSortedMapBehaveLikeADictionary() throws {
+        try skipUnlessExhaustive()
         var random = SplitMix64(seed: 1)
         var (state, map, expected) = (ConsumerState(), SortedMap<String, UInt64>(), [String: UInt64]())
         for step in UInt64(1)...4000 {

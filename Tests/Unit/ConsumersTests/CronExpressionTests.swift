@@ -1,5 +1,6 @@
 import Foundation
 import Messaging
+import TestSelection
 import XCTest
 
 @testable import Consumers
@@ -167,6 +168,7 @@ final class CronExpressionTests: XCTestCase {
     }
 
     func testCorruptZoneFileIsRejectedOrStaysUsable() throws {
+        try skipUnlessExhaustive()
         let bytes: [UInt8] = try file(of: "Australia/Lord_Howe")
         let expression = try CronExpression("15 2 * * *")
         var rejected: Int = 0

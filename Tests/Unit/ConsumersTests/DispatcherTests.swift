@@ -1,4 +1,5 @@
 import Messaging
+import TestSelection
 import XCTest
 
 @testable import Consumers
@@ -79,7 +80,8 @@ final class DispatcherTests: XCTestCase {
         XCTAssertEqual(run(.deleteMessage(7), on: dispatcher), .success(.done))
     }
 
-    func testNewPrimaryPacksDeadLettersToUnblockAQueue() {
+    func testNewPrimaryPacksDeadLettersToUnblockAQueue() throws {
+        try skipUnlessExhaustive()
         let tomorrow = Self.start.adding(.seconds(86400))
         create("full", open: UInt64(ConsumerLimits.openMax), expires: tomorrow)
         XCTAssertEqual(ConsumerSnapshot(state).heldBack, ["full"])
@@ -100,6 +102,7 @@ final class DispatcherTests: XCTestCase {
     }
 
     func testSchedulesOfOneRecipientLeaveSpaceForOthers() throws {
+        try skipUnlessExhaustive()
         let dispatcher = dispatcher()
         dispatcher.features = []
         func schedule(to recipient: String) -> Result<ConsumerResult, ConsumerError> {

@@ -1,5 +1,6 @@
 import Messaging
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Consumers
@@ -176,6 +177,7 @@ final class ManyConsumersTests: XCTestCase {
     }
 
     func testRoundOfHoldsSpansTurnsAndPassesNoUnreadMessage() throws {
+        try skipUnlessExhaustive()
         let idle = createQueues(2 * Self.stepMax, after: 100)
         state.apply(.create("busy", Self.settings(of: "busy")), at: 1)
         let dispatcher = makeDispatcher(lastMessage: 100)

@@ -1,4 +1,5 @@
 import Messaging
+import TestSelection
 import XCTest
 
 @testable import Consumers
@@ -250,6 +251,7 @@ final class RecurringDispatcherTests: XCTestCase {
     }
 
     func testApplicationAtItsShareLeavesSpaceForTheOperator() throws {
+        try skipUnlessExhaustive()
         func fill(_ creator: (Int) -> Creator, _ prefix: String) throws -> ConsumerError? {
             for number in 1...300 {
                 if let error = try primary.set("\(prefix)\(number)", bytes: 64 << 10, by: creator(number)) {
@@ -265,6 +267,7 @@ final class RecurringDispatcherTests: XCTestCase {
     }
 
     func testTenThousandMessagesAreTheLimitAndAllFire() throws {
+        try skipUnlessExhaustive()
         let definition = Recurring.Definition(
             Draft(sender: "a", recipient: "b", content: ""),
             timetable: .every(.seconds(9))

@@ -2,6 +2,7 @@ import APITestSupport
 import HTTPTypes
 import Logging
 import OpenAPITestSupport
+import TestSelection
 import XCTest
 
 @testable import HTTPAPI
@@ -21,6 +22,7 @@ final class OpenAPITests: XCTestCase {
     }
 
     func testDocumentedSecurityMatchesRoutes() throws {
+        try skipUnlessExhaustive()
         let document = try OpenAPI()
         for operation in try document.operations() {
             let route = try XCTUnwrap(routes.first { "\($0.method) \($0.path)" == operation.name })
@@ -32,6 +34,7 @@ final class OpenAPITests: XCTestCase {
     }
 
     func testDocumentedParametersMatchRoutes() throws {
+        try skipUnlessExhaustive()
         let document = try OpenAPI()
         for operation in try document.operations() {
             let parameters = try document.parameters(of: operation)

@@ -6,6 +6,7 @@ import Raft
 import Replica
 import TandemAPI
 import TandemHTTPTransport
+import TestSelection
 import XCTest
 
 @testable import HTTPAPI
@@ -18,6 +19,7 @@ final class StatusContractTests: XCTestCase {
     typealias Way = (ContractNode) throws -> Reply
 
     func testEveryDocumentedStatusIsReturnedAndNoOther() throws {
+        try skipUnlessExhaustive()
         let check = try ResponseCheck()
         let document = check.document
         for operation in try document.operations() {
@@ -51,6 +53,7 @@ final class StatusContractTests: XCTestCase {
     ]
 
     func testEveryOperationDocumentsHTTPServerRejections() throws {
+        try skipUnlessExhaustive()
         let check = try ResponseCheck()
         for operation in try check.document.operations() {
             let refusals = Self.anywhere + (operation.method == "POST" ? [.lengthRequired] : [])

@@ -3,6 +3,7 @@ import HTTPTypes
 import SocketTestSupport
 import TandemHTTPClient
 import TandemHTTPTransport
+import TestSelection
 import XCTest
 
 /// The bytes of requests, and the parsing of responses.
@@ -102,6 +103,7 @@ final class RequestAndResponseTests: HTTPClientTestCase {
     }
 
     func testLargeBodiesRoundTrip() throws {
+        try skipUnlessExhaustive()
         let server = try serve { connection in
             while let request = connection.readRequest() {
                 connection.write("HTTP/1.1 200 OK\r\nContent-Length: \(request.body.count)\r\n\r\n")

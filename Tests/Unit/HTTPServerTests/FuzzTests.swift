@@ -1,5 +1,6 @@
 import Dispatch
 import HTTPServer
+import TestSelection
 import XCTest
 
 /// Sends mutated, fragmented requests. The server must keep serving other clients and stop cleanly.
@@ -14,6 +15,7 @@ final class FuzzTests: XCTestCase {
     ].map { Array($0.utf8) }
 
     func testServerKeepsServingAfterMalformedRequests() throws {
+        try skipUnlessExhaustive()
         var random = SplitMix64(state: 1)
         let queue = DispatchQueue(label: "answers")
         let server = try ServerUnderTest(

@@ -3,6 +3,7 @@ import HTTPServer
 import Logging
 import SocketTestSupport
 import TandemTesting
+import TestSelection
 import XCTest
 
 class LifecycleTests: XCTestCase {
@@ -234,6 +235,7 @@ class LifecycleTests: XCTestCase {
     }
 
     func testDrainDoesNotWaitForClientsThatDoNotRead() throws {
+        try skipUnlessExhaustive()
         let long = String(repeating: "long", count: 8 << 20)
         let server = try ServerUnderTest(
             self,

@@ -1,6 +1,7 @@
 import Dispatch
 import Foundation
 import HTTPServer
+import TestSelection
 import XCTest
 
 final class LoadTests: XCTestCase {
@@ -8,6 +9,7 @@ final class LoadTests: XCTestCase {
 
     /// libmicrohttpd's own thread stalls when exactly 128 or 256 sockets are ready at once.
     func testServerDoesNotStallWhenClientsExactlyFillLibraryEventBuffer() throws {
+        try skipUnlessExhaustive()
         for count in [128, 256] {
             let queue = DispatchQueue(label: "answers")
             let server = try ServerUnderTest(

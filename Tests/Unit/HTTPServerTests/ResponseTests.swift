@@ -2,6 +2,7 @@ import Dispatch
 import HTTPServer
 import HTTPTypes
 import Synchronization
+import TestSelection
 import XCTest
 
 class ResponseTests: XCTestCase {
@@ -86,6 +87,7 @@ class ResponseTests: XCTestCase {
 
     /// The handler's return, responses from other threads and the deadline all race, 1,200 times.
     func testRacingResponsesAndDeadlineProduceExactlyOneResponse() throws {
+        try skipUnlessExhaustive()
         let answered = Atomic<Int>(0)
         let queue = DispatchQueue(label: "answers", attributes: .concurrent)
         let server = try ServerUnderTest(self) { exchange in

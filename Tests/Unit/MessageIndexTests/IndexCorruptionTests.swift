@@ -1,6 +1,7 @@
 import CTandemIndexVFS
 import Foundation
 import Raft
+import TestSelection
 import XCTest
 
 @testable import MessageIndex
@@ -22,6 +23,7 @@ final class IndexCorruptionTests: XCTestCase {
     }
 
     func testZeroedMisplacedAndTruncatedPagesAreDetected() throws {
+        try skipUnlessExhaustive()
         let intact = try makeFile(through: 4000)
         let size = Self.pageBytes
         let pages = stride(from: 0, to: intact.count, by: size).map { $0..<$0 + size }

@@ -2,6 +2,7 @@ import Foundation
 import Messaging
 import Raft
 import SimulatedDisk
+import TestSelection
 import XCTest
 
 @testable import MessageIndex
@@ -11,6 +12,7 @@ final class LaneIndexTests: XCTestCase {
     private var random = SeededGenerator(seed: 52)
 
     func testSearchesAgreeWithAScanOfTheMessages() throws {
+        try skipUnlessExhaustive()
         let records: [IndexedMessage] = messages(groups: 4)
         let index: MessageIndexStore = try index(records)
         for _ in 0..<150 {
@@ -42,6 +44,7 @@ final class LaneIndexTests: XCTestCase {
     }
 
     func testEveryLaneIsFoundNoLaterThanItsFirstMessage() throws {
+        try skipUnlessExhaustive()
         let records: [IndexedMessage] = messages(groups: 3000)
         let index: MessageIndexStore = try index(records)
         var filter = MessageFilter()

@@ -2,6 +2,7 @@ import Foundation
 import Raft
 import SimulatedDisk
 import Storage
+import TestSelection
 import XCTest
 
 @testable import MessageIndex
@@ -117,6 +118,7 @@ final class MessageIndexStoreTests: XCTestCase {
 
     /// Compares random queries with a linear filter over all messages.
     func testRandomQueriesMatchLinearFilter() throws {
+        try skipUnlessExhaustive()
         var random = SeededGenerator(seed: 4711)
         let view = open()
         var all: [(UInt64, String, String)] = []
@@ -176,6 +178,7 @@ final class MessageIndexStoreTests: XCTestCase {
     }
 
     func testShardsOfDeletedMessagesAreRemoved() throws {
+        try skipUnlessExhaustive()
         let view = open()
         try feed(view, batches: 1...160, keeping: 60_000)
         let names = files
@@ -205,6 +208,7 @@ final class MessageIndexStoreTests: XCTestCase {
 
     /// An index that was built before retention began is a single file.
     func testLargeShardWithFewRetainedMessagesIsRebuilt() throws {
+        try skipUnlessExhaustive()
         let view = open()
         for batch in 1...70 as ClosedRange<UInt64> {
             try feed(view, ((batch - 1) * 1000 + 1...batch * 1000).map { ($0, "alice", "bob") })
@@ -217,6 +221,7 @@ final class MessageIndexStoreTests: XCTestCase {
     }
 
     func testMissingShardCausesRebuild() throws {
+        try skipUnlessExhaustive()
         let view = open()
         try feed(view, batches: 1...100, keeping: 40_000)
         try view.close()
@@ -229,6 +234,7 @@ final class MessageIndexStoreTests: XCTestCase {
     }
 
     func testSearchFailsIfTheOldestShardIsMissing() throws {
+        try skipUnlessExhaustive()
         let view = open()
         try feed(view, batches: 1...40, keeping: 30_000)
         try view.close()

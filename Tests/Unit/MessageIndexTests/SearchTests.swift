@@ -2,6 +2,7 @@ import Foundation
 import Messaging
 import Raft
 import SimulatedDisk
+import TestSelection
 import XCTest
 
 @testable import MessageIndex
@@ -37,6 +38,7 @@ final class SearchTests: XCTestCase {
     }
 
     func testSearchesThatExhaustTheirRowBudgetResumeWithoutLoss() throws {
+        try skipUnlessExhaustive()
         var random = SeededGenerator(seed: 16)
         var expected: [UInt64] = []
         let records = (1...20_000 as ClosedRange<UInt64>).map { id in

@@ -1,3 +1,4 @@
+import TestSelection
 import XCTest
 
 @testable import Messaging
@@ -12,7 +13,8 @@ final class RetainedMessagesTests: XCTestCase {
         var lastAtFloor: UInt64 { entries.last { $0.isMessage && $0.index <= after }?.index ?? 0 }
     }
 
-    func testRetainedMessagesMatchAReferenceModel() {
+    func testRetainedMessagesMatchAReferenceModel() throws {
+        try skipUnlessExhaustive()
         for seed in 1...40 as ClosedRange<UInt64> {
             var state = seed
             func draw(_ count: UInt64) -> UInt64 {

@@ -6,6 +6,7 @@ import Replica
 import SimulatedDisk
 import Synchronization
 import TandemAPI
+import TestSelection
 import XCTest
 
 @testable import Node
@@ -38,6 +39,7 @@ final class BootstrapTests: XCTestCase {
 
     /// A node that is waiting for its cluster gets no messages, while other nodes may have some.
     func testNodeWithoutClusterDisconnectsSubscribers() throws {
+        try skipUnlessExhaustive()
         let cluster = try LocalCluster(2)
         self.cluster = cluster
         try cluster.start(cluster.nodes[0])

@@ -6,6 +6,7 @@ import Messaging
 import Raft
 import Replica
 import Storage
+import TestSelection
 import XCTest
 
 @testable import Node
@@ -14,7 +15,7 @@ import XCTest
 final class CarriedReadTests: XCTestCase {
     private var cluster: LocalCluster!
 
-    override func tearDownWithError() throws { try cluster.tearDown() }
+    override func tearDownWithError() throws { try cluster?.tearDown() }
 
     private func change(_ change: RetentionChange) throws {
         try cluster.eventually("the change is made") { () -> Bool? in
@@ -79,6 +80,7 @@ final class CarriedReadTests: XCTestCase {
     }
 
     func testLaneOfASharedGroupHasOnlyItsOwnMessagesBeforeAndAfterCompaction() throws {
+        try skipUnlessExhaustive()
         cluster = try LocalCluster(1)
         try cluster.startAll()
         let survivors = try fill()
@@ -132,6 +134,7 @@ final class CarriedReadTests: XCTestCase {
     }
 
     func testNodeStartedFromASnapshotServesCompactedMessagesToEveryKindOfRead() throws {
+        try skipUnlessExhaustive()
         cluster = try LocalCluster(3)
         try cluster.startAll()
         let primary = try cluster.primary()
@@ -215,6 +218,7 @@ final class CarriedReadTests: XCTestCase {
     }
 
     func testPageThatATrimInterruptsContinuesWithTheCarriedMessages() throws {
+        try skipUnlessExhaustive()
         cluster = try LocalCluster(1)
         try cluster.startAll()
         let node = try cluster.primary()
@@ -245,6 +249,7 @@ final class CarriedReadTests: XCTestCase {
     }
 
     func testErasureRemovesNamesFromEveryFileOfAPair() throws {
+        try skipUnlessExhaustive()
         cluster = try LocalCluster(3, witness: true)
         try cluster.startAll()
         let survivors = try fill()

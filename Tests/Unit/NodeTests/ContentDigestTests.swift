@@ -5,6 +5,7 @@ import Replica
 import Synchronization
 import TandemAPI
 import TandemHTTPTransport
+import TestSelection
 import XCTest
 
 @testable import Node
@@ -72,6 +73,7 @@ final class ContentDigestTests: XCTestCase {
 
     /// A term, index or round with a changed digit is still well-formed, but no node sent it.
     func testClusterCommitsDespiteBitFlipsInTransit() throws {
+        try skipUnlessExhaustive()
         let cluster = try LocalCluster(3)
         self.cluster = cluster
         try cluster.startAll()

@@ -5,6 +5,7 @@ import Replica
 import SimulatedDisk
 import Storage
 import Synchronization
+import TestSelection
 import XCTest
 
 @testable import Node
@@ -19,6 +20,7 @@ final class FullDiskTests: XCTestCase {
     }
 
     func testAVoterWithAFullDiskStillVotes() throws {
+        try skipUnlessExhaustive()
         let cluster = try LocalCluster(3)
         self.cluster = cluster
         var disks: [NodeID: FaultyDisk] = [:]
@@ -60,6 +62,7 @@ final class FullDiskTests: XCTestCase {
     /// Preallocation is retried while proposals are rejected. The new segment is still empty, so a disk error at that
     /// point loses no data.
     func testB13PreallocationIsRetriedAfterErrorOnFullDisk() throws {
+        try skipUnlessExhaustive()
         // The next segment is preallocated once this one is half full.
         let (cluster, node, disk) = try startAlone { cluster, _ in cluster.lowWaterBytes = 1 << 14 }
         let directory = try XCTUnwrap(node.running).directory

@@ -2,6 +2,7 @@ import Dispatch
 import Raft
 import Synchronization
 import TandemThreads
+import TestSelection
 import XCTest
 
 @testable import Node
@@ -62,7 +63,8 @@ final class InboxTests: XCTestCase {
         XCTAssertEqual(receiver.taken.withLock { $0 }, Array(0..<Receiver.total))
     }
 
-    func testConcurrentSendersAndShortDeadlinesLoseNoElements() {
+    func testConcurrentSendersAndShortDeadlinesLoseNoElements() throws {
+        try skipUnlessExhaustive()
         let inbox = Inbox<Int>()
         let (senders, each) = (4, 20_000)
         for sender in 0..<senders {

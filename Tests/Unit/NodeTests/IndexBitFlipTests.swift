@@ -6,6 +6,7 @@ import Raft
 import Replica
 import SimulatedDisk
 import Storage
+import TestSelection
 import XCTest
 
 @testable import Consumers
@@ -18,6 +19,7 @@ final class IndexBitFlipTests: XCTestCase {
     private let senders: [String] = ["alice", "bob", "carol"]
 
     func testBitFlipsNeverChangeQueryResults() throws {
+        try skipUnlessExhaustive()
         let flips = ProcessInfo.processInfo.environment["TANDEM_LONG_TESTS"] == "1" ? 2000 : 40
         let cluster = try LocalCluster(1)
         defer { XCTAssertNoThrow(try cluster.tearDown()) }

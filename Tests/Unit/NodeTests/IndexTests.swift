@@ -6,6 +6,7 @@ import Messaging
 import Raft
 import Replica
 import Storage
+import TestSelection
 import XCTest
 
 @testable import Node
@@ -22,6 +23,7 @@ final class IndexTests: XCTestCase {
     }
 
     func testFilteredReadFailsFastWhileIndexIsBeingBuilt() throws {
+        try skipUnlessExhaustive()
         let log = try makeLog()
         let last = log.summary.last.index
         let feeder = feeder(log, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
@@ -46,6 +48,7 @@ final class IndexTests: XCTestCase {
     }
 
     func testReadsScanLogAndIndexerRetriesIfIndexCannotBeCreated() throws {
+        try skipUnlessExhaustive()
         let log = try makeLog()
         let last = log.summary.last.index
         // A regular file where the index's directory should be.
@@ -67,6 +70,7 @@ final class IndexTests: XCTestCase {
     }
 
     func testIndexerResumesAfterAnEntryWasMissingFromTheLog() throws {
+        try skipUnlessExhaustive()
         let log = try makeLog()
         let last = log.summary.last.index
         let feeder = feeder(log, MessageIndexStore.open(path: directory + "/view.db") { _ in true })
@@ -81,6 +85,7 @@ final class IndexTests: XCTestCase {
     }
 
     func testPagesAndCountsSkipDeletedMessagesInLogAndIndex() throws {
+        try skipUnlessExhaustive()
         let log = try makeLog()
         let (cluster, last) = (try XCTUnwrap(cluster), log.summary.last.index)
         let store = MessageIndexStore.open(path: directory + "/view.db") { _ in true }
@@ -114,6 +119,7 @@ final class IndexTests: XCTestCase {
     }
 
     func testCountThatRunsOutOfWorkSaysWhereAndTheNextOneContinuesThere() throws {
+        try skipUnlessExhaustive()
         let log = try makeLog()
         let last = log.summary.last.index.rawValue
         let reader = MessageReader(log: log, view: nil, threadsMax: 1, waitingMax: 9, onCorruption: {})

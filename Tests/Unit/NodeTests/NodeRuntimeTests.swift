@@ -8,6 +8,7 @@ import Replica
 import Storage
 import Synchronization
 import TandemAPI
+import TestSelection
 import XCTest
 
 @testable import Node
@@ -167,6 +168,7 @@ final class NodeRuntimeTests: XCTestCase {
     }
 
     func testMessagesSurviveRestartOfAllNodes() throws {
+        try skipUnlessExhaustive()
         let cluster = try makeCluster(3)
         let primary = try cluster.primary()
         for number in 1...50 { _ = try committed(cluster.send("\(number)", to: primary)) }
@@ -199,6 +201,7 @@ final class NodeRuntimeTests: XCTestCase {
 
     /// A client may request the status immediately after its write is acknowledged.
     func testStatusIncludesAcknowledgedWrite() throws {
+        try skipUnlessExhaustive()
         let cluster = try makeCluster(1)
         let replica = try XCTUnwrap(cluster.primary().running?.replica)
         for number in 1...300 as ClosedRange<UInt64> {

@@ -6,6 +6,7 @@ import Raft
 import Replica
 import Storage
 import TandemAPI
+import TestSelection
 import XCTest
 
 @testable import Node
@@ -20,6 +21,7 @@ final class RepairTests: XCTestCase {
     }
 
     func testB14CorruptionFoundAtStartupIsRepairedFromPeers() throws {
+        try skipUnlessExhaustive()
         let cluster = try start(3)
         let through = try send(1...40, in: cluster)
         let damaged = cluster.nodes[2]
@@ -47,6 +49,7 @@ final class RepairTests: XCTestCase {
     }
 
     func testB14EntryCorruptOnAllNodesIsReportedUntilACopyReturns() throws {
+        try skipUnlessExhaustive()
         let cluster = try start(2)
         let through = try send(1...10, in: cluster)
         try cluster.stopAll()
@@ -100,6 +103,7 @@ final class RepairTests: XCTestCase {
     }
 
     func testScrubRepairsUnreadCorruptionOnBackupAndPrimary() throws {
+        try skipUnlessExhaustive()
         let cluster = try start(3, scrubInterval: .milliseconds(200))
         let through = try send(1...40, in: cluster)
         let primary = try cluster.primary()
@@ -116,6 +120,7 @@ final class RepairTests: XCTestCase {
 
     /// If a segment has a summary, startup reads only its membership entries.
     func testB14CorruptMembershipInSealedSegmentIsRepairedFromPeers() throws {
+        try skipUnlessExhaustive()
         let cluster = try start(3)
         let through = try sendMoreThanASegment(in: cluster)
         let damaged = cluster.nodes[2]
@@ -150,6 +155,7 @@ final class RepairTests: XCTestCase {
 
     /// Scrubbing is off here, so the reader that finds the corruption must report it.
     func testCorruptionFoundByIndexerIsRepaired() throws {
+        try skipUnlessExhaustive()
         let cluster = try start(3)
         let through = try sendMoreThanASegment(in: cluster)
         let damaged = cluster.nodes[2]
@@ -186,6 +192,7 @@ final class RepairTests: XCTestCase {
     /// The other nodes have trimmed the entries that this node lost, so it needs no copies. It installs their snapshot
     /// instead.
     func testCorruptEntriesTrimmedByPeersAreReplacedBySnapshot() throws {
+        try skipUnlessExhaustive()
         let cluster = try start(3)
         let text = String(repeating: "x", count: 16 << 10)
         for number in 1...200 { _ = try cluster.send("message \(number). \(text)", to: cluster.primary()) }

@@ -4,6 +4,7 @@ import Messaging
 import Raft
 import Replica
 import Storage
+import TestSelection
 import XCTest
 
 @testable import Node
@@ -53,6 +54,7 @@ final class RetentionTests: XCTestCase {
     }
 
     func testAllNodesRetainTheSameMessages() throws {
+        try skipUnlessExhaustive()
         let cluster = try start(3)
         try retain(RetentionPolicy(maxMessages: 20), in: cluster)
         try send(1...200, in: cluster)
@@ -80,6 +82,7 @@ final class RetentionTests: XCTestCase {
 
     /// A witness has no messages, but it does have a log.
     func testWitnessAppliesRetention() throws {
+        try skipUnlessExhaustive()
         let cluster = try start(2, witness: true)
         try retain(RetentionPolicy(maxMessages: 20), in: cluster)
         try send(1...200, in: cluster)
@@ -92,6 +95,7 @@ final class RetentionTests: XCTestCase {
 
     /// A node whose missing entries were trimmed on all peers recovers without an operator.
     func testNodeCatchesUpAfterPeersTrimTheirLogs() throws {
+        try skipUnlessExhaustive()
         let cluster = try start(3)
         let absent = try XCTUnwrap(cluster.nodes.first { $0.id != (try? cluster.primary().id) })
         try send(1...5, in: cluster)
@@ -168,6 +172,7 @@ final class RetentionTests: XCTestCase {
     }
 
     func testRevocationsReachALaggingNodeInTheSnapshot() throws {
+        try skipUnlessExhaustive()
         let cluster = try start(3)
         let absent = try XCTUnwrap(cluster.nodes.first { $0.id != (try? cluster.primary().id) })
         try cluster.eventually("it has joined") { absent.running?.replica.status.isReady == true ? true : nil }
@@ -182,6 +187,7 @@ final class RetentionTests: XCTestCase {
     }
 
     func testAgeAndSizeLimitsDeleteMessages() throws {
+        try skipUnlessExhaustive()
         let cluster = try start(1)
         try retain(RetentionPolicy(maxBytes: 1 << 20), in: cluster)
         try send(1...120, in: cluster)

@@ -2,6 +2,7 @@ import Messaging
 import Raft
 import Replica
 import Storage
+import TestSelection
 import XCTest
 
 @testable import Node
@@ -16,6 +17,7 @@ final class SnapshotTests: XCTestCase {
     }
 
     func testNodeBehindTrimmedLogInstallsPrimarysSnapshot() throws {
+        try skipUnlessExhaustive()
         let cluster = try LocalCluster(3)
         self.cluster = cluster
         try cluster.startAll()

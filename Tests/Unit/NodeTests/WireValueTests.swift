@@ -2,6 +2,7 @@ import Foundation
 import Messaging
 import Raft
 import Replica
+import TestSelection
 import XCTest
 
 @testable import Node
@@ -102,6 +103,7 @@ final class WireValueTests: XCTestCase {
 
     /// The decoder must not trap on any truncation or replaced byte.
     func testCorruptJSONNeverTraps() throws {
+        try skipUnlessExhaustive()
         let json = try WireJSON.encode(ReplicateBody(append))
         for count in json.indices {
             XCTAssertThrowsError(try WireJSON.decode(ReplicateBody.self, from: Array(json.prefix(count))))

@@ -4,6 +4,7 @@ import Raft
 import Replica
 import Storage
 import TandemAPI
+import TestSelection
 import XCTest
 
 @testable import Node
@@ -71,6 +72,7 @@ final class WitnessTests: XCTestCase {
     }
 
     func testPrimaryWithoutBackupCommitsOneCopyAndReportsDegraded() throws {
+        try skipUnlessExhaustive()
         let cluster = try makeCluster()
         let primary = try cluster.primary()
         XCTAssertEqual(try copies(of: cluster.send("with both", to: primary)), 2)
@@ -96,6 +98,7 @@ final class WitnessTests: XCTestCase {
     }
 
     func testBackupTakesOverWithWitnessVote() throws {
+        try skipUnlessExhaustive()
         let cluster = try makeCluster()
         let first = try cluster.primary()
         _ = try commit("one", to: cluster)

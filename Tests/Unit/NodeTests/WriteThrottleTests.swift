@@ -3,6 +3,7 @@ import Messaging
 import Raft
 import Replica
 import Synchronization
+import TestSelection
 import XCTest
 
 @testable import Node
@@ -42,6 +43,7 @@ final class WriteThrottleTests: XCTestCase {
     }
 
     func testABackupWithAStalledIndexStaysReadyAndSlowsThePrimary() throws {
+        try skipUnlessExhaustive()
         let cluster = try LocalCluster(2)
         cluster.replicaSettings = RaftSettings(electionTimeout: .seconds(3))
         defer { XCTAssertNoThrow(try cluster.tearDown()) }

@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 /// Group C of Pitfalls.md: election bugs in other Raft implementations.
@@ -34,7 +35,8 @@ final class ElectionPitfallTests: XCTestCase {
 
     /// C2: two nodes have a long log and a low term, and two have a short log and a high term. A node with the long log
     /// must learn the high term to win.
-    func testC2CandidateAdoptsHigherTermFromRejectedPreVote() {
+    func testC2CandidateAdoptsHigherTermFromRejectedPreVote() throws {
+        try skipUnlessExhaustive()
         for seed in 1...20 as ClosedRange<UInt64> {
             var network = Network(
                 voters: ["a", "b", "c", "d"],

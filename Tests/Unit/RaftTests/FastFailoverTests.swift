@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 final class FastFailoverTests: XCTestCase {
@@ -102,7 +103,8 @@ final class FastFailoverTests: XCTestCase {
     }
 
     /// Checks the documented failover time of a few tens of milliseconds, excluding disk and network latency.
-    func testKilledLeaderIsReplacedQuickly() {
+    func testKilledLeaderIsReplacedQuickly() throws {
+        try skipUnlessExhaustive()
         for size in [3, 5] {
             var times: [Duration] = []
             for seed in 1...60 as ClosedRange<UInt64> {
@@ -124,7 +126,8 @@ final class FastFailoverTests: XCTestCase {
     }
 
     /// If the host is down, no connection is refused, so failover waits for the election timeout.
-    func testSilentLeaderIsReplacedAfterElectionTimeout() {
+    func testSilentLeaderIsReplacedAfterElectionTimeout() throws {
+        try skipUnlessExhaustive()
         var times: [Duration] = []
         for seed in 1...60 as ClosedRange<UInt64> {
             var network = Network(seed: seed)

@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 /// Linearizable reads on followers, including pitfalls D2, D4 and D5.
@@ -94,7 +95,8 @@ final class FollowerReadTests: XCTestCase {
         XCTAssertEqual(node.takeReady()?.deadline, .milliseconds(50))
     }
 
-    func testFollowerRejectsReadsOverThePendingReadLimit() {
+    func testFollowerRejectsReadsOverThePendingReadLimit() throws {
+        try skipUnlessExhaustive()
         let node = follower()
         var refused = 0
         for ticket in 1...70_000 as ClosedRange<UInt64> { node.step(.read(Ticket(ticket)), now: .zero) }

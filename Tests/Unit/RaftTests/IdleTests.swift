@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 /// An idle leader sends fewer heartbeats without causing elections.
@@ -67,7 +68,8 @@ final class IdleTests: XCTestCase {
     }
 
     /// Peers that acknowledged the last heartbeat count as available throughout the pause.
-    func testWriteToAnIdleLeaderIsAccepted() {
+    func testWriteToAnIdleLeaderIsAccepted() throws {
+        try skipUnlessExhaustive()
         var network = idleNetwork()
         for _ in 0..<20 {
             network.run(for: .milliseconds(190))

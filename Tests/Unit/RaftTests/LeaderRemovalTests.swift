@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 /// A leader that leaves its cluster (pitfall E6; dissertation §4.2.2).
@@ -162,7 +163,8 @@ final class LeaderRemovalTests: XCTestCase {
 
     /// E6: the leader of a pair removes itself, and crashes after each step in turn. Whichever writes survive, the
     /// cluster recovers and keeps every acknowledged entry.
-    func testE6PairSurvivesLeaderCrashAtEveryStepOfRemoval() {
+    func testE6PairSurvivesLeaderCrashAtEveryStepOfRemoval() throws {
+        try skipUnlessExhaustive()
         for change in [.remove("a"), .makeLearner("a")] as [MembershipChange] {
             for steps in 0..<20 {
                 for keptWrites in 0...1 {

@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 /// Group A of Pitfalls.md: log and commit bugs in other Raft implementations.
@@ -191,7 +192,8 @@ final class LogPitfallTests: XCTestCase {
     }
 
     /// A10: 10,000 divergent entries take at most two round trips per term, and appends have no gaps.
-    func testA10BacktrackingSkipsWholeTerms() {
+    func testA10BacktrackingSkipsWholeTerms() throws {
+        try skipUnlessExhaustive()
         // 1,000 entries per term: terms 3, 5, … 21 on a, and terms 2, 4, … 20 on b.
         let mine = [1] + (0..<10_000).map { 3 + 2 * UInt64($0 / 1000) }
         let others = [1] + (0..<10_000).map { 2 + 2 * UInt64($0 / 1000) }

@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 /// One test for each rule in §5.1, §5.2 and §5.4.1 of the Raft paper (extended version).
@@ -217,7 +218,8 @@ final class PaperElectionTests: XCTestCase {
     }
 
     /// "Raft uses randomized election timeouts to ensure that split votes are rare and that they are resolved quickly."
-    func testSplitVotesAreRare() {
+    func testSplitVotesAreRare() throws {
+        try skipUnlessExhaustive()
         var split = 0
         for seed in 1...300 as ClosedRange<UInt64> {
             var network = Network(seed: seed)

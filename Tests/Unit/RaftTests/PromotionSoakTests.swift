@@ -1,9 +1,11 @@
 import Raft
+import TestSelection
 import XCTest
 
 /// Pairs that repeatedly lose a node at a random time, after which an operator promotes the survivor.
 final class PromotionSoakTests: XCTestCase {
-    func testRepeatedPromotionsLoseNoAcknowledgedEntry() {
+    func testRepeatedPromotionsLoseNoAcknowledgedEntry() throws {
+        try skipUnlessExhaustive()
         for seed in 1...60 as ClosedRange<UInt64> {
             var generator = SplitMix64(seed: seed)
             var network = Network(voters: ["a", "b"], seed: seed)

@@ -1,3 +1,4 @@
+import TestSelection
 import XCTest
 
 @testable import Raft
@@ -57,7 +58,8 @@ final class RaftLogTests: XCTestCase {
         }
     }
 
-    func testConflictHintMatchesALinearSearch() {
+    func testConflictHintMatchesALinearSearch() throws {
+        try skipUnlessExhaustive()
         var random = SplitMix64(seed: 5)
         for _ in 0..<300 {
             var term: UInt64 = 1
@@ -134,7 +136,8 @@ final class RaftLogTests: XCTestCase {
     }
 
     /// Compares random appends, truncations, writes and completions with a simple model.
-    func testRandomOperationsMatchAModel() {
+    func testRandomOperationsMatchAModel() throws {
+        try skipUnlessExhaustive()
         for seed in 1...200 as ClosedRange<UInt64> {
             var random = SplitMix64(seed: seed)
             var log = log([1, 1, 1], restored: 3)

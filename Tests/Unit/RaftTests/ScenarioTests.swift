@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 /// Cluster scenarios adapted from the tests of etcd's Raft, if no other file covers them.
@@ -218,7 +219,8 @@ final class ScenarioTests: XCTestCase {
         XCTAssertEqual(network.checker.violations, [])
     }
 
-    func testRepeatedLeaderCrashesUnderLoadLoseNoAcknowledgedEntry() {
+    func testRepeatedLeaderCrashesUnderLoadLoseNoAcknowledgedEntry() throws {
+        try skipUnlessExhaustive()
         var network = Network()
         network.elect("a")
         for _ in 0..<30 {

@@ -1,5 +1,6 @@
 import Foundation
 import Raft
+import TestSelection
 import XCTest
 
 /// Checks the safety invariants on random clusters under random faults, with one seed per run.
@@ -10,7 +11,8 @@ final class SoakTests: XCTestCase {
         ProcessInfo.processInfo.environment[name].flatMap(UInt64.init) ?? standard
     }
 
-    func testInvariantsHoldForEverySeed() {
+    func testInvariantsHoldForEverySeed() throws {
+        try skipUnlessExhaustive()
         let first = number("RAFT_SOAK_FIRST", or: 1)
         var committed = 0
         var elections = 0
@@ -32,7 +34,8 @@ final class SoakTests: XCTestCase {
     }
 
     /// E8: frequent membership changes during partitions, crashes and slow writes.
-    func testE8MembershipChangesUnderFaultsViolateNoInvariant() {
+    func testE8MembershipChangesUnderFaultsViolateNoInvariant() throws {
+        try skipUnlessExhaustive()
         let first = number("RAFT_SOAK_FIRST", or: 1)
         var changes = 0
         for seed in first..<(first + number("RAFT_SOAK_SEEDS", or: 40)) {
@@ -47,7 +50,8 @@ final class SoakTests: XCTestCase {
         XCTAssertGreaterThan(changes, 40 * 2)
     }
 
-    func testTheSameSeedGivesTheSameOutputs() {
+    func testTheSameSeedGivesTheSameOutputs() throws {
+        try skipUnlessExhaustive()
         var trace: UInt64 = 0
         for seed in 1...10 as ClosedRange<UInt64> {
             let records = (0..<2).map { _ in

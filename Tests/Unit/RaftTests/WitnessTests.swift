@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 /// The pair with a witness (Pitfalls.md F1–F11): what the leader sends the witness, when it commits without its backup,
@@ -246,7 +247,8 @@ final class WitnessTests: XCTestCase {
     }
 
     /// The backup never keeps up with the load, so each attempt to rejoin fails and stalls writes.
-    func testBackupThatNeverCatchesUpStallsWritesOnlyOccasionally() {
+    func testBackupThatNeverCatchesUpStallsWritesOnlyOccasionally() throws {
+        try skipUnlessExhaustive()
         var network = pair(settings: RaftSettings(appendEntriesMax: 64))
         network["b"].syncsAtOnce = false
         var waited = 0

@@ -1,6 +1,7 @@
 import Consumers
 import Messaging
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Replica
@@ -73,6 +74,7 @@ final class CollapseTests: LaneTestCase {
     }
 
     func testLongGroupIsCollapsedInStepsAndDelaysNoOther() throws {
+        try skipUnlessExhaustive()
         let queue = try ConsumerFixture { ($0.collapse, $0.delay) = (true, .seconds(2)) }
         try send("a1! b1", to: queue)
         try queue.settle(after: .seconds(3))

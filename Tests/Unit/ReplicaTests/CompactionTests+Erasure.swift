@@ -3,6 +3,7 @@ import Messaging
 import Raft
 import SimulatedDisk
 import Storage
+import TestSelection
 import XCTest
 
 @testable import Replica
@@ -76,6 +77,7 @@ extension CompactionTests {
     }
 
     func testErasureBeginsAlthoughARuleChangesDuringEveryStepOfTheCleaner() throws {
+        try skipUnlessExhaustive()
         try start(format: .latest) { $0.readBytes = 4000 }
         try change(.policy(RetentionPolicy(), RetentionOptions(eraseWithin: 60_000)))
         try send(60, to: "audit")
@@ -103,6 +105,7 @@ extension CompactionTests {
     }
 
     func testErasureRemovesASingleMessageBeyondALargeLimit() throws {
+        try skipUnlessExhaustive()
         try start(format: .latest, segmentBytes: 1 << 20) { $0.blockBytes = 16 << 10 }
         try send(1101, to: "chat")
         try send(1101, to: "news")

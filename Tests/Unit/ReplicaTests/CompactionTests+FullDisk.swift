@@ -4,6 +4,7 @@ import Messaging
 import Raft
 import SimulatedDisk
 import Storage
+import TestSelection
 import XCTest
 
 @testable import Replica
@@ -44,6 +45,7 @@ extension CompactionTests {
     }
 
     func testWorkersThatKeepFailingDoNotUseUpAFullDisk() throws {
+        try skipUnlessExhaustive()
         try startWithSmallBlocks()
         try createQueue("jobs", keep: false)
         try setRule("jobs")
@@ -65,6 +67,7 @@ extension CompactionTests {
     }
 
     func testPassOverLiveMessagesGrowsTheLogByLessThanItsReserve() throws {
+        try skipUnlessExhaustive()
         let seeds: UInt64 = ProcessInfo.processInfo.environment["TANDEM_LONG_TESTS"] == nil ? 12 : 96
         for seed in 1...seeds {
             var random = SplitMix64(seed: seed)
@@ -96,6 +99,7 @@ extension CompactionTests {
     }
 
     func testFirstRuleFreesAFullDiskBehindLiveMessages() throws {
+        try skipUnlessExhaustive()
         try startWithSmallBlocks()
         for _ in 1...10 { try send(10, to: "audit") }
         try fillDisk(with: "chat")
@@ -106,6 +110,7 @@ extension CompactionTests {
     }
 
     func testFullDiskIsFreedAlthoughLessThanAnEighthIsGarbage() throws {
+        try skipUnlessExhaustive()
         try start(format: .latest, segmentBytes: 16 << 10) { $0.sampleCount = 256 }
         for _ in 1...30 { try send(20, to: "audit") }
         for _ in 1...3 { try send(20, to: "chat") }
@@ -120,6 +125,7 @@ extension CompactionTests {
     }
 
     func testFullDiskIsFreedAlthoughLessThanASegmentIsGarbage() throws {
+        try skipUnlessExhaustive()
         try start(format: .latest, segmentBytes: 32 << 10) { $0.sampleCount = 256 }
         holdTime = .zero
         for _ in 1...30 { try send(20, to: "audit") }
@@ -146,6 +152,7 @@ extension CompactionTests {
 
     /// The segments to free hold blocks, so carrying the messages in id order would only use up the reserve.
     func testPolicyFreesAFullDiskOfCarriedMessages() throws {
+        try skipUnlessExhaustive()
         try startWithSmallBlocks()
         try setRule("audit")
         for _ in 1...120 {

@@ -1,6 +1,7 @@
 import Consumers
 import Messaging
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Replica
@@ -120,6 +121,7 @@ extension CompactionTests {
     }
 
     func testConsumerWithoutKeepDoesNotFillTheDisk() throws {
+        try skipUnlessExhaustive()
         try startWithSmallBlocks()
         try createSafeQueue()
         try addReader()
@@ -167,6 +169,7 @@ extension CompactionTests {
     }
 
     func testFormerRecipientFollowsTheCurrentSettingAndWaitsForOtherConsumers() throws {
+        try skipUnlessExhaustive()
         for (age, left) in [(Duration.seconds(30), 0), (.seconds(9000), 40), (nil, 40)] {
             try start(format: .latest)
             try createSafeQueue(age: .seconds(20))
@@ -196,6 +199,7 @@ extension CompactionTests {
     }
 
     func testKeyOfAHookOutlivesItsMessageForThreeDays() throws {
+        try skipUnlessExhaustive()
         for usesPolicy in [false, true] {
             try start(format: .latest)
             try createSafeQueue()

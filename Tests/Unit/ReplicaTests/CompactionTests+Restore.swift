@@ -3,6 +3,7 @@ import Messaging
 import Raft
 import SimulatedDisk
 import Storage
+import TestSelection
 import XCTest
 
 @testable import Node
@@ -10,6 +11,7 @@ import XCTest
 
 extension CompactionTests {
     func testLedgerEqualsAFullScanAfterARestore() throws {
+        try skipUnlessExhaustive()
         for seed in 1...UInt64(2) {
             var random = SplitMix64(seed: seed)
             try start(format: .latest)

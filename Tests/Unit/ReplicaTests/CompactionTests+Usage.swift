@@ -3,6 +3,7 @@ import Messaging
 import Raft
 import SimulatedDisk
 import Storage
+import TestSelection
 import XCTest
 
 @testable import Replica
@@ -238,6 +239,7 @@ extension CompactionTests {
     }
 
     func testRestartedNodeContinuesFromTheSavedLedgerEvenAfterTrims() throws {
+        try skipUnlessExhaustive()
         try start(format: .latest) { $0.readBytes = 4000 }
         try createQueue("jobs")
         try setRule("jobs") { $0.untilHandled = true }
@@ -285,6 +287,7 @@ extension CompactionTests {
     }
 
     func testLedgerEqualsAFullScanAfterRandomChanges() throws {
+        try skipUnlessExhaustive()
         for seed in 1...UInt64(12) {
             var random = SplitMix64(seed: seed)
             try start(format: .latest) {

@@ -2,6 +2,7 @@ import Consumers
 import Messaging
 import Raft
 import Storage
+import TestSelection
 import XCTest
 
 @testable import Replica
@@ -52,6 +53,7 @@ final class ConsumerAttemptTests: XCTestCase {
     }
 
     func testRetriesThatTakeSeveralReadsAreLeasedTogether() throws {
+        try skipUnlessExhaustive()
         let queue = try ConsumerFixture { $0.backoff = [] }
         let job = Draft(sender: "s", recipient: "q", content: String(repeating: "x", count: 100_000))
         let ids = try queue.send(Array(repeating: job, count: 30))

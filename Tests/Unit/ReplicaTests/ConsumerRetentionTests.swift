@@ -2,6 +2,7 @@ import Consumers
 import Messaging
 import Raft
 import Storage
+import TestSelection
 import XCTest
 
 @testable import Replica
@@ -28,6 +29,7 @@ final class ConsumerRetentionTests: XCTestCase {
     }
 
     func testIdleKeepConsumersTogetherWriteOneChangePerSecond() throws {
+        try skipUnlessExhaustive()
         let queue = try idleQueues(50)
         let start = queue.replica.core.applier.appliedIndex
         try sendToOthers(queue, seconds: 5)

@@ -1,5 +1,6 @@
 import Messaging
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Consumers
@@ -50,6 +51,7 @@ final class ConsumerSearchTests: XCTestCase {
     }
 
     func testProgressOfASearchIsInTheReplicatedState() throws {
+        try skipUnlessExhaustive()
         for group in [nil, "g"] {
             let queue = try consumerOfRareJobs()
             let first = try sendRareJob(to: queue, group: group)

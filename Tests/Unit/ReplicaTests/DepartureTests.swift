@@ -1,6 +1,7 @@
 import Consumers
 import Messaging
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Replica
@@ -22,6 +23,7 @@ final class DepartureTests: XCTestCase {
     }
 
     func testExpiredMessagesAreCountedOnceWhetherTheyArePassedOrCompacted() throws {
+        try skipUnlessExhaustive()
         for (group, keep) in [(nil, true), ("g", true), (nil, false), ("g", false)] as [(String?, Bool)] {
             let fixture = try ConsumerFixture { $0.keep = keep }
             var draft = Draft(sender: "s", recipient: "q", content: "job", expires: .after(.seconds(3)))

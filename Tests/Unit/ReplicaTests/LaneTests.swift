@@ -1,5 +1,6 @@
 import Messaging
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Consumers
@@ -207,6 +208,7 @@ final class LaneTests: LaneTestCase {
     }
 
     func testRedriveOfPackedDeadLettersKeepsTheOrderOfEachGroup() throws {
+        try skipUnlessExhaustive()
         let queue = try ConsumerFixture { $0.ordered = true }
         let count = ConsumerLimits.detailedDeadLetters * 6 / 10
         try queue.run(.put(ConsumerSettings(recipient: "q")))

@@ -1,5 +1,6 @@
 import Messaging
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Consumers
@@ -33,6 +34,7 @@ final class LoggedScheduleTests: XCTestCase {
     }
 
     func testBacklogBeyondTheCacheIsDeliveredInOrder() throws {
+        try skipUnlessExhaustive()
         let queue = try ConsumerFixture()
         var numbers: [UInt64] = []
         for _ in 1...3 { numbers += try schedule(Array(repeating: 5000, count: 700), on: queue) }

@@ -1,5 +1,6 @@
 import Messaging
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Consumers
@@ -55,6 +56,7 @@ final class NaiveSelectorTests: XCTestCase {
     private func pick<Value>(_ values: Value...) -> Value { values[Int(random.next(below: UInt64(values.count)))] }
 
     func testLeasesAreThoseThatTheNaiveSelectorAllows() throws {
+        try skipUnlessExhaustive()
         let isLong = ProcessInfo.processInfo.environment["TANDEM_LONG_TESTS"] == "1"
         for seed in 1...UInt64(isLong ? 1500 : 60) where testRun?.totalFailureCount == 0 { try check(seed: seed) }
     }

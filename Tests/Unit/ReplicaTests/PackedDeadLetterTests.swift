@@ -1,5 +1,6 @@
 import Messaging
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Consumers
@@ -48,6 +49,7 @@ final class PackedDeadLetterTests: XCTestCase {
     }
 
     func testRedriveDeliversInOrderWithoutGrowingTheState() throws {
+        try skipUnlessExhaustive()
         for isOrdered in [false, true] {
             let queue = try ConsumerFixture()
             let ids = try fill(queue).map(\.id)
@@ -74,6 +76,7 @@ final class PackedDeadLetterTests: XCTestCase {
     }
 
     func testPackedDeadLettersExpire() throws {
+        try skipUnlessExhaustive()
         let queue = try ConsumerFixture()
         _ = try fill(queue, expires: .after(.milliseconds(5500)))
         try queue.settle(after: .milliseconds(5400))
@@ -83,6 +86,7 @@ final class PackedDeadLetterTests: XCTestCase {
     }
 
     func testRedrivenMessageIsNotLeasedOneMillisecondAfterItExpires() throws {
+        try skipUnlessExhaustive()
         let queue = try ConsumerFixture()
         _ = try fill(queue, expires: .after(.milliseconds(5001)))
         try queue.run(.redrive(ids: nil))

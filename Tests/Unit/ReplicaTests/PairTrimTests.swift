@@ -2,6 +2,7 @@ import Consumers
 import Messaging
 import Raft
 import Storage
+import TestSelection
 import XCTest
 
 @testable import Replica
@@ -36,6 +37,7 @@ final class PairTrimTests: XCTestCase {
 
     /// Three voters make two copies of a carry without the third. A degraded pair must wait for its backup.
     func testPolicyPassesASurvivorWithAVoterDownUnlessItsCarryWouldHaveOneCopy() throws {
+        try skipUnlessExhaustive()
         for third: NodeID in ["c", "w"] {
             (losesCarries, unanswered) = (true, [])
             try start(["a", "b", third])

@@ -2,6 +2,7 @@ import Messaging
 import Raft
 import SimulatedDisk
 import Storage
+import TestSelection
 import XCTest
 
 @testable import Replica
@@ -147,6 +148,7 @@ final class RetentionCheckTests: XCTestCase {
 
     /// A batch is deleted atomically, so the check must scan all of it.
     func testLargeBatchOfExpiredMessagesIsDeleted() throws {
+        try skipUnlessExhaustive()
         let kept = try fill(entries: 66_001, isOneBatch: true) { _ in .after(.seconds(1)) }
         XCTAssertEqual(try excess(kept, RetentionPolicy(), seconds: 90_000), 66_001)
     }

@@ -1,5 +1,6 @@
 import Messaging
 import Synchronization
+import TestSelection
 import XCTest
 
 @testable import Security
@@ -47,6 +48,7 @@ final class ProviderTests: XCTestCase {
     }
 
     func testEveryChangedOrTruncatedTokenIsRejected() throws {
+        try skipUnlessExhaustive()
         let provider = try provider(vectors.map(\.key))
         for token in vectors.map({ Array($0.token.utf8) }) {
             for position in token.indices {

@@ -1,11 +1,13 @@
 import Messaging
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Simulation
 
 final class ConsumerRunTests: XCTestCase {
     func testWorkersDrainTheirQueuesWhileEveryNodeCrashes() throws {
+        try skipUnlessExhaustive()
         for (nodes, keepMessages) in [("3", 0), ("2+w", 30)] {
             var scenario = Scenario(seed: 1, topology: try XCTUnwrap(Topology(nodes)), knobs: Knobs())
             (scenario.knobs.workers, scenario.knobs.keepMessages) = (3, keepMessages)

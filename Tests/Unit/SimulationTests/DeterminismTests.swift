@@ -1,9 +1,11 @@
 import Simulation
+import TestSelection
 import XCTest
 
 /// A seed determines the entire run. `deploy/test simulation` also checks that debug and release builds agree.
 final class DeterminismTests: XCTestCase {
-    func testTheSameSeedGivesTheSameTrace() {
+    func testTheSameSeedGivesTheSameTrace() throws {
+        try skipUnlessExhaustive()
         for seed in 1...4 as ClosedRange<UInt64> {
             let first = World(Swarm.scenario(seed: seed))
             let second = World(Swarm.scenario(seed: seed))
@@ -13,7 +15,8 @@ final class DeterminismTests: XCTestCase {
         }
     }
 
-    func testTracingDoesNotChangeTheRun() {
+    func testTracingDoesNotChangeTheRun() throws {
+        try skipUnlessExhaustive()
         let watched = World(Swarm.scenario(seed: 3))
         var lines = 0
         watched.tracer = { _ in lines += 1 }
@@ -24,7 +27,8 @@ final class DeterminismTests: XCTestCase {
         XCTAssertGreaterThan(lines, 100)
     }
 
-    func testDifferentSeedsGiveDifferentTraces() {
+    func testDifferentSeedsGiveDifferentTraces() throws {
+        try skipUnlessExhaustive()
         let hashes = (1...4 as ClosedRange<UInt64>).map { seed in
             let world = World(Swarm.scenario(seed: seed))
             _ = world.run()

@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Simulation
@@ -18,12 +19,14 @@ final class DistanceTests: XCTestCase {
     }
 
     func testPipeliningSpeedsUpConcurrentWrites() throws {
+        try skipUnlessExhaustive()
         for nodes in ["3", "2+w"] {
             XCTAssertGreaterThan(try writes(nodes, window: 16) / writes(nodes, window: 1), 1.15, nodes)
         }
     }
 
     func testEarlierReleaseGetsOneAppendAtATime() throws {
+        try skipUnlessExhaustive()
         XCTAssertEqual(try writes("3", window: 16, release: .fifth), try writes("3", window: 1, release: .fifth))
     }
 }

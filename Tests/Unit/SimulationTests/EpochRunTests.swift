@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Simulation
@@ -20,6 +21,7 @@ final class EpochRunTests: XCTestCase {
         """
 
     func testSurvivorIsPromotedAfterTwoOfThreeDisksAreLost() throws {
+        try skipUnlessExhaustive()
         let world = try run("nodes 3\n" + wiped)
         XCTAssertEqual(world.statistics.promotionsWithLoss, 1)
         XCTAssertEqual(world.lines.count, 2)
@@ -29,6 +31,7 @@ final class EpochRunTests: XCTestCase {
 
     /// Entries that only the majority has are missing after the promotion, and are checked in their own timeline.
     func testPartitionedMajorityStopsWhenItLearnsOfAPromotion() throws {
+        try skipUnlessExhaustive()
         let cut = "at 1000000 cut a b\nat 1000000 cut b a\nat 1000000 cut a c\nat 1000000 cut c a\n"
         let world = try run("nodes 3\n" + cut + "at 1100000 promote a loss")
         XCTAssertEqual(world.statistics.promotionsWithLoss, 1)
@@ -40,6 +43,7 @@ final class EpochRunTests: XCTestCase {
     }
 
     func testBothNodesStopAfterASplitBrain() throws {
+        try skipUnlessExhaustive()
         let apart = "at 1000000 cut a b\nat 1000000 cut b a\nat 1100000 promote a apart\nat 1100000 promote b apart"
         let world = try run("nodes 2\n" + apart)
         XCTAssertEqual(world.statistics.promotions, 2)
@@ -51,6 +55,7 @@ final class EpochRunTests: XCTestCase {
     // MARK: The oracle
 
     func testOracleDetectsAPromotionThatLosesEntriesReportedAsSafe() throws {
+        try skipUnlessExhaustive()
         let cut = "at 1000000 cut a b\nat 1000000 cut b a\nat 1000000 cut a c\nat 1000000 cut c a\n"
         let world = try run("nodes 3\n" + cut + "at 1100000 promote a loss")
         let line = world.lines[1]
@@ -61,7 +66,8 @@ final class EpochRunTests: XCTestCase {
         XCTAssertEqual(world.oracle.violations.map(\.rule), [.wronglyPromoted])
     }
 
-    func testSeedsGenerateLossyPromotionsAndSplitBrains() {
+    func testSeedsGenerateLossyPromotionsAndSplitBrains() throws {
+        try skipUnlessExhaustive()
         let drawn = (1...400 as ClosedRange<UInt64>).map { Swarm.scenario(seed: $0).faults.map(\.fault) }
         func count(_ policy: PromotionPolicy) -> Int {
             drawn.count { faults in

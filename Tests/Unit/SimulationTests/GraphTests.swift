@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Simulation
@@ -38,7 +39,8 @@ final class GraphTests: XCTestCase {
     }
 
     /// The leader can neither send nor receive, or can only receive. The other two nodes continue.
-    func testCommitsContinueIfTwoOfThreeNodesAreConnected() {
+    func testCommitsContinueIfTwoOfThreeNodesAreConnected() throws {
+        try skipUnlessExhaustive()
         for edges in [0b11_00_00, 0b10_10_00, 0b11_11_10] as [UInt32] {
             let graph = ConnectivityGraph(nodes: 3, edges: edges)
             let trial = GraphTrial(graph, seed: UInt64(edges))

@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Simulation
@@ -12,6 +13,7 @@ final class LifecycleRunTests: XCTestCase {
     }
 
     func testAPairFormsAfterAPowerCutInAnyDiskOperation() throws {
+        try skipUnlessExhaustive()
         for node in ["a", "b"] {
             for operation in 1...20 {
                 let world = try run("nodes 2\nduration 20000\nat 1 trap \(node) drawn \(operation)")
@@ -21,6 +23,7 @@ final class LifecycleRunTests: XCTestCase {
     }
 
     func testANodeRejoinsAfterLosingItsDisk() throws {
+        try skipUnlessExhaustive()
         let loss = "at 100000 crash b lost 0\nat 100001 wipe b\n"
         let world = try run("spares 1\nduration 800000\n" + loss + "at 200000 rejoin f b voter")
         XCTAssertEqual(world.oracle.committed.membership["b"], world.machine("f").member(.voter))
@@ -39,6 +42,7 @@ final class LifecycleRunTests: XCTestCase {
     }
 
     func testWorldIsDeallocatedAfterARun() throws {
+        try skipUnlessExhaustive()
         let members = "at 50000 join f f learner\nat 150000 remove f\n"
         let promotion = "at 300000 crash b lost 0\nat 400000 promote a"
         var world: World? = try run("nodes 2\nspares 1\nduration 2000000\n" + members + promotion)

@@ -1,4 +1,5 @@
 import Replica
+import TestSelection
 import XCTest
 
 @testable import Simulation
@@ -12,6 +13,7 @@ final class LossRunTests: XCTestCase {
     }
 
     func testClusterSurvivesLosingAMinorityOfDisks() throws {
+        try skipUnlessExhaustive()
         let wipe = "at 1000000 crash b lost 2\nat 1000001 wipe b\n"
         XCTAssertGreaterThan(try run("nodes 3\n" + wipe).statistics.acknowledged, 50)
         XCTAssertGreaterThan(try run("nodes 2+w\n" + wipe).statistics.acknowledged, 50)
@@ -21,6 +23,7 @@ final class LossRunTests: XCTestCase {
 
     /// While the backup is out of sync, only the primary has the newest messages.
     func testSimulatorDoesNotWipeADiskThatHasTheOnlyCopyOfAMessage() throws {
+        try skipUnlessExhaustive()
         let out = "at 500000 crash b lost 0\n"
         let wipe = "at 3000000 crash a lost 0\nat 3000001 wipe a\nat 3100000 start a"
         XCTAssertFalse(try run("nodes 2+w\n" + out + wipe).machines[0].isWiped)
@@ -39,6 +42,7 @@ final class LossRunTests: XCTestCase {
         """
 
     func testB18RolledBackNodeIsRejectedAfterEveryRestart() throws {
+        try skipUnlessExhaustive()
         let world = try run("nodes 3\n" + rollback + "at 1400000 start c")
         XCTAssertTrue(world.machines[2].isOutdated)
         XCTAssertTrue(world.machines[2].isReportedOutdated)
@@ -46,6 +50,7 @@ final class LossRunTests: XCTestCase {
     }
 
     func testRollbackIsSkippedIfAPeerCannotDetectIt() throws {
+        try skipUnlessExhaustive()
         let away = "at 400000 crash b process 0\n", back = "at 1400000 start c\nat 1500000 start b"
         let world = try run("nodes 3\n" + away + rollback + back)
         XCTAssertFalse(world.machines[2].isOutdated)

@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Simulation
@@ -14,6 +15,7 @@ final class MembershipTests: XCTestCase {
     }
 
     func testANewNodeBecomesAVoter() throws {
+        try skipUnlessExhaustive()
         let world = try world("at 100000 join f f voter")
         XCTAssertEqual(world.run(), [])
         XCTAssertEqual(members(world), ["a voter", "b voter", "c voter", "f voter"])
@@ -21,6 +23,7 @@ final class MembershipTests: XCTestCase {
     }
 
     func testRemovingThePrimaryElectsANewOne() throws {
+        try skipUnlessExhaustive()
         let world = try world("at 100000 remove any")
         XCTAssertEqual(world.run(), [])
         XCTAssertEqual(members(world), ["b voter", "c voter"])
@@ -28,6 +31,7 @@ final class MembershipTests: XCTestCase {
     }
 
     func testWitnessIsReplacedByANodeWithTheSameName() throws {
+        try skipUnlessExhaustive()
         let world = try world("at 100000 join f w witness\nat 500000 remove w", nodes: "2+w")
         XCTAssertEqual(world.run(), [])
         XCTAssertEqual(members(world), ["a voter", "b voter", "w witness"])

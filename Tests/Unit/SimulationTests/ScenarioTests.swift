@@ -1,12 +1,14 @@
 import Foundation
 import Raft
 import SimulatedDisk
+import TestSelection
 import XCTest
 
 @testable import Simulation
 
 final class ScenarioTests: XCTestCase {
     func testScenarioTextRoundTrips() throws {
+        try skipUnlessExhaustive()
         for seed in 1...200 as ClosedRange<UInt64> {
             let scenario = Swarm.scenario(seed: seed)
             XCTAssertEqual(try Scenario(text: scenario.description), scenario, "seed \(seed)")
@@ -51,6 +53,7 @@ final class ScenarioTests: XCTestCase {
 
     /// Each file reproduces a past bug, and explains it in its first line.
     func testRegressionScenariosPass() throws {
+        try skipUnlessExhaustive()
         let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("Scenarios")
         let names = try FileManager.default.contentsOfDirectory(atPath: folder.path).filter { $0.hasSuffix(".txt") }
         XCTAssertFalse(names.isEmpty)

@@ -1,4 +1,5 @@
 import Simulation
+import TestSelection
 import XCTest
 
 /// A handful of seeds for each kind of cluster; `deploy/test simulation` runs thousands.
@@ -15,18 +16,22 @@ final class SeedTests: XCTestCase {
     }
 
     func testSeedsPassWithOneNode() throws {
+        try skipUnlessExhaustive()
         XCTAssertGreaterThan(try run("1", seeds: 1...6).acknowledged, 50)
     }
 
     func testSeedsPassWithAPair() throws {
+        try skipUnlessExhaustive()
         XCTAssertGreaterThan(try run("2", seeds: 1...6).acknowledged, 50)
     }
 
     func testSeedsPassWithAPairAndAWitness() throws {
+        try skipUnlessExhaustive()
         XCTAssertGreaterThan(try run("2+w", seeds: 1...8).acknowledged, 50)
     }
 
     func testSeedsPassWithThreeNodes() throws {
+        try skipUnlessExhaustive()
         let statistics = try run("3", seeds: 1...8)
         XCTAssertGreaterThan(statistics.acknowledged, 50)
         XCTAssertGreaterThan(statistics.reads, 20)
@@ -34,10 +39,12 @@ final class SeedTests: XCTestCase {
     }
 
     func testSeedsPassWithThreeNodesAndALearner() throws {
+        try skipUnlessExhaustive()
         XCTAssertGreaterThan(try run("3+l", seeds: 1...4).acknowledged, 50)
     }
 
     func testSeedsPassWithFiveNodes() throws {
+        try skipUnlessExhaustive()
         XCTAssertGreaterThan(try run("5", seeds: 1...4).acknowledged, 50)
     }
 }

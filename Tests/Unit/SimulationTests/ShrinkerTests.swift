@@ -1,9 +1,11 @@
 import Simulation
+import TestSelection
 import XCTest
 
 /// Shrinks a scenario that must fail because two of three disks are lost.
 final class ShrinkerTests: XCTestCase {
     func testShrinkerRemovesIrrelevantFaultsAndClients() throws {
+        try skipUnlessExhaustive()
         let text = """
             seed 5
             nodes 3

@@ -1,4 +1,5 @@
 import Raft
+import TestSelection
 import XCTest
 
 @testable import Simulation
@@ -6,6 +7,7 @@ import XCTest
 final class SlowDiskTests: XCTestCase {
     /// Each write takes longer than an election timeout, as on a memory card, a network share or an overloaded disk.
     func testNodesWithSlowDisksElectAPrimaryAgain() throws {
+        try skipUnlessExhaustive()
         for nodes in ["1", "3", "5", "2+w"] {
             for seed in 1...3 as ClosedRange<UInt64> {
                 var scenario = Scenario(seed: seed, topology: try XCTUnwrap(Topology(nodes)), knobs: Knobs())

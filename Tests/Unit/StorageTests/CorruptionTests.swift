@@ -1,6 +1,7 @@
 import Foundation
 import Raft
 import SimulatedDisk
+import TestSelection
 import XCTest
 
 @testable import Storage
@@ -9,6 +10,7 @@ import XCTest
 /// copies repair it (Pitfalls.md B14, B15, R10).
 final class CorruptionTests: CorruptionTestCase {
     func testB15AnyBitFlipInLogIsDetectedAndRepaired() throws {
+        try skipUnlessExhaustive()
         let isLong = ProcessInfo.processInfo.environment["TANDEM_LONG_TESTS"] == "1"
         for sealed in [true, false] {
             let (disk, model) = try makeLog(sealed: sealed)
@@ -38,6 +40,7 @@ final class CorruptionTests: CorruptionTestCase {
     }
 
     func testBitFlipsInWitnessLogAreRepaired() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeLog(sealed: true, isWitness: true)
         for path in [first, second] {
             for offset in 0..<(try end(of: path, on: disk)) {
@@ -49,6 +52,7 @@ final class CorruptionTests: CorruptionTestCase {
 
     /// Each seed overwrites a random byte range with zeros, random bytes or bytes from elsewhere in the file.
     func testB14OverwrittenByteRangeIsRepaired() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeLog(sealed: true)
         // Keep the seal intact, so that recovery does not mistake corruption for a torn write.
         let limit = try end(of: second, on: disk) - 56
@@ -76,6 +80,7 @@ final class CorruptionTests: CorruptionTestCase {
     }
 
     func testMultipleBitFlipsAreRepaired() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeLog(sealed: true)
         let limit = try end(of: second, on: disk) - 56
         for seed in 1...300 as ClosedRange<UInt64> {
@@ -114,6 +119,7 @@ final class CorruptionTests: CorruptionTestCase {
 
     /// Truncates the first segment to every length, then extends each segment by one byte.
     func testSegmentWithWrongLengthIsRepaired() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeLog(sealed: true)
         let bytes = try XCTUnwrap(disk.bytes(of: first))
         for length in 0..<bytes.count {
@@ -130,6 +136,7 @@ final class CorruptionTests: CorruptionTestCase {
     }
 
     func testBitFlipIsToleratedInOneVoteSlotButFatalInTheIdentityFile() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeLog(sealed: true)
         let directory = try open(disk)
         try directory.persist([Persist(token: PersistToken(1), hardState: HardState(term: 9, vote: "b"))])

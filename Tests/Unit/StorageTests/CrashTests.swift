@@ -2,6 +2,7 @@ import Foundation
 import Raft
 import SimulatedDisk
 import Storage
+import TestSelection
 import XCTest
 
 /// Injects each kind of power cut at every operation of a fixed workload. Recovery must restore all acknowledged writes
@@ -36,15 +37,18 @@ final class CrashTests: StorageTestCase {
     }
 
     func testB9B10AcknowledgedWritesSurvivePowerCutAtEveryOperation() throws {
+        try skipUnlessExhaustive()
         try cutPowerAtEveryOperation(of: Workload(seed: 1, calls: 24))
     }
 
     func testWitnessLogSurvivesPowerCutAtEveryOperation() throws {
+        try skipUnlessExhaustive()
         try cutPowerAtEveryOperation(of: Workload(seed: 4, calls: 40, isWitness: true))
     }
 
     /// Includes cases in which only the sync reports the full disk.
     func testAcknowledgedWritesSurvivePowerCutAfterDiskFull() throws {
+        try skipUnlessExhaustive()
         let workload = Workload(seed: 2, calls: 16)
         let rehearsal = FaultyDisk(seed: 0)
         var complete = Progress()
@@ -118,6 +122,7 @@ final class CrashTests: StorageTestCase {
     }
 
     func testPowerCutDuringRecoveryDoesNotChangeRecoveredState() throws {
+        try skipUnlessExhaustive()
         let workload = Workload(seed: 2, calls: 10)
         for operation in stride(from: 40, through: 70, by: 3) {
             let disk = FaultyDisk(seed: UInt64(operation))
@@ -141,6 +146,7 @@ final class CrashTests: StorageTestCase {
 
     /// Each seed cuts the power at random operations, repeatedly on the same disk.
     func testAcknowledgedWritesSurviveRepeatedPowerCuts() throws {
+        try skipUnlessExhaustive()
         for seed in 1...60 as ClosedRange<UInt64> {
             var generator = SeededGenerator(seed: seed)
             var disk = FaultyDisk(seed: seed)

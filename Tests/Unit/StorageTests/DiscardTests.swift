@@ -1,6 +1,7 @@
 import Raft
 import SimulatedDisk
 import Storage
+import TestSelection
 import XCTest
 
 /// A single node can discard the entries that its disk lost. All other entries remain unchanged.
@@ -88,6 +89,7 @@ final class DiscardTests: CorruptionTestCase {
     }
 
     func testDiscardAfterABitFlipLosesAtMostTwoEntries() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeLog(of: [own])
         var mostLost = 0
         for path in [first, second] {
@@ -119,6 +121,7 @@ final class DiscardTests: CorruptionTestCase {
 
     /// A lost sector can contain the records of many small messages.
     func testDiscardAfterLostSectorsKeepsOtherEntries() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeLog(of: [own])
         var lost: [Int] = []
         for path in [first, second] {
@@ -229,6 +232,7 @@ final class DiscardTests: CorruptionTestCase {
 
     /// No further entries are lost, and the next attempt succeeds.
     func testDiscardCanBeRetriedAfterPowerCutAtEveryOperation() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeLog(of: [own])
         for path in [first, second] { disk.flip(bit: 3, ofByte: try end(of: path, on: disk) / 2, in: path) }
         func discard(_ disk: FaultyDisk) throws -> (DataDirectory, LogLoss) {

@@ -1,6 +1,7 @@
 import Raft
 import SimulatedDisk
 import Synchronization
+import TestSelection
 import XCTest
 
 @testable import Storage
@@ -14,6 +15,7 @@ final class DiskFaultTests: StorageTestCase {
     /// fsyncgate (Pitfalls.md B11): a sync fails once, and a retry would report success. The process must not write
     /// again, and the next one must make what it reads from the page cache durable before acknowledging it.
     func testB11SyncErrorIsFatalAndRecoveredStateIsDurable() throws {
+        try skipUnlessExhaustive()
         for operation in 1...(try operationsOfTheWorkload()) {
             let disk = FaultyDisk(seed: UInt64(operation))
             disk.inject(.error, at: operation)
@@ -45,6 +47,7 @@ final class DiskFaultTests: StorageTestCase {
 
     /// A preallocated segment has no data to lose, so it is created again, even if it was already renamed.
     func testErrorDuringPreallocationIsNotFatal() throws {
+        try skipUnlessExhaustive()
         let expected = try contentsOfTheWorkload()
         var survived = 0
         for operation in 1...(try operationsOfTheWorkload()) {
@@ -66,6 +69,7 @@ final class DiskFaultTests: StorageTestCase {
     /// report it after a rename, and any open may exceed the descriptor limit. Retrying the same call must recover from
     /// each of these, even after several failures in a row.
     func testRetrySucceedsIfAnyOperationRunsOutOfSpaceOrFileDescriptors() throws {
+        try skipUnlessExhaustive()
         let expected = try contentsOfTheWorkload()
         for operation in 1...(try operationsOfTheWorkload()) {
             for (fault, count) in [(FaultyDisk.Fault.noRoom, 1), (.noRoom, 4), (.noFile, 1), (.noFile, 4)] {
@@ -97,6 +101,7 @@ final class DiskFaultTests: StorageTestCase {
     /// Pitfalls.md B12, B13: at every fill level, the failed call succeeds once space is available, and the contents
     /// are the same as without the failure.
     func testB12B13RetrySucceedsAfterDiskFullAtEveryFillLevel() throws {
+        try skipUnlessExhaustive()
         let expected = try contentsOfTheWorkload()
         for budget in stride(from: 0, through: 60_000, by: 197) {
             let disk = FaultyDisk(seed: UInt64(budget))
@@ -135,6 +140,7 @@ final class DiskFaultTests: StorageTestCase {
 
     /// The power fails while the disk is still full. Each part of the failed call is either complete or absent.
     func testB19PowerCutOnFullDiskLeavesConsistentState() throws {
+        try skipUnlessExhaustive()
         for budget in stride(from: 12_000, through: 40_000, by: 331) {
             for fate in [PowerLossEffect.lost, .kept, .drawn] {
                 let disk = FaultyDisk(seed: UInt64(budget))

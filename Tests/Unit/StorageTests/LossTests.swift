@@ -1,6 +1,7 @@
 import Raft
 import SimulatedDisk
 import Storage
+import TestSelection
 import XCTest
 
 /// The tail of the log is lost. The directory opens, reports that acknowledged entries may be missing, and continues
@@ -36,6 +37,7 @@ final class LossTests: CorruptionTestCase {
     }
 
     func testTruncatedLastSegmentIsReportedAsLostTail() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeLog(sealed: true)
         let bytes = try XCTUnwrap(disk.bytes(of: second))
         for length in 0..<bytes.count {
@@ -54,6 +56,7 @@ final class LossTests: CorruptionTestCase {
 
     /// The node crashed just after the log rolled over, so the new segment has only a header.
     func testCorruptHeaderOfEmptyLastSegmentLosesNothing() throws {
+        try skipUnlessExhaustive()
         let (disk, _) = try makeLog(sealed: false)
         let bytes = try XCTUnwrap(disk.bytes(of: second))
         disk.plant(Array(bytes[..<64]) + [UInt8](repeating: 0, count: bytes.count - 64), at: second)
@@ -67,6 +70,7 @@ final class LossTests: CorruptionTestCase {
 
     /// The loss is persisted before the log continues, so a crash cannot erase the evidence.
     func testLostTailIsStillReportedAfterPowerCutDuringStartup() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeLog(sealed: true)
         let damages: [(FaultyDisk) -> Void] = [
             { $0.plant(nil, at: self.second) },

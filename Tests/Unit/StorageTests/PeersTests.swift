@@ -1,5 +1,6 @@
 import Raft
 import SimulatedDisk
+import TestSelection
 import XCTest
 
 @testable import Storage
@@ -118,6 +119,7 @@ final class PeersTests: StorageTestCase {
 
     /// A boot that was being persisted during the crash may or may not survive.
     func testRecordedBootsSurvivePowerCutAtEveryOperation() throws {
+        try skipUnlessExhaustive()
         let notes = [(b, 1), (c, 5), (b, 2), (c, 6), (b, 9)] as [(Membership.Member, UInt64)]
         let rehearsal = FaultyDisk(seed: 0)
         let formed = try openFormed(rehearsal)

@@ -4,6 +4,7 @@ import Raft
 import SimulatedDisk
 import Storage
 import Synchronization
+import TestSelection
 import XCTest
 
 /// Tests storage on the real file system.
@@ -31,6 +32,7 @@ final class RealDiskTests: StorageTestCase {
     }
 
     func testWorkloadSurvivesReopen() throws {
+        try skipUnlessExhaustive()
         let directory = try open()
         try directory.adopt(cluster: cluster, bootstrap: [1])
         var model = LogModel()
@@ -77,6 +79,7 @@ final class RealDiskTests: StorageTestCase {
 
     /// Both the writer and readers of `diskSpace` trigger preallocation on the background thread.
     func testPreallocationIsSafeWithConcurrentDiskSpaceQueries() throws {
+        try skipUnlessExhaustive()
         var settings = settings(segmentBytes: 4096, firstSegmentBytes: 1024)
         settings.preparesInBackground = true
         let disk = try RealDisk(path: path)

@@ -1,5 +1,6 @@
 import Raft
 import SimulatedDisk
+import TestSelection
 import XCTest
 
 @testable import Storage
@@ -75,6 +76,7 @@ final class RecoveryTests: StorageTestCase {
 
     /// Tears the last batch at every offset, zeroing either the bytes before it or the bytes after it.
     func testB14TornLastBatchIsDroppedAndZeroed() throws {
+        try skipUnlessExhaustive()
         let (before, kept) = try makeLog(batches: 2)
         let start = try end(of: first, on: before)
         generator = SeededGenerator(seed: 8)

@@ -1,6 +1,7 @@
 import Raft
 import SimulatedDisk
 import Storage
+import TestSelection
 import XCTest
 
 /// Tests repair with matching and non-matching copies.
@@ -93,6 +94,7 @@ final class RepairTests: CorruptionTestCase {
 
     /// Corrupts different fields of adjacent entries. If an entry's chain value is lost, the next cannot be verified.
     func testB15AdjacentEntriesWithAnyCorruptFieldsAreRepaired() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeLog(sealed: true)
         let found = try XCTUnwrap(model.entries.indices.first { $0 > 2 && $0 % 2 == 0 })
         let neighbours = Array(model.entries[found...found + 2])
@@ -149,6 +151,7 @@ final class RepairTests: CorruptionTestCase {
     /// The peer has trimmed the first of two corrupt entries, so this log must adopt the peer's snapshot. The second
     /// corrupt entry may be the one that is needed to prove that both logs have the same history.
     func testTwoCorruptEntriesAreRepairedWhereverThePeerHasTrimmedItsLog() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeLog(sealed: true)
         let places = try model.entries.map { try XCTUnwrap(place(of: $0, on: disk)) }
         for other in places.indices.dropFirst(2) {
@@ -221,6 +224,7 @@ final class RepairTests: CorruptionTestCase {
 
     /// Corruption that occurs while the node runs is detected by a read and repaired without a restart.
     func testB15BitFlipsInOpenLogAreDetectedAndRepaired() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeLog(sealed: true)
         for path in [first, second] {
             for offset in 0..<(try end(of: path, on: disk)) {
@@ -242,6 +246,7 @@ final class RepairTests: CorruptionTestCase {
 
     /// Covers both the startup with corruption and the repair.
     func testRepairCanBeRetriedAfterPowerCutAtEveryOperation() throws {
+        try skipUnlessExhaustive()
         let (disk, model, directory) = try makeDamaged()
         try directory.close()
         let damaged = disk.copy()
@@ -295,6 +300,7 @@ final class RepairTests: CorruptionTestCase {
     }
 
     func testRepairedSegmentCanBeRepairedAgain() throws {
+        try skipUnlessExhaustive()
         let (disk, model, directory) = try makeDamaged()
         try repair(directory, from: model.entries, "the first time")
         try directory.close()

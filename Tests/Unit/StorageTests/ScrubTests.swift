@@ -2,6 +2,7 @@ import Foundation
 import Raft
 import SimulatedDisk
 import Storage
+import TestSelection
 import XCTest
 
 /// Scrubbing finds corruption in entries that no client reads.
@@ -20,6 +21,7 @@ final class ScrubTests: CorruptionTestCase {
     }
 
     func testScrubDetectsBitFlipAtEveryOffset() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeLog(sealed: true)
         for path in [first, second] {
             let stop = try end(of: path, on: disk)
@@ -62,6 +64,7 @@ final class ScrubTests: CorruptionTestCase {
 
     /// The log is appended to, trimmed and replaced between steps.
     func testScrubOfChangingLogReportsNoFalseCorruption() throws {
+        try skipUnlessExhaustive()
         for seed in 1...20 as ClosedRange<UInt64> {
             let directory = try openFormed(FaultyDisk(seed: seed))
             var scrub = ScrubCursor(directory.log)

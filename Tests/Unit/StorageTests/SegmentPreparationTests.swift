@@ -1,6 +1,7 @@
 import Foundation
 import Raft
 import SimulatedDisk
+import TestSelection
 import XCTest
 
 @testable import Storage
@@ -53,6 +54,7 @@ final class SegmentPreparationTests: StorageTestCase {
     }
 
     func testPowerCutDuringOnDemandSegmentCreationLosesNoAcknowledgedWrite() throws {
+        try skipUnlessExhaustive()
         let batch = overflowingBatch()
         let formed = FaultyDisk(seed: 1)
         try openFormed(formed, settings: large).close()
@@ -69,6 +71,7 @@ final class SegmentPreparationTests: StorageTestCase {
     }
 
     func testSegmentHasFullSizeWhenZeroFillIsInterrupted() throws {
+        try skipUnlessExhaustive()
         let path = NSTemporaryDirectory() + "tandem-storage-\(UUID().uuidString)"
         let disk = try RealDisk(path: path)
         addTeardownBlock { try FileManager.default.removeItem(atPath: path) }

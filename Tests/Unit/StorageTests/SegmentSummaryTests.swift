@@ -1,5 +1,6 @@
 import Raft
 import SimulatedDisk
+import TestSelection
 import XCTest
 
 @testable import Storage
@@ -81,6 +82,7 @@ final class SegmentSummaryTests: CorruptionTestCase {
 
     /// The corruption is detected at startup, by a read or by a scrub, and is never served.
     func testBitFlipsInSkippedSegmentAreDetectedAndRepaired() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeAppliedLog()
         for offset in 0..<(try end(of: first, on: disk)) {
             let context = "byte \(offset)"
@@ -128,6 +130,7 @@ final class SegmentSummaryTests: CorruptionTestCase {
     }
 
     func testCorruptTruncatedOrMissingSummaryIsRebuilt() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeAppliedLog()
         let bytes = try XCTUnwrap(disk.bytes(of: summary))
         for offset in bytes.indices {
@@ -179,6 +182,7 @@ final class SegmentSummaryTests: CorruptionTestCase {
 
     /// A repair changes the offsets of the segment's records.
     func testRepairDeletesSummaryBeforeRewritingSegment() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeAppliedLog()
         let old = try XCTUnwrap(disk.bytes(of: summary))
         let damaged = flipped(disk, bit: 1, ofByte: 64 + 40 + 40, in: first)
@@ -273,6 +277,7 @@ final class SegmentSummaryTests: CorruptionTestCase {
 
     /// After a trim, the first segment may start with a truncation back to the snapshot's entry.
     func testFirstSegmentMayStartAfterSnapshotEntry() throws {
+        try skipUnlessExhaustive()
         for cut in 5...40 as ClosedRange<UInt64> {
             let disk = FaultyDisk(seed: 1)
             let directory = try openFormed(disk)
@@ -303,6 +308,7 @@ final class SegmentSummaryTests: CorruptionTestCase {
     // MARK: Random workloads
 
     func testSummariesMatchSegmentsAfterAppendsAndTruncations() throws {
+        try skipUnlessExhaustive()
         var used = 0
         for seed in 1...60 as ClosedRange<UInt64> {
             let disk = FaultyDisk(seed: seed)
@@ -314,6 +320,7 @@ final class SegmentSummaryTests: CorruptionTestCase {
     }
 
     func testSummariesMatchSegmentsAfterTrimsAndInstalls() throws {
+        try skipUnlessExhaustive()
         var used = 0
         for seed in 1...60 as ClosedRange<UInt64> {
             let disk = FaultyDisk(seed: seed)

@@ -1,5 +1,6 @@
 import Raft
 import SimulatedDisk
+import TestSelection
 import XCTest
 
 @testable import Storage
@@ -37,6 +38,7 @@ final class SnapshotCorruptionTests: CorruptionTestCase {
     }
 
     func testBitFlipInSnapshotIsRepairedFromMirror() throws {
+        try skipUnlessExhaustive()
         let (disk, model) = try makeTrimmed()
         let before = try files(on: disk)
         for path in ["base", "base.copy"] {
@@ -141,6 +143,7 @@ final class SnapshotCorruptionTests: CorruptionTestCase {
     /// Corrupts random ranges of logs that were trimmed, replaced and closed. Corruption before the snapshot is
     /// ignored, and the rest is repaired.
     func testRandomCorruptionInLogWithSnapshotIsRepaired() throws {
+        try skipUnlessExhaustive()
         var damaged = 0
         for seed in 1...250 as ClosedRange<UInt64> {
             let disk = FaultyDisk(seed: seed)

@@ -2,6 +2,7 @@ import Foundation
 import Raft
 import SimulatedDisk
 import Storage
+import TestSelection
 import XCTest
 
 /// Injects a power cut at every operation while logs are trimmed and replaced. A snapshot is never recovered without
@@ -35,6 +36,7 @@ final class SnapshotCrashTests: StorageTestCase {
     }
 
     func testB17SnapshotAndLogStayConsistentAfterPowerCutAtEveryOperation() throws {
+        try skipUnlessExhaustive()
         for seed in [1, 4, 7] as [UInt64] {
             let workload = SnapshotWorkload(seed: seed, steps: 40)
             let trims = workload.steps.filter { if case .trim = $0 { true } else { false } }.count
@@ -82,6 +84,7 @@ final class SnapshotCrashTests: StorageTestCase {
 
     /// The first crash may interrupt a trim or an install.
     func testPowerCutDuringRecoveryDoesNotChangeRecoveredState() throws {
+        try skipUnlessExhaustive()
         let workload = SnapshotWorkload(seed: 4, steps: 40)
         for operation in stride(from: 30, through: try operations(of: workload), by: 7) {
             let disk = FaultyDisk(seed: UInt64(operation))
@@ -105,6 +108,7 @@ final class SnapshotCrashTests: StorageTestCase {
 
     /// An error in an essential operation is fatal, and the next process recovers as it would after a crash.
     func testIOErrorAtEveryOperationLeavesRecoverableState() throws {
+        try skipUnlessExhaustive()
         let workload = SnapshotWorkload(seed: 7, steps: 40)
         let count = try operations(of: workload)
         var survived = 0
@@ -124,6 +128,7 @@ final class SnapshotCrashTests: StorageTestCase {
     /// A call that fails on a full disk changes nothing, even if a different call follows. A power cut immediately
     /// after it leaves a valid state.
     func testCallThatFailsOnAFullDiskChangesNothingAtAnyFillLevel() throws {
+        try skipUnlessExhaustive()
         let workload = SnapshotWorkload(seed: 1, steps: 40)
         for budget in stride(from: 4_000, through: 70_000, by: 211) {
             let disk = FaultyDisk(seed: UInt64(budget))

@@ -1,6 +1,7 @@
 import Raft
 import SimulatedDisk
 import Storage
+import TestSelection
 import XCTest
 
 /// B1, B9: a vote costs one write and one sync, and then survives crashes and disk faults.
@@ -27,6 +28,7 @@ final class VoteTests: StorageTestCase {
 
     /// Cuts the power before, during and after each operation, including the copy to the second slot.
     func testB9LastVoteSurvivesPowerCutAtEveryOperation() throws {
+        try skipUnlessExhaustive()
         func run(on disk: FaultyDisk, promised: inout [Term]) throws {
             let directory = try openFormed(disk)
             for term in 1...12 as ClosedRange<UInt64> {
@@ -57,11 +59,13 @@ final class VoteTests: StorageTestCase {
     /// A process is killed between write and sync, so the next one reads a vote that may never reach the disk. If the
     /// power fails during that startup, a torn write must not destroy the previous vote.
     func testB1UnsyncedVoteOfKilledProcessNeverCorruptsPreviousVote() throws {
+        try skipUnlessExhaustive()
         try assertAnUnsyncedVoteIsNotBuiltOn(.powerCutAfter, operation: 1)
     }
 
     /// After a failed sync, another sync would report success without writing the vote.
     func testB11VoteWithFailedSyncNeverCorruptsPreviousVote() throws {
+        try skipUnlessExhaustive()
         try assertAnUnsyncedVoteIsNotBuiltOn(.error, operation: 2)
     }
 

@@ -1,6 +1,7 @@
 import Raft
 import SimulatedDisk
 import Storage
+import TestSelection
 import XCTest
 
 /// A witness stores commands without payloads. Their chain values cannot be recomputed, so the header checksum protects
@@ -66,6 +67,7 @@ final class WitnessLogTests: StorageTestCase {
     }
 
     func testAnyBitFlipInRecordWithoutPayloadIsDetected() throws {
+        try skipUnlessExhaustive()
         let disk = FaultyDisk(seed: 1)
         let directory = try openFormed(disk)
         let entries = Workload.entries(5, term: 2, after: LogModel(), using: &generator).map(\.withoutPayload)

@@ -1,6 +1,7 @@
 import Foundation
 import SocketTestSupport
 import TandemClient
+import TestSelection
 import XCTest
 
 // These classes run the inherited tests with the other transport. SwiftPM finds only those that also have a test.
@@ -84,6 +85,7 @@ final class URLSessionTests: TandemClientTestCase {
     }
 
     func testEventsLargerThanTheBufferArriveOnceAndInOrder() async throws {
+        try skipUnlessExhaustive()
         let content = String(repeating: "x", count: 1_200_000)
         let node = try node { _, request in
             let after = request.field("Last-Event-ID").flatMap { UInt64($0) } ?? 0

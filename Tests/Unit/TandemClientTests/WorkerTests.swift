@@ -3,6 +3,7 @@ import Messaging
 import SocketTestSupport
 import Synchronization
 import TandemClient
+import TestSelection
 import XCTest
 
 /// The worker against responses in an order that a real cluster produces only by chance.
@@ -280,6 +281,7 @@ final class WorkerTests: TandemClientTestCase {
     }
 
     func testHandlerThatIgnoresItsCancellationLosesItsSlot() async throws {
+        try skipUnlessExhaustive()
         let worker = try startWorker(slots: 1) { request, count in
             switch (request, count) {
             case ("lease", 1): Self.deliveries(["L1": 1])

@@ -2,6 +2,7 @@ import Foundation
 import ProcessTestSupport
 import TandemClient
 import TandemTesting
+import TestSelection
 import XCTest
 
 /// Runs the `console` blocks of README.md and docs/, and compares their output with the documented output.
@@ -32,10 +33,17 @@ final class DocumentedCommandTests: SystemTestCase {
         }
     }
 
+    func testCommandOutputMatchesTheReadme() async throws {
+        let commands = try commands(of: "README.md")
+        XCTAssertFalse(commands.isEmpty)
+        try await run(commands, of: "README.md")
+    }
+
     func testCommandOutputMatchesTheDocumentation() async throws {
+        try skipUnlessExhaustive()
         let folder = Self.root.appendingPathComponent("docs").path
         let pages = try FileManager.default.subpathsOfDirectory(atPath: folder).sorted().map { "docs/\($0)" }
-        for page in ["README.md"] + pages where page.hasSuffix(".md") {
+        for page in pages where page.hasSuffix(".md") {
             let commands = try commands(of: page)
             if !commands.isEmpty { try await run(commands, of: page) }
         }

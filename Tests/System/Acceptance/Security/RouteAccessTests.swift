@@ -4,6 +4,7 @@ import OpenAPITestSupport
 import Security
 import TandemClient
 import TandemTesting
+import TestSelection
 import XCTest
 
 /// Every operation in openapi.yaml, which a contract test keeps equal to the route table, on each kind of node.
@@ -17,6 +18,7 @@ final class RouteAccessTests: SecuredClusterTestCase {
     ]
 
     func testNoRouteServesAnUnauthorizedCaller() async throws {
+        try skipUnlessExhaustive()
         let cluster = try await start(nodes: 2, witness: true)
         let admin = cluster.client()
         let message = try await admin.send(from: "carol", to: "alice", content: Self.confidential)

@@ -6,6 +6,7 @@ import Logging
 import Messaging
 import Security
 import Synchronization
+import TestSelection
 import XCTest
 
 @testable import HTTPAPI
@@ -102,6 +103,7 @@ final class AuditLogTests: SecuredTestCase {
     }
 
     func testFloodOfDenialsIsLimitedAndHidesNoOtherStatus() throws {
+        try skipUnlessExhaustive()
         for _ in 1...1000 { _ = try get("/status") }
         XCTAssertLessThan(lines.count, 500)
         _ = try get("/status", user("bob"))

@@ -9,6 +9,7 @@ import Replica
 import Security
 import TandemAPI
 import TandemHTTPTransport
+import TestSelection
 import XCTest
 
 @testable import HTTPAPI
@@ -27,6 +28,7 @@ final class AuthorizationTests: SecuredTestCase {
     }
 
     func testEveryRouteRejectsInvalidCredentialsBeforeReadingTheBody() throws {
+        try skipUnlessExhaustive()
         revoke("eve")
         let cases: [(Transport, HTTPFields, String)] = [
             (.tls, [:], "token-missing"), (.proxy, [:], "token-missing"), (.plain, try staff(.admin), "tls-required"),

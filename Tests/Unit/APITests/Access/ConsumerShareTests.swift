@@ -3,6 +3,7 @@ import HTTPServer
 import HTTPTypes
 import Messaging
 import Security
+import TestSelection
 import XCTest
 
 @testable import Consumers
@@ -73,6 +74,7 @@ final class ConsumerShareTests: SecuredTestCase {
     }
 
     func testOpenMessagesOfAPrefixScopeStopOnlyItsOtherConsumers() throws {
+        try skipUnlessExhaustive()
         for name: ExactText in ["a.full", "a.other", "b.other"] { create(name) }
         let holder: HTTPFields = try user("bob") { $0.scopes = [.receivePrefix("a."), .receivePrefix("b.")] }
         let last = UInt64(ConsumerLimits.openMax)
@@ -84,6 +86,7 @@ final class ConsumerShareTests: SecuredTestCase {
     }
 
     func testOpenMessagesOfAConfinedApplicationStopOnlyItsOtherConsumers() throws {
+        try skipUnlessExhaustive()
         for name: ExactText in ["a.full", "a.other", "b.other"] { create(name) }
         let messages: [OpenMessage] = (1...40).map { (id: UInt64) in
             var message = OpenMessage(id: id, state: .dead, attempt: 1, stamp: .zero, since: .latest, until: .latest)
@@ -106,6 +109,7 @@ final class ConsumerShareTests: SecuredTestCase {
     }
 
     func testSchedulesOfAConfinedApplicationStopOnlyItsOwn() throws {
+        try skipUnlessExhaustive()
         func schedule(to prefix: ExactText) throws -> String {
             let body = #"{"sender":"\#(prefix.text)","recipient":"\#(prefix.text)new","content":"x","deliver":"1h"}"#
             return try post("/messages", application(prefix), body).outcome
@@ -119,6 +123,7 @@ final class ConsumerShareTests: SecuredTestCase {
     }
 
     func testSchedulesOfOtherSendersDoNotUseTheShareOfAConfinedApplication() throws {
+        try skipUnlessExhaustive()
         replica.update { $0.consumers.logSchedules(count: 160_000, for: ["a.1"], from: "eve") }
         fill("z", mebibytes: 50)
         let body = #"{"sender":"a.","recipient":"a.new","content":"x","deliver":"1h"}"#
@@ -157,6 +162,7 @@ final class ConsumerShareTests: SecuredTestCase {
     }
 
     func testDeduplicationIDsInAllQueuesOfAConfinedApplicationStopOnlyItsOwn() throws {
+        try skipUnlessExhaustive()
         let keys: [SentKey] = (1...9000).map { SentKey(key: UInt128($0), id: $0, since: .latest) }
         for name: ExactText in ["a.", "a.1", "a.2", "a.3", "b.1"] {
             create(name)
@@ -187,6 +193,7 @@ final class ConsumerShareTests: SecuredTestCase {
     }
 
     func testApplicationWithManyQueuesDoesNotTakeAllMetrics() throws {
+        try skipUnlessExhaustive()
         configuration.subjectLimits.rate = 0
         let job = Message(Draft(sender: "a.1", recipient: "a.1", content: "job"), id: 1, hlc: .zero)
         let (busy, other) = (try application("a."), try application("b."))
@@ -199,6 +206,7 @@ final class ConsumerShareTests: SecuredTestCase {
     }
 
     func testLastPartOfTheStateIsReservedForTheOperator() throws {
+        try skipUnlessExhaustive()
         let draft = #""sender":"a.x","recipient":"a.x","content":"x""#
         func outcomes(as headers: HTTPFields) throws -> [String] {
             let requests: [(HTTPRequest.Method, String, String)] = [
