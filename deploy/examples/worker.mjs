@@ -29,3 +29,5 @@ try {
   console.error(`${error}`);
   process.exitCode = 1;
 }
+// An open pool, or a handler that ignores its signal, would keep the process alive after its job was released.
+process.exit();
