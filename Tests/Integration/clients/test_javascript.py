@@ -1,7 +1,7 @@
 """Runs the JavaScript package's own tests, and what only its worker does about blocks."""
 
 import pytest
-from harness import TANDEM, TIMEOUT, wait_until
+from harness import TANDEM, TIMEOUT, recipe, wait_until
 from tandem_client import ResultTimeout, Tandem
 from workers import HERE, NODE, start_worker
 
@@ -28,3 +28,16 @@ def test_a_job_that_arrives_while_the_event_loop_is_blocked_runs_once(sandbox, p
         jobs[1].result(8)
     (sandbox.directory / "a").touch()
     assert [job.result(TIMEOUT) for job in jobs] == [None, None]
+
+
+def test_the_documented_worker_exits_although_its_handler_still_runs(sandbox, plain, queue):
+    sandbox.example("worker.mjs")
+    replacements = {
+        "`sent to ${job.content.to}`": "new Promise(() => setInterval(() => process.emit('SIGTERM'), 50))",
+        "concurrency: 8": "grace: 0",
+        "emails": queue.name,
+    }
+    program = sandbox.write("app.mjs", recipe("JavaScript", replacements, index=2, name="clients"))
+    queue.enqueue(1)
+    assert sandbox.start(NODE, program, env={"TANDEM_URL": plain.url}).wait(TIMEOUT) == 0
+    assert queue.status()["waiting"] == 1

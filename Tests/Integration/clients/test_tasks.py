@@ -16,7 +16,8 @@ from opentelemetry import trace
 from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
-from tandem_client import AsyncTandem, JobFailed
+from proxy import Proxy
+from tandem_client import AsyncTandem, JobFailed, OutcomeUnknown, Rejected, Tandem
 from workers import PYTHON, processes_in
 
 MORE_TASKS = """
@@ -82,6 +83,7 @@ def test_the_command_explains_its_mistakes(project):
         (["json"], "There are no tasks in json"),
         (["tasks", "--queue=emials"], "The queues are: emails"),
         (["tasks", "--timeout=soon"], "not a duration"),
+        (["tasks", "--threads=1", "--preload"], "--preload forks child processes"),
     ]:
         command = [PYTHON, "-m", "tandem_client", "work", *arguments]
         process = project.start(*command, env={"TANDEM_URL": f"127.0.0.1:{project.port()}"}, stderr=subprocess.PIPE)
@@ -234,6 +236,23 @@ def test_the_sender_and_the_task_share_a_trace(queue):
     assert run.name == "run traced"
     assert (run.parent.span_id, query.parent.span_id) == (request.context.span_id, run.context.span_id)
     assert query.context.trace_id == request.context.trace_id
+
+
+def test_a_key_makes_one_job_whatever_the_trace(plain, queue):
+    tracer = TracerProvider().get_tracer("application")
+
+    @tracer.start_as_current_span("request")
+    def enqueue(client, argument, key=None):
+        return client.queue(queue.name).task(lambda _: None, name="keyed").using(key=key).enqueue(argument).id
+
+    direct = Tandem(plain.url)
+    assert enqueue(direct, 1, "order-1") == enqueue(direct, 1, "order-1")
+    with pytest.raises(Rejected, match="already used"):
+        enqueue(direct, 2, "order-1")
+    with Proxy(plain.url, losses=100) as proxy, pytest.raises(OutcomeUnknown) as failure:
+        enqueue(Tandem(proxy.url, timeout=0.5), 3)
+    enqueue(direct, 3, failure.value.key)
+    assert queue.status()["unread"] == 2
 
 
 def test_mypy_checks_the_arguments_of_enqueue_and_create(project):

@@ -3,18 +3,20 @@
 import concurrent.futures
 import itertools
 import os
+import re
 import shutil
 import signal
 import subprocess
 import threading
 import time
+from pathlib import Path
 
 import pytest
 import requests
 import yaml
 from harness import ROOT, TANDEM, TIMEOUT, find_primary, kill, recipe, wait_for_http, wait_until
 from tandem_client import JobFailed, Tandem
-from workers import HERE, PYTHON
+from workers import HERE, PYTHON, processes_in
 
 TASKS = 5000
 GUNICORN = "gunicorn mysite.wsgi --bind=127.0.0.1:{port} --workers=2"
@@ -81,22 +83,32 @@ class Project:
         urls = ",".join(node.url for node in self.nodes)
         self.client = Tandem(urls, timeout=TIMEOUT)
         self.environment = {"PYTHONPATH": str(package), "TANDEM_URL": urls, "TANDEM_BINARY": TANDEM}
+
+    def create_shop(self):
         self.run("-m", "django", "startproject", "mysite", ".")
-        shutil.copytree(HERE / "shop", sandbox.directory / "shop")
-        database = {"ENGINE": "django.db.backends.postgresql", "HOST": "127.0.0.1", "PORT": self.database.port}
-        self.configure(f"DATABASES['default'] = {database | {'NAME': 'postgres', 'USER': 'postgres'}}")
-        self.configure(recipe("Set up", {}, index=1, name="django") + "INSTALLED_APPS += ['shop']")
+        shutil.copytree(HERE / "shop", self.sandbox.directory / "shop")
+        self.set_up("mysite/settings.py")
+        self.configure("INSTALLED_APPS += ['shop']")
         self.run("manage.py", "migrate", "auth")
 
+    def set_up(self, settings):
+        self.settings = settings
+        database = {"ENGINE": "django.db.backends.postgresql", "HOST": "127.0.0.1", "PORT": self.database.port}
+        self.configure(f"DATABASES['default'] = {database | {'NAME': 'postgres', 'USER': 'postgres'}}")
+        self.configure(recipe("Set up", {}, index=1, name="django"))
+
     def configure(self, code):
-        with open(self.sandbox.directory / "mysite/settings.py", "a") as settings:
+        with open(self.sandbox.directory / self.settings, "a") as settings:
             print(code, file=settings)
 
-    def start(self, *arguments):
-        return self.sandbox.start(PYTHON, *arguments, env=self.environment)
+    def start(self, *arguments, **options):
+        return self.sandbox.start(PYTHON, *arguments, env=self.environment, **options)
 
     def run(self, *arguments):
-        assert self.start(*arguments).wait(4 * TIMEOUT) == 0
+        process = self.start(*arguments, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        output = process.communicate(timeout=8 * TIMEOUT)[0]
+        assert process.returncode == 0, output
+        return output
 
     def shell(self, code):
         self.run("manage.py", "shell", "--command", code)
@@ -113,7 +125,9 @@ def package(tmp_path_factory):
 
 @pytest.fixture
 def project(sandbox, package):
-    return Project(sandbox, package)
+    project = Project(sandbox, package)
+    project.create_shop()
+    return project
 
 
 def test_the_features_of_djangos_guide(project):
@@ -141,6 +155,7 @@ def test_a_worker_cleans_up_between_tasks(sandbox, project):
     assert (sandbox.directory / "cache-closed").exists()
     assert sandbox.run("psql", f"postgresql://postgres@127.0.0.1:{project.database.port}", "-tc", drop) == "t"
     assert call("has_group", "none") is False
+    assert [call("count_loops"), call("count_loops")] == [1, 1]
     with pytest.raises(JobFailed, match="timed out"):
         call("hang")
     assert (sandbox.directory / "cleaned-up").exists()
@@ -151,13 +166,92 @@ def test_a_worker_cleans_up_between_tasks(sandbox, project):
     assert queue.job(sent.json()["id"]).result(TIMEOUT)["value"] is False
 
 
-def test_a_module_of_tasks_can_apply_gevents_patches(sandbox, node):
-    tasks = recipe("Define and run a task", {}, name="tasks")
-    sandbox.write("tasks.py", f"from gevent import monkey\nmonkey.patch_all()\n{tasks}")
-    job = Tandem(node.url).queue("emails").enqueue({"task": "welcome", "args": [17]}, result=True)
-    command = ["-m", "tandem_client", "work", "tasks", "--processes=1", "--until-empty"]
-    assert sandbox.start(PYTHON, *command, env={"TANDEM_URL": node.url}).wait(TIMEOUT) == 0
-    assert job.result() == "welcomed user 17"
+def test_a_job_is_stored_once_all_transactions_have_committed(project):
+    project.configure("DATABASES['other'] = dict(DATABASES['default'])")
+    project.shell("import shop.commits")
+
+
+def test_the_test_runner_leaves_the_real_cluster_alone(project):
+    project.configure(f"TASKS['default']['OPTIONS']['URL'] = {project.nodes[0].url!r}")
+    for processes in ("1", "2"):
+        output = project.run("manage.py", "test", "shop.cases", "--parallel", processes)
+        assert "Ran 4 tests" in output and "TEST_RUNNER" not in output
+    assert not list(project.client.messages())
+    project.configure("del TEST_RUNNER")
+    assert "TEST_RUNNER" in project.run("manage.py", "test", "shop.cases.First.test_leaves_a_job")
+
+
+@pytest.mark.parametrize("slots", ["--processes=3", "--threads=3"])
+def test_each_timeout_and_crash_sends_one_task_finished(sandbox, project, slots):
+    queue = project.client.queue("default")
+    queue.create(attempts=1)
+    calls = [("sleep", [False]), ("sleep", [True]), ("hang", [])] + [("crash", [])] * ("processes" in slots)
+    jobs = queue.enqueue_many([{"task": f"shop.tasks.{name}", "args": args} for name, args in calls])
+    output = project.run("manage.py", "tandem_worker", "--queue=default", slots, "--timeout=1", "--until-empty")
+    finished = re.findall(r"default:(\d+) finished (\w+)", (sandbox.directory / "signals").read_text())
+    assert sorted(finished) == sorted((str(job.id), "FAILED") for job in jobs)
+    assert output.count("(shop.tasks.sleep): attempt 1 failed: timed out") == 2
+    assert len(re.findall(r'shop/tasks.py", line \d+,? in sleep', output)) >= 2
+
+
+def test_a_worker_starts_in_an_untidy_project_and_says_what_is_wrong(sandbox, project):
+    for package in ("legacy", "reports", "reports/tasks"):
+        (sandbox.directory / package).mkdir()
+        sandbox.write(f"{package}/__init__.py", "")
+    sandbox.write("legacy/tasks.py", "import missing_library")
+    sandbox.write("reports/tasks/nightly.py", recipe("Attempts and periodic tasks", {}, name="django"))
+    project.configure("INSTALLED_APPS += ['legacy', 'reports']; TIME_ZONE = 'Asia/Tokyo'")
+    project.configure("TASKS['default']['OPTIONS']['QUEUE_SETTINGS'] = {'attempts': 3}")
+    project.client.queue("default").create()
+    command = ["manage.py", "tandem_worker", "--processes=1", "--until-empty", "-v2"]
+    output = project.run(*command)
+    assert output.count("Can't import legacy.tasks") == 1 and re.search("queue set default .* --attempts 3", output)
+    [periodic] = project.client.request("GET", "/recurring")["recurring"]
+    assert periodic["timeZone"] == "Asia/Tokyo"
+
+    manage = (sandbox.directory / "manage.py").read_text()
+    sandbox.write("manage.py", manage.replace("django.core.management", "configurations.management"))
+    # django-configurations sets the older mail settings, which conflict with this one.
+    project.configure("del MAILERS")
+    project.configure("import configurations\nsettings = {k: v for k, v in globals().items() if k.isupper()}")
+    project.configure("Site = type('Site', (configurations.Configuration,), settings)")
+    project.environment["DJANGO_CONFIGURATION"] = "Site"
+    sandbox.write("legacy/tasks.py", "from django.db import connection\nconnection.connect()")
+    project.client.request("POST", f"/recurring/{periodic['name']}/run")
+    for name in ("default", "emails"):
+        project.client.queue(name).enqueue({"task": "shop.tasks.backend_pid"}, result=True)
+    output = project.run(*command, "--preload")
+    assert output.count("(shop.tasks.backend_pid): attempt 1 succeeded") == 2
+    results = [each for each in project.client.messages() if ".results." in each["recipient"]]
+    assert len({each["content"]["value"]["value"] for each in results}) == 2
+    # The project has no table of sessions.
+    assert "clear_sessions): attempt 1 failed" in output and project.client.queue("default").status()["dead"] == 1
+
+
+@pytest.mark.timeout(900)
+def test_wagtail_needs_only_settings(sandbox, package, report):
+    project = Project(sandbox, package)
+    project.run("-m", "wagtail.bin.wagtail", "start", "mysite", ".")
+    project.set_up("mysite/settings/base.py")
+    project.configure("INSTALLED_APPS = list(dict.fromkeys([*INSTALLED_APPS, 'django.contrib.postgres']))")
+    project.configure("TASKS['default']['QUEUES'] += ['reports']")
+    project.configure("TASKS['default']['OPTIONS']['QUEUE_SETTINGS'] = {'attempts': 1}")
+    project.run("manage.py", "migrate")
+    shutil.copy(HERE / "wagtail_editor.py", sandbox.directory)
+
+    def memory_after(edits, *options):
+        """The MiB of all of the worker's processes. Each has its share of a shared page."""
+        worker = project.start("manage.py", "tandem_worker", "--processes=2", *options)
+        project.shell(f"import wagtail_editor; wagtail_editor.edit({edits})")
+        usage = "".join(Path(f"/proc/{pid}/smaps_rollup").read_text() for pid in processes_in(sandbox.directory))
+        worker.terminate()
+        assert worker.wait(TIMEOUT) == 0
+        return sum(map(int, re.findall(r"(?m)^Pss: +(\d+)", usage))) / 1024
+
+    separate, preloaded = memory_after(10), memory_after(200, "--preload")
+    assert project.client.queue("default").status()["dead"] == 0
+    report(f"Wagtail: 200 edits, none stale, no failure; {preloaded:.0f} MiB with --preload, {separate:.0f} without")
+    assert preloaded <= 0.35 * separate
 
 
 @pytest.mark.timeout(900)

@@ -2,8 +2,18 @@
 
 from ._blocking import JobHandle, Queue, Tandem
 from ._client import AsyncTandem
-from ._errors import Fail, JobFailed, OutcomeUnknown, Rejected, ResultTimeout, Retry, TandemError, Unavailable
-from ._handlers import Job
+from ._errors import (
+    Fail,
+    JobFailed,
+    JobTimeout,
+    OutcomeUnknown,
+    Rejected,
+    ResultTimeout,
+    Retry,
+    TandemError,
+    Unavailable,
+)
+from ._handlers import Job, current_job
 from ._queue import AsyncJobHandle, AsyncQueue
 from ._tasks import Task
 
@@ -15,6 +25,7 @@ __all__ = [
     "Job",
     "JobFailed",
     "JobHandle",
+    "JobTimeout",
     "OutcomeUnknown",
     "Queue",
     "Rejected",
@@ -24,4 +35,5 @@ __all__ = [
     "TandemError",
     "Task",
     "Unavailable",
+    "current_job",
 ]

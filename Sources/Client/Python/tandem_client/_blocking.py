@@ -11,13 +11,13 @@ from ._client import Client
 from ._connections import shared_connections
 from ._handlers import Job
 from ._queue import AsyncJobHandle, AsyncQueue
+from ._runners import WorkOptions
 from ._settings import Settings
 from ._signals import Stop, stop_on_signals
 from ._tasks import TaskHandler, TaskQueue
 from ._threads import WorkerLoop, run_inline
 from ._transport import Transport
 from ._values import JSON, Duration, EnqueueOptions, QueueSettings, SendOptions
-from ._worker import WorkOptions
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack

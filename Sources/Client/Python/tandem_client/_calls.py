@@ -5,12 +5,17 @@ from __future__ import annotations
 import contextlib
 import functools
 import inspect
+import re
+import secrets
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from ._errors import Fail, Retry
 from ._handlers import Job
-from ._values import JSON, encode
+from ._values import JSON, encode, without_none
+
+_TRACED_KEY = re.compile("trace [0-9a-f]{16} (?P<traceparent>[0-9a-f-]{55})(?: (?P<tracestate>.+))?")
+_KEY_LENGTH_MAX = 255
 
 
 def call_content(
@@ -93,6 +98,21 @@ def trace_attributes() -> dict[str, str]:
     if _propagator():
         _propagator().inject(attributes)
     return attributes
+
+
+def key_and_trace(key: str | None) -> tuple[str | None, dict[str, str]]:
+    """A job's idempotency key, and the attributes of its trace.
+
+    The cluster rejects a repeated key with other attributes, so the key must determine them. The caller's own key gets
+    none. A generated key contains them, because the caller can repeat it after `OutcomeUnknown`.
+    """
+    if key is None and (trace := trace_attributes()):
+        key = f"trace {secrets.token_hex(8)} {trace['traceparent']}"
+        with_state = f"{key} {trace.get('tracestate', '')}".rstrip()
+        if len(with_state) <= _KEY_LENGTH_MAX:
+            key = with_state
+    match = _TRACED_KEY.fullmatch(str(key))
+    return key, without_none(match.groupdict()) if match else {}
 
 
 def continue_trace(job: Job) -> contextlib.AbstractContextManager[object]:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 from ._values import JSON, Duration, seconds
 
 
@@ -54,6 +56,10 @@ class JobFailed(TandemError):
 
 class ResultTimeout(TandemError, TimeoutError):
     """The job has not finished yet. It stays in its queue."""
+
+
+class JobTimeout(asyncio.CancelledError, Exception):
+    """Interrupts a job whose time is up. Unlike other cancellations, it is a failure, so `except Exception` sees it."""
 
 
 class Fail(Exception):

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import contextvars
+import decimal
 import inspect
 import json
+import sys
 import threading
 import traceback
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Sequence
@@ -13,7 +16,8 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from typing import Any, Literal, Union
 
-from ._errors import Fail, Retry
+from ._errors import Fail, JobTimeout, Retry
+from ._options import TaskOptions
 from ._threads import notify, run_inline
 from ._values import JSON, RESULT_ATTRIBUTE, duration, encode, without_none
 
@@ -35,12 +39,28 @@ class Job:
         self._is_last_attempt = is_last_attempt
         # Passes a cancellation on to the task or the process that runs the job.
         self._interrupt: Callable[[], object] | None = None
+        # The attempt's reason, if the cancellation is a timeout.
+        self._timeout_reason: str | None = None
+        # Whether the worker has reported the attempt without waiting for the handler.
+        self._is_abandoned = False
 
-    def _cancel(self) -> None:
+    def _cancel(self, timeout_reason: str | None = None) -> None:
         if not self.cancelled.is_set():
+            self._timeout_reason = timeout_reason
             self.cancelled.set()
             if interrupt := self._interrupt:
                 interrupt()
+
+    def _cancellation(self) -> asyncio.CancelledError:
+        return JobTimeout(self._timeout_reason) if self._timeout_reason else asyncio.CancelledError()
+
+
+_current_job: contextvars.ContextVar[Job | None] = contextvars.ContextVar("tandem_job", default=None)
+
+
+def current_job() -> Job | None:
+    """The job that the calling code runs for. None outside a worker, such as in a direct call of a task."""
+    return _current_job.get()
 
 
 Hook = Callable[[Job], Union[Iterator[Any], AbstractContextManager[Any]]]
@@ -58,49 +78,60 @@ class Outcome:
     # The content of the result, if the sender asked for one.
     result: JSON | None = None
     error: BaseException | None = None
+    # False for a failure that the worker has decided, and that the handler's hooks have thus not seen.
+    is_from_handler: bool = False
 
 
 RELEASE = Outcome("release")
 
 
-def failure(reason: str, is_final: bool = False) -> Outcome:
-    return Outcome("nack", without_none({"reason": _shortened(reason), "dead": is_final or None}))
+def failure(reason: str, is_final: bool = False, detail: str = "") -> Outcome:
+    fields = {"reason": _shortened(reason), "dead": is_final or None, "detail": _shortened(detail) or None}
+    return Outcome("nack", without_none(fields))
 
 
 class Handler:
     def __init__(self, function: Callable[[Job], object], hooks: Sequence[Hook] = ()) -> None:
         check_function(function)
         self.is_async = inspect.iscoroutinefunction(function)
+        # Whether a worker without processes runs some jobs on its own event loop.
+        self.uses_loop = self.is_async
+        # The options of each task by its name, and the recurring messages of the periodic ones.
+        self.task_options: dict[str, TaskOptions] = {}
+        self.periodic_tasks: dict[str, JSON] | None = None
         self._function = function
         self._hooks = hooks
-
-    def timeout(self, job: Job) -> float | None:
-        """The limit for this job, if it has its own."""
-        return None
 
     def reason(self, error: BaseException) -> str:
         text = error_text(error)
         return text if text and isinstance(error, (Fail, Retry)) else f"{type(error).__name__}: {text}"
 
-    async def result_rejected(self, job: Job, outcome: Outcome) -> None:
-        """The handler has succeeded, but the attempt has failed with this outcome."""
+    async def announce_failure(self, job: Job, outcome: Outcome) -> None:
+        """Runs in the worker's process after a failure that the worker has decided, such as a crash."""
 
     def run_blocking(self, job: Job, bridge: Bridge) -> Outcome:
         return run_inline(self.run(job, bridge))
 
     async def run(self, job: Job, bridge: Bridge | None = None) -> Outcome:
         """Never raises. A cancelled handler may have stopped early even if it returns, so its job is released."""
+        _current_job.set(job)
         try:
             value = None
             with contextlib.ExitStack() as stack:
+                _copy_mutable_context(stack)
                 for hook in self._hooks:
                     stack.enter_context(_context_manager(hook(job)))
                 value = await self._call(job, bridge)
                 if job.cancelled.is_set():
                     # The job will run again, so a hook must not commit its transaction.
-                    raise asyncio.CancelledError
-            return RELEASE if job.cancelled.is_set() else Outcome("ack", result=_result(job, value))
+                    raise job._cancellation()
+            if job.cancelled.is_set():
+                raise job._cancellation()
+            return Outcome("ack", result=_result(job, value))
         except BaseException as error:
+            if job._timeout_reason:
+                fields = failure(job._timeout_reason, detail=traceback_text(error)).fields
+                return Outcome("nack", fields, error=error, is_from_handler=True)
             return RELEASE if job.cancelled.is_set() else self._failure(error)
 
     async def _call(self, job: Job, bridge: Bridge | None) -> object:
@@ -112,12 +143,18 @@ class Handler:
         return value
 
     def _failure(self, error: BaseException) -> Outcome:
-        fields = failure(self.reason(error), isinstance(error, Fail)).fields
-        fields["detail"] = _shortened(traceback_text(error))
+        fields = failure(self.reason(error), isinstance(error, Fail), traceback_text(error)).fields
         # A subclass may have skipped the initializer.
         if isinstance(error, Retry) and (after := getattr(error, "after", None)) is not None:
             fields["delay"] = duration(after)
-        return Outcome("nack", fields, error=error)
+        return Outcome("nack", fields, error=error, is_from_handler=True)
+
+
+def _copy_mutable_context(stack: contextlib.ExitStack) -> None:
+    """Copies of a context share its values. These libraries change theirs in place, which would reach other jobs."""
+    decimal.setcontext(decimal.getcontext().copy())
+    if isolation_scope := getattr(sys.modules.get("sentry_sdk"), "isolation_scope", None):
+        stack.enter_context(isolation_scope())
 
 
 def check_function(function: object) -> None:
@@ -151,6 +188,8 @@ async def settle(job: Job, pending: Awaitable[object]) -> _Settled:
         task.cancel()
     try:
         return await pending, None
+    except asyncio.CancelledError as error:
+        return None, job._cancellation().with_traceback(error.__traceback__) if job._timeout_reason else error
     except BaseException as error:
         return None, error
     finally:

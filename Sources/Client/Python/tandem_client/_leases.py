@@ -9,12 +9,13 @@ import re
 import socket
 import threading
 import time
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from typing import Any
 from urllib.parse import quote
 
 from ._connections import Connections
 from ._errors import Intercepted, Rejected, TandemError, Unavailable
+from ._lookahead import HOLD_SECONDS
 from ._run import Run
 from ._settings import Settings
 from ._threads import run_inline
@@ -55,9 +56,10 @@ class Consumer:
         settings: Settings,
         network: Network,
         name: str,
-        accept: Callable[[JSON], None],
-        wants_jobs: Callable[[], bool],
+        accept: Callable[[list[JSON]], bool],
+        wanted: Callable[[int], int],
     ) -> None:
+        """`accept` returns whether some jobs wait for a slot. `wanted` says how many to lease with so many acks."""
         self.name = name
         self.path = consumer_path(name)
         self.status: JSON = {}
@@ -66,9 +68,12 @@ class Consumer:
         self.outlasts_outages = True
         # The requests in flight that may return leases.
         self.leasing: set[asyncio.Task[int]] = set()
-        self._transport = _WorkerTransport(settings, network)
+        # How many jobs those requests ask for.
+        self.requested = 0
+        self.delivered = 0
+        self.transport = _WorkerTransport(settings, network)
         self._accept = accept
-        self._wants_jobs = wants_jobs
+        self._wanted = wanted
         self._unsent_acks: list[Run] = []
         self._combined_ack: asyncio.Task[None] | None = None
         self._gather_until = 0.0
@@ -79,7 +84,7 @@ class Consumer:
         self._recheck_at = 0.0
 
     async def refresh(self) -> None:
-        status = await self._transport.call("GET", self.path)
+        status = await self.transport.call("GET", self.path)
         if not isinstance(status, dict) or "lease" not in status:
             raise Intercepted(f"The response to {self.path} is not a queue. Check the URL and the proxy.")
         self.status = status
@@ -89,15 +94,19 @@ class Consumer:
         # With maxBatchPerGroup, only requests for one message each keep a group in order.
         self.batch_max = LEASES_MAX if status.get("maxBatchPerGroup") is None else 1
 
-    async def recheck_attempts(self) -> None:
-        """An operator can change this setting, which tells the worker whether a failed job is a dead letter."""
-        if time.monotonic() >= self._recheck_at:
+    @property
+    def has_recent_status(self) -> bool:
+        return time.monotonic() < self._recheck_at
+
+    async def recheck_settings(self) -> None:
+        """An operator can change whether a failed job is a dead letter, and whether the worker may lease ahead."""
+        if not self.has_recent_status:
             self._recheck_at = time.monotonic() + _RECHECK_SECONDS
-            self.status.update(await self._peek(self.path))
+            self.status = await self._peek(self.path) or self.status
 
     async def was_revoked(self, run: Run) -> bool:
         """Whether an operator or the queue's timeout has ended the attempt."""
-        state = await self._peek(f"{self.path}/messages/{run.job.message['id']}?preview=1", self._transport.timeout)
+        state = await self._peek(f"{self.path}/messages/{run.job.message['id']}?preview=1", self.transport.timeout)
         return str(state.get("reason")).startswith(("cancelled", "timed out after"))
 
     async def is_empty(self) -> bool:
@@ -110,6 +119,7 @@ class Consumer:
     async def report(self, run: Run) -> None:
         if run.outcome.action == "ack":
             return await self._ack(run)
+        self._count_report()
         path = f"{self.path}/{run.outcome.action}"
         body = {"leases": [run.lease], **run.outcome.fields}
         try:
@@ -120,6 +130,22 @@ class Consumer:
                 raise
             await self._persist(path, body)
 
+    async def release(self, deliveries: list[JSON]) -> None:
+        """Returns jobs that have not started."""
+        self._count_report(len(deliveries))
+        leases = {delivery["lease"] for delivery in deliveries}
+        while leases:
+            try:
+                await self._persist(f"{self.path}/release", {"leases": sorted(leases)})
+                return
+            except TandemError as error:
+                # The request is atomic, so the other leases still need it.
+                lost = leases.intersection(error.problem.get("leases", []))
+                if not lost:
+                    log.warning("Can't release jobs of %s, so their leases will run out: %s", self.name, error)
+                    return
+                leases -= lost
+
     def close(self) -> None:
         for request in self.leasing:
             request.cancel()
@@ -128,16 +154,26 @@ class Consumer:
 
     async def _lease(self, count: int, wait: int) -> int:
         body = {"max": count, "for": duration(self.lease_seconds)}
-        return self._deliver(await self._post(f"{self.path}/lease?wait={wait}s", body))
+        return await self._deliver(count, self._post(f"{self.path}/lease?wait={wait}s", body))
 
-    def _deliver(self, response: Any) -> int:
+    async def _deliver(self, count: int, request: Coroutine[Any, Any, Any]) -> int:
+        self.requested += count
+        try:
+            response = await request
+        finally:
+            self.requested -= count
         deliveries = response.get("deliveries", []) if isinstance(response, dict) else []
-        for delivery in deliveries:
-            self._accept(delivery)
         if deliveries:
+            self.delivered += len(deliveries)
+            is_ahead = self._accept(deliveries)
             self._awaited_acks = len(deliveries)
-            self._gather_until = time.monotonic() + _GATHER_SECONDS
+            self._gather_until = time.monotonic() + (HOLD_SECONDS if is_ahead else _GATHER_SECONDS)
         return len(deliveries)
+
+    def _count_report(self, jobs: int = 1) -> None:
+        self._awaited_acks -= jobs
+        if self._awaited_acks <= 0:
+            self._has_gathered.set()
 
     def _track(self, request: Coroutine[Any, Any, int]) -> asyncio.Task[int]:
         task = asyncio.ensure_future(request)
@@ -146,7 +182,7 @@ class Consumer:
         return task
 
     async def _post(self, path: str, body: JSON, key: str | None = None) -> Any:
-        return await self._transport.call("POST", path, body, key=key, is_repeatable=True)
+        return await self.transport.call("POST", path, body, key=key, is_repeatable=True)
 
     async def _persist(self, path: str, body: JSON, key: str | None = None) -> Any:
         """Repeats a request through an outage until the grace period ends, so that a job does not run again."""
@@ -171,7 +207,7 @@ class Consumer:
     async def _peek(self, path: str, timeout: float = LAST_PAUSE) -> JSON:
         """Empty if the request fails."""
         try:
-            return dict(await self._transport.call("GET", path, timeout=timeout))
+            return dict(await self.transport.call("GET", path, timeout=timeout))
         except TandemError:
             return {}
 
@@ -181,9 +217,7 @@ class Consumer:
                 self._combined_ack = asyncio.ensure_future(self._ack_unsent(self._combined_ack))
             batch = self._unsent_acks
             batch.append(run)
-            self._awaited_acks -= 1
-            if self._awaited_acks == 0:
-                self._has_gathered.set()
+            self._count_report()
             try:
                 return await asyncio.shield(self._combined_ack)
             except TandemError as error:
@@ -212,11 +246,12 @@ class Consumer:
         else:
             for result in results:
                 await self._send_once(result)
-        if self._acks_can_lease and self._wants_jobs():
-            body["next"] = {"max": len(runs), "for": duration(self.lease_seconds)}
+        count = min(self._wanted(len(runs)), self.batch_max) if self._acks_can_lease else 0
+        if count:
+            body["next"] = {"max": count, "for": duration(self.lease_seconds)}
         try:
             # With the key, a repeated ack succeeds instead of reporting a lost lease.
-            return self._deliver(await self._persist(f"{self.path}/ack", body, key=body["leases"][0]))
+            return await self._deliver(count, self._persist(f"{self.path}/ack", body, key=body["leases"][0]))
         except TandemError as error:
             if "send" in body and error.type == "not-on-this-engine":
                 self._acks_can_send = False
@@ -242,6 +277,16 @@ class Consumer:
         except TandemError as error:
             if error.type != "key-reused":
                 raise
+
+
+async def are_empty(consumers: Sequence[Consumer]) -> bool:
+    """Whether the queues were all empty at one moment, although a job of one can enqueue into another."""
+    before = sum(consumer.delivered for consumer in consumers)
+    for consumer in [*consumers, *consumers[:-1]]:
+        if not await consumer.is_empty():
+            return False
+    # If no job has passed through the others in between, they were also empty when the last one was read.
+    return before == sum(consumer.delivered for consumer in consumers)
 
 
 class LeaseKeeper:

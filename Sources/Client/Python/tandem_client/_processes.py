@@ -19,10 +19,12 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from multiprocessing.connection import Connection
+from multiprocessing.process import BaseProcess
 from typing import Any
 
-from ._child import LENGTH_BYTES, frame, serve
+from ._child import LENGTH_BYTES, frame, interrupt_signal, serve_spawned
 from ._handlers import RELEASE, Handler, Job, Outcome, failure
+from ._template import ForkedProcess, Template
 from ._transport import LAST_PAUSE, log
 
 _START_SECONDS = 300
@@ -31,7 +33,7 @@ _START_ATTEMPTS = 3
 _EXIT_SECONDS = 3
 _REMEDY = (
     "Define the handler at the top level of a module, and call work() under `if __name__ == '__main__':`, "
-    "or use threads."
+    "or use threads. If only the worker command's own process can set up the application, add --preload."
 )
 
 
@@ -45,14 +47,14 @@ class _Call:
 class ProcessPool:
     """A `Runner`. A job waits for a child only while one is being replaced."""
 
-    def __init__(self, handler: Handler, size: int, max_jobs: int | None) -> None:
-        if os.name != "posix":
-            raise ValueError("Child processes need Linux or another Unix. Use threads on this system.")
+    def __init__(self, handler: Handler, size: int, max_jobs: int | None, template: Template | None) -> None:
         try:
-            self._handler = frame(handler)
+            self._pickled_handler = b"" if template else frame(handler)
         except Exception as error:
             raise TypeError(f"The handler can't be sent to a child process: {error}. {_REMEDY}") from error
         self.error: Exception | None = None
+        self._handler = handler
+        self._template = template
         self._size = size
         self._max_jobs = max_jobs
         self._supervisors: list[asyncio.Task[None]] = []
@@ -71,16 +73,24 @@ class ProcessPool:
         self._dispatch()
         return call.outcome
 
-    def abandon(self, outcome: asyncio.Future[Outcome]) -> None:
-        for child, call in self._busy.items():
-            if call.outcome is outcome:
-                child.kill()
+    def interrupt(self, job: Job) -> bool:
+        if child := self._child_of(job):
+            child.interrupt()
+        return child is not None
+
+    def abandon(self, job: Job, outcome: asyncio.Future[Outcome]) -> str:
+        if child := self._child_of(job):
+            child.kill()
+        return child.stack if child else ""
 
     async def close(self) -> None:
         for supervisor in self._supervisors:
             supervisor.cancel()
         if self._supervisors:
             await asyncio.wait(self._supervisors)
+
+    def _child_of(self, job: Job) -> _Child | None:
+        return next((child for child, call in self._busy.items() if call.job is job), None)
 
     def _dispatch(self) -> None:
         while self._waiting and (self._idle or self.error):
@@ -117,21 +127,31 @@ class ProcessPool:
         self._dispatch()
 
     async def _run_child(self) -> None:
-        child = _Child(*await _open_channel())
+        child = _Child(*await _open_channel(), self._start_process)
         try:
-            await child.load(self._handler, "" if self._has_started.is_set() else _REMEDY)
+            await child.load(self._pickled_handler, "" if self._has_started.is_set() else _REMEDY)
             await self._use(child)
         finally:
             if child in self._idle:
                 self._idle.remove(child)
             await child.end()
         if call := self._busy.get(child):
-            self._finish(child, RELEASE if call.job.cancelled.is_set() else failure(f"its process {child.fate}"))
+            crash = failure(f"its process {child.fate}", detail=child.stack)
+            self._finish(child, RELEASE if call.job.cancelled.is_set() else crash)
+
+    def _start_process(self, channel: Connection, stacks: Connection) -> BaseProcess | ForkedProcess:
+        if self._template:
+            return self._template.fork(self._handler, channel.fileno(), stacks.fileno())
+        arguments = [channel, stacks, logging.root.level if logging.root.handlers else None]
+        # A fork would inherit the application's database connections, and locks that other threads hold.
+        process = multiprocessing.get_context("spawn").Process(target=serve_spawned, args=arguments, name="tandem-job")
+        process.start()
+        return process
 
     async def _use(self, child: _Child) -> None:
         jobs = 0
-        # An outcome can arrive just after the kill. The next job must not go to that child.
-        while jobs != self._max_jobs and not child.is_killed:
+        # An outcome can arrive just after the kill, and an interrupt can leave a lock held or a connection half read.
+        while jobs != self._max_jobs and not child.is_killed and not child.is_interrupted:
             self._idle.append(child)
             if len(self._idle) == self._size:
                 self._has_started.set()
@@ -150,15 +170,22 @@ async def _open_channel() -> tuple[asyncio.StreamReader, asyncio.StreamWriter, C
 
 
 class _Child:
-    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, channel: Connection) -> None:
+    def __init__(
+        self,
+        reader: asyncio.StreamReader,
+        writer: asyncio.StreamWriter,
+        channel: Connection,
+        start: Callable[[Connection, Connection], BaseProcess | ForkedProcess],
+    ) -> None:
         self.is_killed = False
+        self.is_interrupted = False
+        # Where the child crashed or was interrupted. It is known after the kill.
+        self.stack = ""
         self._reader = reader
         self._writer = writer
-        arguments = [channel, logging.root.level if logging.root.handlers else None]
-        # A fork would inherit the application's database connections, and locks that other threads hold.
-        self._process = multiprocessing.get_context("spawn").Process(target=serve, args=arguments, name="tandem-job")
-        with channel:
-            self._process.start()
+        self._stacks, stacks = multiprocessing.Pipe(duplex=False)
+        with channel, stacks:
+            self._process = start(channel, stacks)
         # This also runs if the interpreter exits first, where multiprocessing would wait for the child.
         self._kill_once = multiprocessing.util.Finalize(None, self._kill_group, exitpriority=0)
 
@@ -187,7 +214,14 @@ class _Child:
 
     def run(self, job: Job) -> None:
         self._writer.write(frame(({"message": job.message, "attempt": job.attempt}, job._is_last_attempt)))
-        job._interrupt = lambda: self._writer.write(frame(None))
+        job._interrupt = lambda: self._writer.write(frame(job._timeout_reason))
+
+    def interrupt(self) -> None:
+        assert self._process.pid
+        self.is_interrupted = True
+        if self._process.exitcode is None:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(self._process.pid, interrupt_signal())
 
     async def receive(self) -> Any:
         """None once the child has ended."""
@@ -201,6 +235,9 @@ class _Child:
         self.is_killed = True
         self._kill_once()
         self._writer.close()
+        if not self._stacks.closed and self._stacks.poll():
+            self.stack = os.read(self._stacks.fileno(), 1 << 16).decode(errors="replace")
+        self._stacks.close()
 
     async def end(self) -> None:
         self._writer.close()
@@ -219,5 +256,5 @@ class _Child:
 
     async def _wait_for_exit(self) -> None:
         deadline = time.monotonic() + _EXIT_SECONDS
-        while self._process.is_alive() and time.monotonic() < deadline:
+        while self._process.exitcode is None and time.monotonic() < deadline:
             await asyncio.sleep(0.01)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from ._errors import JobFailed, Rejected, ResultTimeout, TandemError
 from ._handlers import Job
+from ._runners import WorkOptions
 from ._signals import Stop, stop_on_signals
 from ._tasks import TaskHandler, TaskQueue
 from ._transport import Transport, target
@@ -17,16 +18,15 @@ from ._values import (
     Duration,
     EnqueueOptions,
     QueueSettings,
-    camel_case,
     consumer_path,
     duration,
     message,
     result_lifetime,
     result_recipient,
     seconds,
+    settings_json,
     without_none,
 )
-from ._worker import WorkOptions
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -46,11 +46,7 @@ class AsyncQueue(TaskQueue[Coroutine[Any, Any, "AsyncJobHandle"]]):
 
     async def create(self, **settings: Unpack[QueueSettings]) -> bool:
         """Creates the queue with these consumer settings. If it exists, this changes nothing and returns False."""
-        given: JSON = {camel_case(name): value for name, value in settings.items()}
-        for name in {"lease", "timeout", "delay", "removeHandled"} & without_none(given).keys():
-            given[name] = duration(given[name])
-        if isinstance(given.get("backoff"), (list, tuple)):
-            given["backoff"] = [duration(step) for step in given["backoff"]]
+        given = settings_json(settings)
         recipient = None if given.keys() & {"recipients", "recipientPrefix"} else self.name
         body = without_none({"recipient": recipient, "removeHandled": "1d", **given})
         try:

@@ -5,18 +5,19 @@ from __future__ import annotations
 import asyncio
 import math
 import time
+from collections.abc import Callable
 
 from ._handlers import RELEASE, Job, Outcome, failure
 from ._runners import Runner
 
-# How long a cancelled handler has before it is killed or abandoned.
+# How long a cancelled handler has before it is interrupted or abandoned, and an interrupted one before the kill.
 CLEANUP_SECONDS = 1.0
 
 
 class Run:
     task: asyncio.Task[None]
 
-    def __init__(self, job: Job, lease: str, previous: Run | None) -> None:
+    def __init__(self, job: Job, lease: str, previous: Run | None, runner: Runner) -> None:
         self.job = job
         self.lease = lease
         # An earlier run of the same message. Its handler may be a thread that has yet to notice the lost lease.
@@ -24,21 +25,24 @@ class Run:
         # False once the handler has failed or the ack is stored. Another delivery of the message is then a new run.
         self.needs_lease = True
         self.is_lost = False
-        self.extended_at = time.monotonic()
+        self.accepted_at = time.monotonic()
+        self.extended_at = self.accepted_at
         # A handler that blocks the event loop also blocks its timeout. The lease is not extended after this time.
         self.deadline = math.inf
         self.outcome = RELEASE
         self.has_ended = asyncio.Event()
-        self._has_timed_out = False
+        self._runner = runner
+        self._is_ending = False
         self._timers: list[asyncio.TimerHandle] = []
 
-    async def execute(self, runner: Runner, timeout: float | None) -> Outcome:
+    async def execute(self, timeout: float | None) -> Outcome:
         try:
-            execution = runner.run(self.job, lambda: self._start_timer(timeout))
+            execution = self._runner.run(self.job, lambda: self._start_timer(timeout))
         except RuntimeError as error:
             # The process has reached its limit of threads.
             return failure(f"the worker can't start the handler: {error}")
         execution.add_done_callback(lambda _: self.has_ended.set())
+        stack = ""
         try:
             await self.has_ended.wait()
         finally:
@@ -46,24 +50,35 @@ class Run:
             for timer in self._timers:
                 timer.cancel()
             if not execution.done():
-                runner.abandon(execution)
+                self.job._is_abandoned = True
+                stack = self._runner.abandon(self.job, execution)
         outcome = execution.result() if execution.done() and not execution.cancelled() else RELEASE
-        if outcome.action == "release" and self._has_timed_out:
-            return failure(f"timed out after {timeout:g} s")
+        if outcome.action == "release" and self.job._timeout_reason:
+            return failure(self.job._timeout_reason, detail=stack)
         return outcome
 
     def cancel(self, may_abandon: bool) -> None:
         self.job._cancel()
         if self.previous:
             self.previous.cancel(may_abandon)
-        if may_abandon:
-            self._timers.append(asyncio.get_running_loop().call_later(CLEANUP_SECONDS, self.has_ended.set))
+        if may_abandon and not self._is_ending:
+            self._is_ending = True
+            self._after(CLEANUP_SECONDS, self._interrupt)
+
+    def time_out(self, limit: float) -> None:
+        self.job._cancel(f"timed out after {limit:g} s")
+        self.cancel(may_abandon=True)
 
     def _start_timer(self, timeout: float | None) -> None:
         if timeout is not None:
-            self.deadline = time.monotonic() + timeout + 2 * CLEANUP_SECONDS
-            self._timers.append(asyncio.get_running_loop().call_later(timeout, self._time_out))
+            self.deadline = time.monotonic() + timeout + 3 * CLEANUP_SECONDS
+            self._after(timeout, lambda: self.time_out(timeout))
 
-    def _time_out(self) -> None:
-        self._has_timed_out = not self.job.cancelled.is_set()
-        self.cancel(may_abandon=True)
+    def _interrupt(self) -> None:
+        if self._runner.interrupt(self.job):
+            self._after(CLEANUP_SECONDS, self.has_ended.set)
+        else:
+            self.has_ended.set()
+
+    def _after(self, seconds: float, action: Callable[[], None]) -> None:
+        self._timers.append(asyncio.get_running_loop().call_later(seconds, action))

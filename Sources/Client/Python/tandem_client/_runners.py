@@ -3,13 +3,49 @@
 from __future__ import annotations
 
 import asyncio
+import os
+import sys
+import threading
+import traceback
 from collections.abc import Callable
-from typing import Protocol
+from dataclasses import dataclass
+from typing import Any, Protocol
 
 from ._handlers import Handler, Job, Outcome
+from ._options import check_count
+from ._processes import ProcessPool
+from ._template import Template
 from ._threads import DaemonThreads
+from ._values import Duration
 
 ABANDONED_MAX = 100
+
+
+@dataclass
+class WorkOptions:
+    concurrency: int
+    processes: int | None
+    max_jobs: int | None
+    timeout: Duration | None
+    grace: Duration
+    until_empty: bool
+    is_verbose: bool = False
+    template: Template | None = None
+
+    def __post_init__(self) -> None:
+        for name in ("concurrency", "processes", "max_jobs"):
+            check_count(name, getattr(self, name), is_optional=name != "concurrency")
+        if self.processes and os.name != "posix":
+            raise ValueError("Child processes need Linux or another Unix. Use threads on this system.")
+        if self.processes and self.concurrency != 1:
+            raise ValueError("Each process runs one job at a time. Set either processes or concurrency.")
+        if self.max_jobs and not self.processes:
+            raise ValueError("max_jobs replaces child processes, so it needs processes.")
+
+    def runner(self, handler: Handler) -> Runner:
+        if self.processes:
+            return ProcessPool(handler, self.processes, self.max_jobs, self.template)
+        return LocalRunner(handler, self.concurrency)
 
 
 class Runner(Protocol):
@@ -20,8 +56,11 @@ class Runner(Protocol):
 
     def run(self, job: Job, on_start: Callable[[], None]) -> asyncio.Future[Outcome]: ...
 
-    def abandon(self, outcome: asyncio.Future[Outcome]) -> None:
-        """Gives up on a handler that has ignored its cancellation."""
+    def interrupt(self, job: Job) -> bool:
+        """Raises an exception in a handler that has ignored its cancellation. Returns False if it can't."""
+
+    def abandon(self, job: Job, outcome: asyncio.Future[Outcome]) -> str:
+        """Gives up on a handler. Returns its stack, if that is known."""
 
     async def close(self) -> None: ...
 
@@ -33,6 +72,7 @@ class LocalRunner:
         self.error: Exception | None = None
         self._handler = handler
         self._threads = DaemonThreads("tandem-job")
+        self._thread_ids: dict[Job, int] = {}
         self._abandoned: set[asyncio.Future[Outcome]] = set()
         self._abandoned_max = max(ABANDONED_MAX, concurrency)
 
@@ -44,11 +84,12 @@ class LocalRunner:
         loop = asyncio.get_running_loop()
         if self._handler.is_async:
             return loop.create_task(self._handler.run(job))
-        return self._threads.run(
-            lambda: self._handler.run_blocking(job, lambda call: asyncio.run_coroutine_threadsafe(call, loop).result())
-        )
+        return self._threads.run(lambda: self._run_in_thread(job, loop))
 
-    def abandon(self, outcome: asyncio.Future[Outcome]) -> None:
+    def interrupt(self, job: Job) -> bool:
+        return False
+
+    def abandon(self, job: Job, outcome: asyncio.Future[Outcome]) -> str:
         if self._handler.is_async:
             outcome.cancel()
         self._abandoned.add(outcome)
@@ -58,6 +99,25 @@ class LocalRunner:
                 f"More than {self._abandoned_max} handlers ignored their cancellation and still run. "
                 "Restart the worker. With processes=N, it can kill such handlers."
             )
+        if isinstance(outcome, asyncio.Task):
+            return _coroutine_stack(outcome.get_coro())
+        frame = sys._current_frames().get(self._thread_ids.get(job, 0))
+        return "".join(traceback.format_stack(frame)) if frame else ""
 
     async def close(self) -> None:
         self._threads.close()
+
+    def _run_in_thread(self, job: Job, loop: asyncio.AbstractEventLoop) -> Outcome:
+        self._thread_ids[job] = threading.get_ident()
+        try:
+            return self._handler.run_blocking(job, lambda call: asyncio.run_coroutine_threadsafe(call, loop).result())
+        finally:
+            del self._thread_ids[job]
+
+
+def _coroutine_stack(coroutine: Any) -> str:
+    lines = []
+    while frame := getattr(coroutine, "cr_frame", None):
+        lines += traceback.format_stack(frame, limit=1)
+        coroutine = coroutine.cr_await
+    return "".join(lines)

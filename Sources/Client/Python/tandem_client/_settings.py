@@ -15,7 +15,7 @@ from ._values import Duration, seconds
 
 
 class Settings:
-    # While the pytest fixture is active, these are the settings of its node.
+    # While a test has its own node, these are the settings of that node.
     of_test: Settings | None = None
 
     def __init__(

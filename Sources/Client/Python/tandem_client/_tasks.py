@@ -10,14 +10,17 @@ import inspect
 import sys
 import weakref
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast, overload
 
-from ._calls import call_content, continue_trace, parse_call, task_name, trace_attributes, unknown_task
+from ._calls import call_content, continue_trace, key_and_trace, parse_call, unknown_task
+from ._discovery import import_tree
 from ._handlers import Handler, Hook, Job, check_function
+from ._options import TaskOptions, check_options, timetable
+from ._runners import WorkOptions
 from ._signals import Stop
 from ._transport import Transport
-from ._values import Duration, EnqueueOptions, time_limit
-from ._worker import Worker, WorkOptions
+from ._values import Duration, EnqueueOptions, message
+from ._worker import Worker
 
 if sys.version_info >= (3, 10):
     from typing import ParamSpec
@@ -38,12 +41,12 @@ _registered: weakref.WeakKeyDictionary[TaskQueue[Any], None] = weakref.WeakKeyDi
 class Task(Generic[P, R, Handle]):
     """A function that workers run. Calling it directly runs it here."""
 
-    def __init__(self, queue: TaskQueue[Handle], function: Callable[P, R], name: str, timeout: float | None) -> None:
+    def __init__(self, queue: TaskQueue[Handle], function: Callable[P, R], name: str, declared: TaskOptions) -> None:
         functools.update_wrapper(self, function, updated=())
         self.name = name
         self._queue = queue
         self._function = function
-        self._timeout = timeout
+        self._declared = declared
         self._options: EnqueueOptions = {}
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
@@ -58,7 +61,8 @@ class Task(Generic[P, R, Handle]):
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> Handle:
         """Stores a job that calls the function. The arguments must be JSON."""
         options = self._options.copy()
-        options["attributes"] = {**trace_attributes(), **(options.get("attributes") or {})}
+        options["key"], trace = key_and_trace(options.get("key"))
+        options["attributes"] = {**trace, **(options.get("attributes") or {})}
         return self._queue.enqueue(call_content(self.name, self._function, args, kwargs), **options)
 
 
@@ -76,22 +80,29 @@ class TaskQueue(abc.ABC, Generic[Handle]):
 
     @overload
     def task(
-        self, function: Callable[P, R], /, *, name: str | None = None, timeout: Duration | None = None
+        self, function: Callable[P, R], /, *, name: str | None = None, **options: Unpack[TaskOptions]
     ) -> Task[P, R, Handle]: ...
 
     @overload
     def task(
-        self, /, *, name: str | None = None, timeout: Duration | None = None
+        self, /, *, name: str | None = None, **options: Unpack[TaskOptions]
     ) -> Callable[[Callable[P, R]], Task[P, R, Handle]]: ...
 
-    def task(self, function: Any = None, /, *, name: str | None = None, timeout: Duration | None = None) -> Any:
-        """A decorator that registers a function, under its own name by default. `timeout` replaces the worker's."""
+    def task(
+        self, function: Any = None, /, *, name: str | None = None, timeout: Duration | None = None, **others: Any
+    ) -> Any:
+        """A decorator that registers a function, under its own name by default.
+
+        `timeout` replaces the worker's, and `attempts` lowers the queue's. `cron` or `every` makes the task periodic.
+        """
+        options = cast(TaskOptions, {"timeout": timeout, **others})
+        check_options(options)
         if function is None:
-            return functools.partial(self.task, name=name, timeout=timeout)
+            return functools.partial(self.task, name=name, **options)
         check_function(function)
         if not name and not hasattr(function, "__name__"):
             raise TypeError(f"{function!r} has no name. Give it one with task(name=...).")
-        task = Task(self, function, name or function.__name__, time_limit(timeout))
+        task = Task(self, function, name or function.__name__, options)
         _add(task, self._tasks)
         _registered[self] = None
         return task
@@ -153,13 +164,17 @@ class TaskHandler(Handler):
             for task in queue._tasks.values():
                 _add(task, self.tasks)
         self._modules = modules or [each.__module__ for each in [*self.tasks.values(), *hooks]]
+        self._searches = bool(modules)
+        self.uses_loop = any(inspect.iscoroutinefunction(inspect.unwrap(task)) for task in self.tasks.values())
+        self.periodic_tasks = {}
+        for name, task in self.tasks.items():
+            self.task_options[name] = task._declared
+            if times := timetable(task._declared):
+                content = call_content(name, task._function, [], {})
+                self.periodic_tasks[name] = {**times, "message": message(self.queue.name, self.queue.name, content)}
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return _load_in_child, (self._modules, self.queue.name, set(self.tasks), len(self._hooks))
-
-    def timeout(self, job: Job) -> float | None:
-        task = self.tasks.get(task_name(job.content) or "")
-        return task._timeout if task else None
+        return _load_in_child, (self._modules, self._searches, self.queue.name, set(self.tasks), len(self._hooks))
 
     def _call_task(self, job: Job) -> object:
         name, args, kwargs = parse_call(job.content)
@@ -168,17 +183,29 @@ class TaskHandler(Handler):
         return self.tasks[name](*args, **kwargs)
 
 
-def load_handlers(modules: Sequence[str]) -> dict[str, TaskHandler]:
-    """Imports the modules, and returns a handler for each queue that then has tasks."""
+def import_tasks(modules: Sequence[str], searches: bool = True) -> dict[str, BaseException]:
+    """Raises if one of the modules fails. Returns the errors of those that only the search of a package has found."""
     for module in modules:
         importlib.import_module(module)
+    has_tasks = any(queue._tasks for queue in _registered)
+    failures = {}
+    for module in modules:
+        # A package that imports its tasks itself may be a whole application, with scripts that must not run.
+        if searches and (not has_tasks or module.rpartition(".")[2] == "tasks"):
+            failures.update(import_tree(module))
+    return failures
+
+
+def registered_handlers(modules: Sequence[str]) -> dict[str, TaskHandler]:
+    """A handler for each queue that has tasks. Its child processes import the modules."""
     queues = list(_registered)
     names = sorted({queue.name for queue in queues if queue._tasks})
     return {name: TaskHandler([queue for queue in queues if queue.name == name], modules) for name in names}
 
 
-def _load_in_child(modules: Sequence[str], queue: str, tasks: set[str], hook_count: int) -> TaskHandler:
-    handler = load_handlers(modules).get(queue)
+def _load_in_child(modules: Sequence[str], searches: bool, queue: str, tasks: set[str], hook_count: int) -> TaskHandler:
+    import_tasks(modules, searches)
+    handler = registered_handlers(modules).get(queue)
     if not handler or tasks - handler.tasks.keys() or len(handler._hooks) < hook_count:
         raise LookupError(
             f"Importing {', '.join(sorted(set(modules)))} does not register all tasks and hooks of {queue}."

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import contextvars
+import functools
 import os
 import queue
 import selectors
@@ -40,13 +41,13 @@ class DaemonThreads:
         self._running = 0
 
     def run(self, function: Callable[[], T]) -> asyncio.Future[T]:
-        """Each call starts at once, with no context variable set."""
+        """Each call starts at once, in a copy of the caller's context."""
         if self._running == self._threads:
             threading.Thread(target=self._serve, name=self._name, daemon=True).start()
             self._threads += 1
         self._running += 1
         future: asyncio.Future[T] = asyncio.get_running_loop().create_future()
-        self._calls.put((function, future))
+        self._calls.put((functools.partial(contextvars.copy_context().run, function), future))
         return future
 
     def close(self) -> None:
@@ -57,7 +58,7 @@ class DaemonThreads:
         while call := self._calls.get():
             function, future = call
             try:
-                notify(future.get_loop(), self._finish, future, future.set_result, contextvars.Context().run(function))
+                notify(future.get_loop(), self._finish, future, future.set_result, function())
             except Exception as error:
                 notify(future.get_loop(), self._finish, future, future.set_exception, error)
 
@@ -78,7 +79,7 @@ class WorkerLoop:
         self._thread = threading.Thread(target=self._serve, name="tandem-worker", daemon=True)
 
     @classmethod
-    def run(cls, worker: Coroutine[Any, Any, None]) -> None:
+    def _current(cls) -> WorkerLoop:
         # A lock could be inherited in its locked state, but setdefault is atomic.
         new = cls()
         current = cls._of_process.setdefault(os.getpid(), new)
@@ -86,6 +87,15 @@ class WorkerLoop:
             new._thread.start()
         else:
             new._loop.close()
+        return current
+
+    @classmethod
+    def loop(cls) -> asyncio.AbstractEventLoop:
+        return cls._current()._loop
+
+    @classmethod
+    def run(cls, worker: Coroutine[Any, Any, None]) -> None:
+        current = cls._current()
         if threading.current_thread() is current._thread:
             worker.close()
             raise RuntimeError("A blocking worker can't run in an async handler. Use AsyncTandem there.")

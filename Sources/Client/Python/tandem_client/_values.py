@@ -20,6 +20,7 @@ Time = Union[Duration, datetime]
 RESULT_ATTRIBUTE = "tandem-result"
 """The attribute with which a job asks for a result. Its value says how long the result is kept."""
 
+DURATION_SETTINGS = ("lease", "timeout", "delay", "removeHandled")
 _UNIT_SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400}
 
 
@@ -141,6 +142,15 @@ def without_none(fields: Mapping[str, Any]) -> JSON:
 
 def camel_case(name: str) -> str:
     return re.sub("_([a-z])", lambda match: match[1].upper(), name)
+
+
+def settings_json(settings: QueueSettings) -> JSON:
+    fields: JSON = {camel_case(name): value for name, value in settings.items()}
+    for name in without_none(fields).keys() & DURATION_SETTINGS:
+        fields[name] = duration(fields[name])
+    if isinstance(fields.get("backoff"), (list, tuple)):
+        fields["backoff"] = [duration(step) for step in fields["backoff"]]
+    return fields
 
 
 def message(

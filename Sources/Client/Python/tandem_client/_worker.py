@@ -1,4 +1,4 @@
-"""Leases as many jobs as it has free slots, and reports what their handlers did.
+"""Leases jobs for its free slots, and reports what their handlers did.
 
 An attempt counts only if the handler failed, so the worker releases a lease that it ends for another reason.
 """
@@ -8,55 +8,32 @@ from __future__ import annotations
 import asyncio
 import functools
 import logging
-from dataclasses import dataclass
+import time
+from collections.abc import Sequence
+from dataclasses import replace
 
-from ._errors import Retry, TandemError
+from ._calls import task_name
+from ._errors import TandemError
 from ._handlers import RELEASE, Handler, Job, Outcome, failure
-from ._leases import Consumer, LeaseKeeper
-from ._processes import ProcessPool
+from ._job_log import JobLog
+from ._leases import Consumer, LeaseKeeper, are_empty
+from ._lookahead import Lookahead, can_spare_attempt
+from ._options import TaskOptions
+from ._periodic import store_periodic_tasks
 from ._run import CLEANUP_SECONDS, Run
-from ._runners import LocalRunner, Runner
+from ._runners import WorkOptions
 from ._settings import Settings
 from ._signals import Stop
 from ._threads import notify
 from ._transport import LAST_PAUSE, is_temporary, log
-from ._values import JSON, Duration, WithLongInteger, seconds, time_limit
+from ._values import JSON, WithLongInteger, seconds, time_limit
 
 # A stopping worker must wait for its last long poll. Otherwise, the leases in the response would count as attempts.
 LEASE_WAIT = 1
 LAST_RESPONSE_SECONDS = 3.0
 LAST_REPORT_SECONDS = 5.0
 STOP_CHECK_SECONDS = 0.1
-
-
-@dataclass
-class WorkOptions:
-    concurrency: int
-    processes: int | None
-    max_jobs: int | None
-    timeout: Duration | None
-    grace: Duration
-    until_empty: bool
-
-    def __post_init__(self) -> None:
-        for name in ("concurrency", "processes", "max_jobs"):
-            count = getattr(self, name)
-            is_omitted = count is None and name != "concurrency"
-            if not is_omitted and (not isinstance(count, int) or count < 1):
-                raise ValueError(f"{name} must be a whole number from 1, not {count!r}.")
-        if self.processes and self.concurrency != 1:
-            raise ValueError("Each process runs one job at a time. Set either processes or concurrency.")
-        if self.max_jobs and not self.processes:
-            raise ValueError("max_jobs replaces child processes, so it needs processes.")
-
-    def runner(self, handler: Handler) -> Runner:
-        if self.processes:
-            return ProcessPool(handler, self.processes, self.max_jobs)
-        return LocalRunner(handler, self.concurrency)
-
-
-class ChildError(Exception):
-    """Carries the traceback of an error in a child process to the log."""
+ANNOUNCEMENT_SECONDS = 30.0
 
 
 class Worker:
@@ -65,6 +42,8 @@ class Worker:
 
         # A token that is unusable from the start is a mistake, not an outage.
         settings.authorization()
+        # With `until_empty`, these workers stop together.
+        self.team: Sequence[Worker] = [self]
         self._settings = settings
         self._name = name
         self._handler = handler
@@ -75,8 +54,14 @@ class Worker:
         self._runner = options.runner(handler)
         # The application may close its client while jobs run, so the worker has its own connections.
         self._sessions = Sessions()
-        self._consumer = Consumer(settings, self._sessions, name, self._accept, lambda: not self._is_stopping)
+        self._consumer = Consumer(settings, self._sessions, name, self._accept, self._wanted)
+        self._slots = options.processes or options.concurrency
+        self._lookahead = Lookahead(self._slots, self._consumer.release)
+        self._log = JobLog(name, handler.task_options)
         self._runs: dict[int, Run] = {}
+        # The IDs of the runs whose handlers have not ended.
+        self._unhandled: set[int] = set()
+        self._declaring: asyncio.Task[None] | None = None
         self._loss_checks: set[asyncio.Task[None]] = set()
         self._slot_freed = asyncio.Event()
         self._has_stopped = False
@@ -101,32 +86,36 @@ class Worker:
                 await self._sessions.close()
         if not leasing.cancelled():
             leasing.result()
+        if self._declaring and self._declaring.done() and not self._declaring.cancelled():
+            self._declaring.result()
         # The signal that stops the worker can also end a child that is still starting.
         if self._runner.error and not self._stop.is_set():
             raise self._runner.error
 
     def stop(self) -> None:
         self._has_stopped = True
+        self._lookahead.release_all()
         self._slot_freed.set()
 
     async def _shut_down(self, leasing: asyncio.Task[None]) -> None:
         self.stop()
         loop = asyncio.get_running_loop()
         timers = [loop.call_later(LAST_RESPONSE_SECONDS, leasing.cancel), loop.call_later(self._grace, self._interrupt)]
-        deadline = loop.time() + self._grace + CLEANUP_SECONDS + LAST_REPORT_SECONDS
+        deadline = loop.time() + self._grace + 2 * CLEANUP_SECONDS + LAST_REPORT_SECONDS
         try:
             await asyncio.wait([leasing])
             # An ack in flight may still add runs, which release their messages.
-            while self._runs and loop.time() < deadline:
-                await asyncio.wait([run.task for run in self._runs.values()], timeout=deadline - loop.time())
+            while (self._runs or self._lookahead.releases) and loop.time() < deadline:
+                reports = [run.task for run in self._runs.values()]
+                await asyncio.wait([*reports, *self._lookahead.releases], timeout=deadline - loop.time())
         finally:
             for run in self._runs.values():
-                self._log(run, "the worker stopped without reporting it, so it may run again")
+                self._log.write(run.job, "the worker stopped without reporting it, so it may run again")
                 run.cancel(may_abandon=True)
                 run.task.cancel()
             for timer in timers:
                 timer.cancel()
-            for task in [leasing, *self._loss_checks]:
+            for task in filter(None, [leasing, self._declaring, *self._loss_checks, *self._lookahead.releases]):
                 task.cancel()
             self._consumer.close()
 
@@ -134,6 +123,29 @@ class Worker:
         self._consumer.outlasts_outages = False
         for run in self._runs.values():
             run.cancel(may_abandon=True)
+
+    # Tasks
+
+    async def _declare_tasks(self) -> None:
+        """Runs beside the jobs, because a full disk may accept a periodic task only after their acks."""
+        limit = self._consumer.status.get("attempts")
+        for task, options in self._handler.task_options.items():
+            if limit and (options.get("attempts") or 0) > limit:
+                text = "The task %s gets only the %d attempts of the queue %s. Raise them with tandem queue set."
+                log.warning(text, task, limit, self._name)
+        if self._handler.periodic_tasks is not None:
+            try:
+                await store_periodic_tasks(self._consumer.transport, self._name, self._handler.periodic_tasks)
+            except Exception:
+                self.stop()
+                raise
+
+    def _task_options(self, message: JSON) -> TaskOptions:
+        return self._handler.task_options.get(task_name(message["content"]) or "", {})
+
+    def _attempt_limit(self, delivery: JSON) -> int | None:
+        limits = [self._consumer.status.get("attempts"), self._task_options(delivery["message"]).get("attempts")]
+        return min(filter(None, limits), default=None)
 
     # Leasing
 
@@ -150,20 +162,69 @@ class Worker:
 
     async def _lease_until_done(self) -> None:
         await self._consumer.refresh()
+        self._declaring = self._declaring or asyncio.ensure_future(self._declare_tasks())
         options = self._options
         wait = 0
         while not self._is_stopping:
-            free = (options.processes or options.concurrency) - len(self._runs)
+            if self._lookahead.releases:
+                await asyncio.wait(self._lookahead.releases)
+                continue
+            free = self._slots - len(self._runs)
             if free <= 0:
                 self._slot_freed.clear()
                 await self._slot_freed.wait()
                 continue
             count = await self._consumer.lease(free, wait)
             wait = 0 if options.until_empty and count else LEASE_WAIT
-            if options.until_empty and not count and await self._consumer.is_empty():
-                return
+            if options.until_empty and not count:
+                await self._stop_if_empty()
 
-    def _accept(self, delivery: JSON) -> None:
+    async def _stop_if_empty(self) -> None:
+        declarations = [worker._declaring for worker in self.team if worker._declaring]
+        if len(declarations) < len(self.team):
+            return
+        await asyncio.wait(declarations, timeout=LAST_RESPONSE_SECONDS)
+        if await are_empty([worker._consumer for worker in self.team]):
+            for worker in self.team:
+                worker.stop()
+
+    def _wanted(self, acks: int) -> int:
+        free = min(acks, self._slots - len(self._unhandled) - self._consumer.requested)
+        if free <= 0 or self._is_stopping or self._lookahead.releases:
+            return 0
+        may_lease_ahead = not self._unhandled and self._consumer.has_recent_status
+        return free + (self._lookahead_size if may_lease_ahead else 0)
+
+    @property
+    def _lookahead_size(self) -> int:
+        # A handler that blocks the worker's event loop would also block the release of the held jobs.
+        may_block = self._handler.uses_loop and not self._options.processes
+        status = self._consumer.status
+        return 0 if may_block or not can_spare_attempt(1, status.get("attempts")) else self._lookahead.size(status)
+
+    def _accept(self, deliveries: list[JSON]) -> bool:
+        """Returns whether some of the jobs wait for a slot."""
+        new = []
+        for delivery in deliveries:
+            if delivery["message"]["id"] in self._runs:
+                self._start(delivery)
+            else:
+                new.append(delivery)
+        free = max(self._slots - len(self._unhandled), 0)
+        may_hold = all(can_spare_attempt(each["attempt"], self._attempt_limit(each)) for each in new)
+        if not may_hold:
+            self._lookahead.reset()
+        if len(new) > free and (self._is_stopping or not may_hold):
+            # None of them starts, because it could crash the process before the others are released.
+            self._lookahead.hold(new)
+            self._lookahead.release_all()
+            return False
+        for delivery in new[:free]:
+            self._start(delivery)
+        self._lookahead.hold(new[free:])
+        return len(new) > free
+
+    def _start(self, delivery: JSON) -> None:
         id = delivery["message"]["id"]
         previous = self._runs.get(id)
         if previous and delivery.get("restart"):
@@ -173,8 +234,9 @@ class Worker:
             # After an outage, the cluster may deliver a message that this worker is still handling.
             previous.lease = delivery["lease"]
             return
-        is_last_attempt = 0 < (self._consumer.status.get("attempts") or 0) <= delivery["attempt"]
-        run = self._runs[id] = Run(Job(delivery, is_last_attempt), delivery["lease"], previous)
+        is_last_attempt = 0 < (self._attempt_limit(delivery) or 0) <= delivery["attempt"]
+        run = self._runs[id] = Run(Job(delivery, is_last_attempt), delivery["lease"], previous, self._runner)
+        self._unhandled.add(id)
         run.task = asyncio.ensure_future(self._supervise(id, run))
 
     async def _has_new_lease(self, run: Run, lost: str) -> bool:
@@ -201,8 +263,12 @@ class Worker:
 
     def _lose(self, run: Run, cause: str) -> None:
         if run.needs_lease:
-            self._log(run, f"cancelling it, because {cause}")
+            self._log.write(run.job, f"cancelling it, because {cause}")
         run.needs_lease, run.is_lost = False, True
+        limit = seconds(self._consumer.status.get("timeout") or 0)
+        # The cluster has started its clock a little earlier.
+        if limit and time.monotonic() - run.accepted_at > 0.9 * limit:
+            run.time_out(limit)
         run.cancel(may_abandon=False)
 
     # Running and reporting
@@ -213,19 +279,17 @@ class Worker:
                 await asyncio.wait([run.previous.task])
                 run.previous = None
             run.outcome = await self._handle(run)
-            has_succeeded = run.outcome.action == "ack"
-            if not has_succeeded:
-                run.needs_lease = False
-            if has_succeeded or not run.is_lost:
-                self._log_failure(run)
-                await self._report(run)
-            if has_succeeded and run.outcome.action == "nack":
-                await self._handler.result_rejected(run.job, run.outcome)
-            if run.outcome.action == "nack" and not self._is_stopping:
-                await self._consumer.recheck_attempts()
+            duration = time.monotonic() - run.accepted_at
+            self._lookahead.record(duration)
+            if self._runs.get(id) is run:
+                self._pass_slot_on(id)
+            await self._conclude(run, duration)
+            if (run.outcome.action == "nack" or self._lookahead_size) and not self._is_stopping:
+                await self._consumer.recheck_settings()
         finally:
             if self._runs.get(id) is run:
                 del self._runs[id]
+                self._unhandled.discard(id)
             self._slot_freed.set()
 
     async def _handle(self, run: Run) -> Outcome:
@@ -233,7 +297,44 @@ class Worker:
             return RELEASE
         if isinstance(run.job.message, WithLongInteger):
             return failure("the content has an integer with more digits than Python parses", is_final=True)
-        return await run.execute(self._runner, self._handler.timeout(run.job) or self._timeout)
+        options = self._task_options(run.job.message)
+        attempts = options.get("attempts")
+        if attempts and run.job.attempt > attempts:
+            # The cluster knows only the queue's limit, so it retries a job whose lease has run out.
+            return failure(f"the task has no attempt left (attempts={attempts})", is_final=True)
+        return await run.execute(time_limit(options.get("timeout")) or self._timeout)
+
+    def _pass_slot_on(self, id: int) -> None:
+        self._unhandled.discard(id)
+        has_free_slot = len(self._unhandled) < self._slots and not self._is_stopping
+        if has_free_slot and (delivery := self._lookahead.pop()):
+            self._start(delivery)
+
+    async def _conclude(self, run: Run, duration: float) -> None:
+        job, outcome = run.job, run.outcome
+        has_succeeded = outcome.action == "ack"
+        if not has_succeeded:
+            run.needs_lease = False
+        if outcome.action == "nack":
+            self._fail(run, outcome)
+        elif self._options.is_verbose:
+            verb = "succeeded" if has_succeeded else "was cancelled"
+            self._log.write(job, f"attempt {job.attempt} {verb} after {duration:.3f} s", logging.INFO)
+        if has_succeeded or not run.is_lost:
+            await self._report(run)
+        if run.outcome.action == "nack" and not outcome.is_from_handler:
+            try:
+                await asyncio.wait_for(self._handler.announce_failure(job, run.outcome), ANNOUNCEMENT_SECONDS)
+            except Exception as error:
+                self._log.write(job, "can't announce its failure", error=error)
+
+    def _fail(self, run: Run, outcome: Outcome) -> None:
+        is_final = run.job.attempt == self._task_options(run.job.message).get("attempts")
+        if is_final:
+            fields = {name: value for name, value in outcome.fields.items() if name != "delay"}
+            outcome = replace(outcome, fields={**fields, "dead": True})
+        run.outcome = outcome
+        self._log.failure(run.job, outcome)
 
     async def _report(self, run: Run) -> None:
         while True:
@@ -252,36 +353,16 @@ class Worker:
                 run.needs_lease = False
                 if is_lost or is_temporary(error) or not self._fall_back(run, error):
                     cause = "its lease is lost" if is_lost else f"the {run.outcome.action} failed"
-                    return self._log(run, f"it may run again, because {cause}: {error}")
+                    return self._log.write(run.job, f"it may run again, because {cause}: {error}")
 
     def _fall_back(self, run: Run, error: TandemError) -> bool:
         """Replaces an outcome that the cluster rejected with a nack. Returns False if it already is a plain one."""
         if run.outcome.result:
             # Unlike a missing scope, an invalid result would be rejected again.
-            run.outcome = failure(f"the cluster rejected the result: {error}", is_final=error.status in (413, 422))
-            self._log_failure(run)
+            self._fail(run, failure(f"the cluster rejected the result: {error}", is_final=error.status in (413, 422)))
         elif run.outcome.fields.keys() & {"dead", "delay"}:
-            self._log(run, f"it is retried after the backoff, because the cluster rejected the nack: {error}")
+            self._log.write(run.job, f"it is retried after the backoff, because the cluster rejected the nack: {error}")
             run.outcome = failure(run.outcome.fields["reason"])
         else:
             return False
         return True
-
-    def _log_failure(self, run: Run) -> None:
-        if run.outcome.action != "nack":
-            return
-        fields, error = run.outcome.fields, run.outcome.error
-        if error is None and "detail" in fields:
-            error = ChildError(f"{fields['reason']}\n{fields['detail']}")
-        text = f"attempt {run.job.attempt} failed: {fields['reason']}"
-        if run.job._is_last_attempt or "dead" in fields:
-            self._log(run, f"{text} (it is now a dead letter)", logging.ERROR, error)
-        else:
-            self._log(run, text, error=None if isinstance(error, Retry) or "delay" in fields else error)
-
-    def _log(self, run: Run, text: str, level: int = logging.WARNING, error: BaseException | None = None) -> None:
-        try:
-            log.log(level, "Job %d of %s: %s", run.job.id, self._name, text, exc_info=error)
-        except Exception:
-            # An error that logging can't format must still be reported.
-            log.log(level, "Job %d of %s: %s", run.job.id, self._name, text)

@@ -1,7 +1,11 @@
 import asyncio
+import contextlib
 import os
 import signal
+import threading
+import time
 
+from asgiref.sync import sync_to_async
 from django.contrib.auth.models import Group
 from django.core.cache import caches
 from django.db import connection
@@ -42,6 +46,11 @@ def own_status(context):
 @task
 def open_connections():
     caches["default"].close = lambda: os.mkdir("cache-closed")
+    return backend_pid.call()
+
+
+@task
+def backend_pid():
     return connection.cursor().execute("SELECT pg_backend_pid()").fetchone()[0]
 
 
@@ -51,6 +60,25 @@ async def hang():
         await asyncio.sleep(600)
     finally:
         os.mkdir("cleaned-up")
+
+
+@task
+def sleep(is_stubborn):
+    while is_stubborn:
+        with contextlib.suppress(Exception):
+            time.sleep(600)
+    time.sleep(600)
+
+
+LOOPS: set[asyncio.AbstractEventLoop] = set()
+
+
+@task
+async def count_loops():
+    LOOPS.add(asyncio.get_running_loop())
+    # The worker cleans up only the connections of its own thread.
+    assert await sync_to_async(threading.current_thread)() is threading.main_thread()
+    return len(LOOPS)
 
 
 @task

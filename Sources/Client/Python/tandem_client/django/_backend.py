@@ -8,26 +8,33 @@ import functools
 import importlib
 import inspect
 import sys
-from collections.abc import Mapping, Sequence
+import uuid
+import warnings
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from django.apps import apps
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
+from django.db import connections
 from django.tasks import Task, TaskResult, TaskResultStatus
 from django.tasks.backends.base import BaseTaskBackend
 from django.tasks.exceptions import TaskResultDoesNotExist
 from django.tasks.signals import task_enqueued
 from django.utils import timezone
 from django.utils.json import normalize_json
-from django.utils.module_loading import autodiscover_modules
+from django.utils.module_loading import module_has_submodule
 
 from .._blocking import Queue, Tandem
 from .._calls import call_content, parse_call, trace_attributes, unknown_task
 from .._command import create_if_allowed
+from .._discovery import import_tree
 from .._errors import Fail, Retry, TandemError
+from .._options import TaskOptions, timetable
 from .._settings import Settings
 from .._threads import run_inline
-from .._values import JSON
+from .._values import JSON, message
+from ._options import options_of
 from ._results import ENQUEUED_ATTRIBUTE, read_job, task_result
 
 _OPTIONS: JSON = {
@@ -39,7 +46,9 @@ _OPTIONS: JSON = {
     "QUEUE_SETTINGS": {},
     "KEEP_RESULTS": "1d",
     "MODULES": [],
+    "ENQUEUE_ON_COMMIT": False,
 }
+_UNCOMMITTED = "uncommitted-"
 # Django's lowest priority for each of Tandem's priorities 1 to 9. Applications mostly use values near 0.
 _PRIORITY_STEPS = [-49, -9, -1, 0, 1, 2, 10, 50, 100]
 
@@ -61,7 +70,9 @@ class TandemBackend(BaseTaskBackend):  # type: ignore[misc, unused-ignore]
 
     def __init__(self, alias: str, params: Mapping[str, Any]) -> None:
         super().__init__(alias, params)
-        self.options: JSON = {**_OPTIONS, **params.get("OPTIONS", {})}
+        # django-tasks had this key beside BACKEND.
+        on_commit = params.get("ENQUEUE_ON_COMMIT", False)
+        self.options: JSON = {**_OPTIONS, "ENQUEUE_ON_COMMIT": on_commit, **params.get("OPTIONS", {})}
         if unknown := self.options.keys() - _OPTIONS.keys():
             raise ImproperlyConfigured(f"TASKS has the unknown option {min(unknown)!r}. Use {', '.join(_OPTIONS)}.")
 
@@ -74,28 +85,38 @@ class TandemBackend(BaseTaskBackend):  # type: ignore[misc, unused-ignore]
 
     def enqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
         self.validate_task(task)
-        function = functools.partial(task.func, None) if task.takes_context else task.func
-        content = call_content(task.module_path, function, args, kwargs, normalize_json)
+        _warn_if_test_lacks_node()
+        record: JSON = {"call": _content(task, args, kwargs), "enqueued": timezone.now().isoformat()}
+        result = task_result(task, f"{_UNCOMMITTED}{uuid.uuid4().hex}", TaskResultStatus.READY, record)
+        store = functools.partial(self._store, result, record, trace_attributes())
+        if self.options["ENQUEUE_ON_COMMIT"]:
+            _after_commit(store)
+        else:
+            store()
+        return result
+
+    def _store(self, result: TaskResult, record: JSON, trace: dict[str, str]) -> None:
+        task = result.task
         queue = self.queue(task.queue_name)
         # The queue protects its jobs from retention, also before the first worker starts.
         if (self._tandem, queue.name) not in _created_queues:
             run_inline(create_if_allowed(queue._queue, self.options["QUEUE_SETTINGS"]))
             _created_queues.add((self._tandem, queue.name))
-        now = timezone.now()
-        is_deferred = task.run_after and task.run_after.timestamp() > now.timestamp()
+        is_deferred = task.run_after and task.run_after.timestamp() > timezone.now().timestamp()
         job = queue.enqueue(
-            content,
-            priority=bisect.bisect(_PRIORITY_STEPS, task.priority) if task.priority else None,
+            record["call"],
+            priority=_priority(task),
             delay=task.run_after.astimezone() if is_deferred else None,
-            attributes=trace_attributes() | ({ENQUEUED_ATTRIBUTE: now.isoformat()} if is_deferred else {}),
+            attributes=trace | ({ENQUEUED_ATTRIBUTE: record["enqueued"]} if is_deferred else {}),
             result=self.options["KEEP_RESULTS"],
         )
-        result = task_result(task, job.id, TaskResultStatus.READY, {"call": content, "enqueued": now.isoformat()})
+        object.__setattr__(result, "id", f"{task.queue_name}:{job.id}")
         task_enqueued.send(type(self), task_result=result)
-        return result
 
     def get_result(self, result_id: str) -> TaskResult:
         name, _, number = str(result_id).rpartition(":")
+        if number.startswith(_UNCOMMITTED):
+            raise TaskResultDoesNotExist("With ENQUEUE_ON_COMMIT, read a result's ID only after the commit.")
         is_known_queue = name in self.queues if self.queues else bool(name)
         if not (is_known_queue and number.isdecimal() and len(number) < 19 and int(number) > 0):
             raise TaskResultDoesNotExist(f"{result_id!r} is not the ID of a result, such as 'default:17'.")
@@ -112,9 +133,23 @@ class TandemBackend(BaseTaskBackend):  # type: ignore[misc, unused-ignore]
         """The queue in Tandem for one of Django's queue names."""
         return self._tandem.queue(self.options["QUEUE_PREFIX"] + name)
 
-    def import_tasks(self) -> None:
-        """Imports each app's `tasks`, the views, and the option MODULES."""
-        _import_once(getattr(settings, "ROOT_URLCONF", None), *self.options["MODULES"])
+    def import_tasks(self) -> dict[str, BaseException]:
+        """Imports each app's `tasks`, the views, and the option MODULES. Returns the errors of the skipped modules."""
+        return _import_once(getattr(settings, "ROOT_URLCONF", None), *self.options["MODULES"])
+
+    def task_options(self) -> dict[str, TaskOptions]:
+        return {path: options_of(task) for path, task in _tasks.items()}
+
+    def periodic_tasks(self, queue_name: str) -> dict[str, JSON]:
+        """The recurring message of each periodic task of the queue."""
+        name = self.queue(queue_name).name
+        found = {}
+        for path, task in _tasks.items():
+            times = timetable(options_of(task), settings.TIME_ZONE)
+            if times and (task.backend, task.queue_name) == (self.alias, queue_name):
+                job = message(name, name, _content(task, [], {}), priority=_priority(task))
+                found[path] = {**times, "message": job}
+        return found
 
     def find_task(self, content: object, queue_name: str) -> Task:
         """Looks only at modules that are already imported, because anyone who can send a job chooses the name."""
@@ -133,7 +168,60 @@ class TandemBackend(BaseTaskBackend):  # type: ignore[misc, unused-ignore]
 
 
 @functools.cache
-def _import_once(*modules: str | None) -> None:
-    autodiscover_modules("tasks")
-    for module in filter(None, modules):
+def _import_once(urls: str | None, *modules: str) -> dict[str, BaseException]:
+    # Another package's app may have tasks for a library that is not installed, so only the named modules must load.
+    failures = {}
+    for app in apps.get_app_configs():
+        if module_has_submodule(app.module, "tasks"):
+            failures.update(import_tree(f"{app.name}.tasks"))
+    if urls:
+        importlib.import_module(urls)
+    for module in modules:
         importlib.import_module(module)
+        failures.update(import_tree(module))
+    return failures
+
+
+def _content(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> JSON:
+    function = functools.partial(task.func, None) if task.takes_context else task.func
+    return call_content(task.module_path, function, args, kwargs, normalize_json)
+
+
+def _priority(task: Task) -> int | None:
+    return bisect.bisect(_PRIORITY_STEPS, task.priority) if task.priority else None
+
+
+def _after_commit(action: Callable[[], None]) -> None:
+    """Runs the action once every open transaction has committed, and never if one rolls back."""
+    pending = {each.alias for each in connections.all(initialized_only=True) if each.in_atomic_block}
+
+    def committed(alias: str) -> None:
+        pending.discard(alias)
+        if not pending:
+            action()
+
+    if not pending:
+        action()
+    for alias in pending:
+        connections[alias].on_commit(functools.partial(committed, alias))
+
+
+def _warn_if_test_lacks_node() -> None:
+    # Django has no public sign of a test run. Its setup_test_environment sets this attribute.
+    state = getattr(sys.modules.get("django.test.utils"), "_TestState", None)
+    if hasattr(state, "saved_data") and not Settings.of_test:
+        warnings.warn(
+            "A test sends tasks to the real Tandem cluster, whose workers use the real database. Set "
+            'TEST_RUNNER = "tandem_client.django.runner.TandemRunner", or use the pytest fixture tandem.',
+            RuntimeWarning,
+            stacklevel=1,
+        )
+
+
+def discard_test_jobs() -> None:
+    """Empties the queues that a test has used, so that the next test's worker does not run its jobs."""
+    for client, name in list(_created_queues):
+        queue = client.queue(name)._queue
+        if Settings.of_test and queue._transport.settings.nodes == Settings.of_test.nodes:
+            client.request("POST", f"{queue._path}/seek", {"after": "latest"})
+            _created_queues.remove((client, name))

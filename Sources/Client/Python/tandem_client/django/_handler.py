@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-import asyncio
+import contextlib
 import inspect
+import os
+import threading
 from collections.abc import Iterator
 from typing import Any
 
 import django
-from asgiref.sync import async_to_sync
-from django.core.cache import close_caches
+from asgiref.sync import SyncToAsync, async_to_sync
+from django.core.cache import caches, close_caches
 from django.db import close_old_connections, connections, reset_queries
 from django.tasks import Task, TaskContext, TaskResultStatus, task_backends
 from django.tasks.signals import task_finished, task_started
@@ -17,9 +19,10 @@ from django.utils import timezone
 from django.utils.json import normalize_json
 
 from .._calls import continue_trace
-from .._errors import Fail
+from .._errors import Fail, Retry
 from .._handlers import Handler, Job, Outcome, error_text, json_result, settle, traceback_text
 from .._leases import worker_name
+from .._threads import DaemonThreads, WorkerLoop
 from .._values import JSON, encode
 from ._results import message_record, task_result
 
@@ -32,28 +35,33 @@ class DjangoHandler(Handler):
         super().__init__(self._call_task, [continue_trace, _fresh_connections])
         self._backend = task_backends[alias]
         self._queue_name = queue_name
-        self._backend.import_tasks()
+        self.task_options = self._backend.task_options()
+        self.periodic_tasks = self._backend.periodic_tasks(queue_name)
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return _load_in_child, (self._backend.alias, self._queue_name)
+        return _load_in_child, (self._backend.alias, self._queue_name, set(self._backend.import_tasks()))
 
     def reason(self, error: BaseException) -> str:
         """A `TaskError` needs the full name of the class."""
         return f"{type(error).__module__}.{type(error).__qualname__}: {error_text(error)}"
 
-    async def result_rejected(self, job: Job, outcome: Outcome) -> None:
-        """Corrects the signal that has reported success."""
-
-        def announce() -> None:
-            task = self._backend.find_task(job.content, self._queue_name)
-            record = _attempt_record(job) | {"reason": outcome.fields["reason"]}
-            try:
-                self._finish_failed(task, job, record, is_final=job._is_last_attempt or "dead" in outcome.fields)
-            finally:
-                connections.close_all()
-
+    async def announce_failure(self, job: Job, outcome: Outcome) -> None:
         # Receivers may use the database, which Django forbids on an event loop.
-        await asyncio.to_thread(announce)
+        with contextlib.closing(DaemonThreads("tandem-signal")) as threads:
+            await threads.run(lambda: self._announce_failure(job, outcome.fields))
+
+    def _announce_failure(self, job: Job, fields: JSON) -> None:
+        try:
+            task = self._backend.find_task(job.content, self._queue_name)
+        except (Fail, Retry):
+            # A signal needs a task, and this job has none.
+            return
+        record = _attempt_record(job) | {"reason": fields["reason"]}
+        record["detail"] = f"{fields['reason']}\n{fields.get('detail', '')}".rstrip()
+        try:
+            self._finish_failed(task, job, record, is_final=job._is_last_attempt or "dead" in fields)
+        finally:
+            connections.close_all()
 
     def _finish(self, task: Task, job: Job, record: JSON, status: TaskResultStatus) -> None:
         # An error in a receiver must not repeat a task that has succeeded. Django logs it.
@@ -71,14 +79,19 @@ class DjangoHandler(Handler):
         try:
             task_started.send(type(self._backend), task_result=running)
             record["value"] = json_result(_call(job, task, [*context, *running.args], running.kwargs), normalize_json)
+            if job.cancelled.is_set():
+                raise job._cancellation()
         except BaseException as error:
-            record.update(reason=self.reason(error), detail=traceback_text(error))
-            is_final = not job.cancelled.is_set() and (job._is_last_attempt or isinstance(error, Fail))
-            self._finish_failed(task, job, record, is_final)
+            record.update(reason=job._timeout_reason or self.reason(error), detail=traceback_text(error))
+            if not job.cancelled.is_set():
+                self._finish_failed(task, job, record, job._is_last_attempt or isinstance(error, Fail))
+            elif not job._timeout_reason:
+                self._finish_failed(task, job, record, is_final=False)
+            elif not job._is_abandoned:
+                self._finish_failed(task, job, record, job._is_last_attempt)
             raise
         record["finished"] = timezone.now().isoformat()
-        status = TaskResultStatus.READY if job.cancelled.is_set() else TaskResultStatus.SUCCESSFUL
-        self._finish(task, job, record, status)
+        self._finish(task, job, record, TaskResultStatus.SUCCESSFUL)
         if not _fits_in_result(record["call"]):
             del record["call"]
         return record
@@ -92,6 +105,12 @@ def _call(job: Job, task: Task, args: list[Any], kwargs: JSON) -> object:
     """Unlike `Task.call`, this lets the job's cancellation reach an async task."""
     if not inspect.iscoroutinefunction(task.func):
         return task.call(*args, **kwargs)
+    is_in_child_process = threading.current_thread() is threading.main_thread()
+    if is_in_child_process:
+        # As under an ASGI server, asgiref then uses this loop. It would otherwise close a new one after each task,
+        # and thus break the connections that the task keeps.
+        SyncToAsync.threadlocal.main_event_loop = WorkerLoop.loop()
+        SyncToAsync.threadlocal.main_event_loop_pid = os.getpid()
     value, error = async_to_sync(settle)(job, task.acall(*args, **kwargs))
     if error is not None:
         raise error
@@ -121,6 +140,24 @@ def _fresh_connections(_: Job) -> Iterator[None]:
         close_caches()
 
 
-def _load_in_child(alias: str, queue_name: str) -> DjangoHandler:
+def forget_caches() -> None:
+    """Jobs copy the worker's context, which has Django's cache clients. Threads and processes can't share those."""
+    close_caches()
+    for alias in caches:
+        with contextlib.suppress(AttributeError):
+            del caches[alias]
+
+
+def close_databases() -> None:
+    for database in connections.all(initialized_only=True):
+        database.close()
+        if hasattr(database, "close_pool"):
+            database.close_pool()
+
+
+def _load_in_child(alias: str, queue_name: str, skipped: set[str]) -> DjangoHandler:
     django.setup()
+    for module, error in task_backends[alias].import_tasks().items():
+        if module not in skipped:
+            raise error
     return DjangoHandler(alias, queue_name)

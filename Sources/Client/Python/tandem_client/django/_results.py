@@ -26,7 +26,7 @@ ENQUEUED_ATTRIBUTE = "tandem-enqueued"
 _OPEN_STATES = {"unread": TaskResultStatus.READY, "waiting": TaskResultStatus.READY, "leased": TaskResultStatus.RUNNING}
 
 
-def task_result(task: Task, job: int, status: TaskResultStatus, record: JSON) -> TaskResult:
+def task_result(task: Task, job: int | str, status: TaskResultStatus, record: JSON) -> TaskResult:
     _, args, kwargs = parse_call(record["call"])
     # Django counts attempts by this list, but Tandem remembers only the latest worker.
     workers = [""] * record.get("attempt", 0)

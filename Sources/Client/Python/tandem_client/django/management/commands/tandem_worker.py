@@ -9,13 +9,14 @@ from django.core.management.base import BaseCommand, CommandError
 from django.tasks import DEFAULT_TASK_BACKEND_ALIAS, task_backends
 
 from ...._command import add_arguments, select_queues, serve
+from ...._discovery import warn_of_failures
 from ...._errors import TandemError
 from ..._backend import TandemBackend
-from ..._handler import DjangoHandler
+from ..._handler import DjangoHandler, close_databases, forget_caches
 
 
 class Command(BaseCommand):  # type: ignore[misc, unused-ignore]
-    help = "Runs the tasks of a Tandem backend until SIGTERM. Missing queues are created."
+    help = "Runs the tasks of a Tandem backend until SIGTERM. Missing queues are created. -v 2 logs each task."
 
     def add_arguments(self, parser: argparse.ArgumentParser) -> None:
         parser.add_argument("--backend", default=DEFAULT_TASK_BACKEND_ALIAS, help="the backend's name in TASKS")
@@ -28,7 +29,11 @@ class Command(BaseCommand):  # type: ignore[misc, unused-ignore]
             raise CommandError(f'TASKS["{alias}"] must have the BACKEND "tandem_client.django.TandemBackend".')
         if not (known := backend.queues or arguments["queue"]):
             raise CommandError("QUEUES is empty, so name the queues with --queue.")
-        backend.import_tasks()
+        warn_of_failures(backend.import_tasks())
+        forget_caches()
+        if arguments["preload"]:
+            close_databases()
+        arguments["verbose"] = arguments["verbosity"] > 1
         try:
             names = select_queues(known, arguments)
             if arguments["verbosity"]:

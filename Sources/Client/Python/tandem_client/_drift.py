@@ -1,0 +1,78 @@
+"""Compares the settings that an application declares with those of its existing queue."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from typing import Any
+
+from ._transport import log
+from ._values import DURATION_SETTINGS, JSON, QueueSettings, seconds, settings_json
+
+# The first two change while a queue is in use, and the cluster hides the secrets of the third.
+_IGNORED = ("after", "paused", "push")
+# The options of `tandem queue set` that are not named after their setting.
+_FLAGS = {
+    "timeout": "job-timeout",
+    "recipient": "to",
+    "recipients": "to",
+    "recipientPrefix": "to-prefix",
+    "sender": "from",
+    "labels": "label",
+}
+# How that command turns a setting off.
+_OFF = {"timeout": "0s", "delay": "0s", "rate": "off", "ratePerGroup": "off", "removeHandled": "off", "deadTo": ""}
+
+
+def warn_of_drift(queue: str, declared: QueueSettings, status: JSON, url: str) -> None:
+    """The worker changes nothing itself, because an operator may have chosen the present value."""
+    differences = []
+    command = ["tandem", "queue", "set", queue, f"--url={url}"]
+    for name, value in settings_json(declared).items():
+        is_left_to_cluster = value is None and name not in _OFF
+        if name in _IGNORED or is_left_to_cluster or _matches(name, value, status):
+            continue
+        differences.append(f"{name} is {status.get(name)!r} instead of {value!r}")
+        flag = _FLAGS.get(name) or re.sub("([A-Z])", r"-\1", name).lower()
+        for argument in _arguments(name, value):
+            command += [f"--{flag}", argument]
+    if differences:
+        text = "The queue %s differs from QUEUE_SETTINGS: %s. To change it, run: %s"
+        log.warning(text, queue, ", ".join(differences), shlex.join(command))
+
+
+def _matches(name: str, value: Any, status: JSON) -> bool:
+    actual = status.get(name)
+    if name == "labels":
+        return bool(value.items() <= (actual or {}).items())
+    if name == "recipients":
+        return set(value) == set(actual or [status.get("recipient")])
+    try:
+        return _normalized(name, value) == _normalized(name, actual)
+    except ValueError:
+        # The printed command explains what is wrong with the value.
+        return False
+
+
+def _normalized(name: str, value: Any) -> object:
+    """The cluster omits what is off, and writes 60s as 1m."""
+    if not value:
+        return None
+    if name in DURATION_SETTINGS:
+        return round(seconds(value), 3) or None
+    if name == "backoff":
+        return [_normalized("delay", step) for step in value]
+    if name in ("rate", "ratePerGroup"):
+        count, _, period = str(value).partition("/")
+        return int(count), seconds(period if period[:1].isdecimal() else f"1{period}")
+    return sorted(_arguments(name, value))
+
+
+def _arguments(name: str, value: Any) -> list[str]:
+    if value is None:
+        return [_OFF[name]]
+    if isinstance(value, dict):
+        return [f"{key}={each}" for key, member in value.items() for each in _arguments(name, member)]
+    if isinstance(value, (list, tuple)):
+        return [",".join(value)] if name == "backoff" else list(value)
+    return [str(value).lower() if isinstance(value, bool) else str(value)]
