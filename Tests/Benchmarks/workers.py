@@ -3,6 +3,7 @@
 The workers import this file for their handlers. Libraries are imported late, because other benchmarks lack them.
 """
 
+import collections
 import contextlib
 import os
 import pathlib
@@ -25,6 +26,11 @@ def nothing(*_):
 
 async def nothing_async(_):
     pass
+
+
+def pause(job):
+    time.sleep(job.content)
+    return os.getpid()
 
 
 def celery_app():
@@ -89,6 +95,26 @@ def tandem(handler: str, seconds: int, **slots: int) -> float:
         return rate(node, call, lambda: queue.status()["unread"], seconds)
 
 
+def mixed_jobs() -> str:
+    """Shows whether jobs that are leased ahead wait behind a long one. The long ones come in bursts."""
+    import tandem_client
+
+    durations = ([0.001] * 400 + [2] * 4) * 3
+    with Tandem(voters=1) as node:
+        queue = tandem_client.Tandem(node.url).queue("jobs")
+        queue.create()
+        for number in range(4):
+            program = f"from workers import *; work_tandem({node.url!r}, pause, {{}})"
+            node.run(f"worker-{number}", sys.executable, "-c", program, cwd=pathlib.Path(__file__).parent)
+        node.wait(lambda: len({job.result() for job in queue.enqueue_many([0.2] * 4, result=True)}) == 4)
+        began = time.monotonic()
+        jobs = [job for part in (durations[:1000], durations[1000:]) for job in queue.enqueue_many(part, result=True)]
+        node.wait(lambda: not queue.status()["backlog"], 120, pause=0.1)
+        elapsed = time.monotonic() - began
+        shares = collections.Counter(job.result() for job, length in zip(jobs, durations, strict=True) if length == 2)
+    return f"Four workers, 1,200 jobs of 1 ms and 12 of 2 s: {elapsed:.1f} s; long jobs each: {sorted(shares.values())}"
+
+
 def rq(forks: bool, seconds: int) -> float:
     import redis
     from rq import Queue
@@ -114,6 +140,7 @@ ROWS: dict[str, Callable[[int], float]] = {
     "Tandem, 8 threads": lambda seconds: tandem("nothing", seconds, concurrency=8),
     "Tandem, 32 threads": lambda seconds: tandem("nothing", seconds, concurrency=32),
     "Tandem, 32 asyncio tasks": lambda seconds: tandem("nothing_async", seconds, concurrency=32),
+    "Tandem, 1 process": lambda seconds: tandem("nothing", seconds, processes=1),
     "Tandem, 2 processes": lambda seconds: tandem("nothing", seconds, processes=2),
     "Tandem, 8 processes": lambda seconds: tandem("nothing", seconds, processes=8),
     "RQ, a fork for each job": lambda seconds: rq(True, seconds),
@@ -135,3 +162,4 @@ def comparison(seconds: int, rounds: int) -> Iterator[str]:
     for name in ROWS:
         own = [each[name] for each in rates]
         yield f"| {name} | {statistics.median(own):,.0f} | {min(own):,.0f} to {max(own):,.0f} |"
+    yield f"\n{mixed_jobs()}"
