@@ -176,6 +176,22 @@ def test_preloaded_children_come_from_one_template_and_end_with_the_worker(sandb
     wait_until("the end of its children", lambda: not processes_in(sandbox.directory))
 
 
+def test_a_preloaded_child_removes_only_its_own_temporary_files(sandbox, queue, start):
+    code = """
+import tempfile
+directories = [tempfile.TemporaryDirectory(prefix="scratch", dir=".")]
+
+@queue.task
+def exists():
+    directories.append(tempfile.TemporaryDirectory(prefix="scratch", dir="."))
+    return os.path.exists(directories[0].name)
+"""
+    jobs = [call(queue, "exists") for _ in range(2)]
+    output_of(start(code, "--processes=1 --preload --max-jobs=1 --until-empty"))
+    assert [job.result() for job in jobs] == [True, True]
+    assert not list(sandbox.directory.glob("scratch*"))
+
+
 def test_a_worker_without_its_template_exits_and_costs_no_attempt(queue, start):
     worker = start(PRELOADED, "--processes=1 --preload --max-jobs=2")
     os.kill(call(queue, "family").result(TIMEOUT)[1], signal.SIGKILL)

@@ -66,6 +66,15 @@ def test_periodic_tasks_follow_the_code_but_keep_a_pause(sandbox, secure, caplog
     assert client.request("GET", "/recurring")["recurring"] == []
 
 
+def test_a_worker_without_periodic_tasks_needs_only_the_scope_of_its_queue(secure, secret, caplog):
+    Tandem(**secure).queue("shop/plain").create()
+    token = secret.token("new", "worker", "--scope", "receive:shop/plain")
+    queue = Tandem(**{**secure, "token": token}).queue("shop/plain")
+    queue.task(lambda: None, name="plain")
+    queue.work(queue.tasks, until_empty=True)
+    assert not caplog.messages
+
+
 def test_wrong_options_are_explained(queue):
     cases: list = [
         ({"attempts": 0}, "whole number"),

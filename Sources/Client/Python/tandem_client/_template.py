@@ -15,6 +15,7 @@ import struct
 import sys
 import threading
 import traceback
+import weakref
 from collections.abc import Callable, Sequence
 from typing import NoReturn
 
@@ -105,6 +106,9 @@ class ForkedProcess:
 def _serve_requests(worker: socket.socket, handlers: Sequence[Handler]) -> None:
     handle_signals(lambda *_: None)
     worker.settimeout(None)
+    # The worker cleans up after the import. A child that exits must not remove a temporary file that others still use.
+    for finalizer in list(weakref.finalize._registry):  # type: ignore[attr-defined]
+        finalizer.atexit = False
     while True:
         request, descriptors, _, _ = socket.recv_fds(worker, _NUMBER.size, 3)
         if not request:
