@@ -197,19 +197,30 @@ class Worker:
 
     @property
     def _lookahead_size(self) -> int:
+        return self._lookahead.size(self._consumer.status) if self._handler_allows_lookahead else 0
+
+    @functools.cached_property
+    def _handler_allows_lookahead(self) -> bool:
         # A handler that blocks the worker's event loop would also block the release of the held jobs.
         may_block = self._handler.uses_loop and not self._options.processes
-        status = self._consumer.status
-        return 0 if may_block or not can_spare_attempt(1, status.get("attempts")) else self._lookahead.size(status)
+        # A lease can't select tasks, and a lost response costs each of its jobs an attempt.
+        limits = [options.get("attempts") for options in self._handler.task_options.values()]
+        return not may_block and all(can_spare_attempt(1, limit) for limit in limits)
+
+    def _needs_slot(self, delivery: JSON) -> bool:
+        """False if the delivery only renews a run's lease, or takes over the slot of a handler that still runs."""
+        id = delivery["message"]["id"]
+        renews_lease = id in self._runs and self._runs[id].needs_lease and not delivery.get("restart")
+        return not renews_lease and id not in self._unhandled
 
     def _accept(self, deliveries: list[JSON]) -> bool:
         """Returns whether some of the jobs wait for a slot."""
         new = []
         for delivery in deliveries:
-            if delivery["message"]["id"] in self._runs:
-                self._start(delivery)
-            else:
+            if self._needs_slot(delivery):
                 new.append(delivery)
+            else:
+                self._start(delivery)
         free = max(self._slots - len(self._unhandled), 0)
         may_hold = all(can_spare_attempt(each["attempt"], self._attempt_limit(each)) for each in new)
         if not may_hold:
