@@ -8,27 +8,7 @@ public import TandemClient
 /// The nodes are named `a`, `b`, …, and a witness `w`. `stop()` kills them and deletes their temporary directory. They
 /// also exit if the test process exits or crashes.
 ///
-/// ```swift
-/// final class OrderTests: XCTestCase {
-///     private var cluster: ThrowawayCluster?
-///
-///     override func tearDown() async throws {
-///         await cluster?.stop(printingLogs: testRun?.totalFailureCount != 0)
-///     }
-///
-///     func testAnOrderSurvivesTheLossOfThePrimary() async throws {
-///         let cluster = try await ThrowawayCluster.start(nodes: 3)
-///         self.cluster = cluster
-///         let client = cluster.client()
-///         let sent = try await client.send(from: "shop", to: "stock", content: "2 chairs")
-///
-///         try await cluster.kill(cluster.primary())
-///
-///         let received = try await client.message(id: sent.id)
-///         XCTAssertEqual(received?.content, "2 chairs")
-///     }
-/// }
-/// ```
+/// ``withThrowawayCluster(nodes:witness:secured:flags:_:)`` starts and stops one for you.
 public final class ThrowawayCluster: Sendable {
     /// The node names: the initial primary, the other voters, the witness, then nodes that joined later.
     public var nodes: [String] { founders + joined.withLock { $0.map(\.name) } }

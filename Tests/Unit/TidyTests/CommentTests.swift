@@ -49,7 +49,7 @@ final class CommentTests: XCTestCase {
 
     /// The labels and names in the first parameter list, without those inside the parameters' types.
     private func parameters(ofDeclarationAt lines: ArraySlice<Substring>) -> [Substring] {
-        let text = lines.prefix(40).joined(separator: " ").replacing(/@\w+\(\w+\)/, with: "")
+        let text = lines.prefix(40).joined(separator: " ").replacing(/(?:@\w+|nonisolated)\(\w+\)/, with: "")
         var list = ""
         var depth = 0
         for character in text.drop(while: { $0 != "(" }) {
