@@ -6,6 +6,7 @@ let deque = Target.Dependency.product(name: "DequeModule", package: "swift-colle
 let heap = Target.Dependency.product(name: "HeapModule", package: "swift-collections")
 let httpTypes = Target.Dependency.product(name: "HTTPTypes", package: "swift-http-types")
 let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
+let inMemoryLogging = Target.Dependency.product(name: "InMemoryLogging", package: "swift-log")
 
 let applePlatforms: [Platform] = [.macOS, .iOS, .macCatalyst, .tvOS, .watchOS, .visionOS]
 
@@ -19,12 +20,19 @@ let package = Package(
         .library(name: "TandemURLSession", targets: ["TandemURLSession"]),
         .library(name: "TandemTesting", targets: ["TandemTesting"]),
     ],
+    traits: [
+        .trait(name: "ServiceLifecycle", description: "Workers are services of swift-service-lifecycle."),
+        .trait(name: "Tracing", description: "Jobs continue their senders' traces with swift-distributed-tracing."),
+        .default(enabledTraits: []),
+    ],
     dependencies: [
         // CommandDescription uses `_dumpHelp()`, which may change in a minor release.
         .package(url: "https://github.com/apple/swift-argument-parser", .upToNextMinor(from: "1.8.2")),
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
         .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
+        .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.7.3"),
+        .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
     ],
     // Module names are global in an application, so the C targets and all that the client libraries link have a prefix.
     targets: [
@@ -97,7 +105,9 @@ let package = Package(
         library(
             "Sources/Client/TandemClient",
             [
-                "Messaging", "TandemAPI", "TandemCoding", "TandemHTTPTransport", httpTypes,
+                "Messaging", "TandemAPI", "TandemCoding", "TandemHTTPTransport", httpTypes, logging,
+                optional("ServiceLifecycle", package: "swift-service-lifecycle"),
+                optional("Tracing", package: "swift-distributed-tracing"),
                 .target(name: "TandemHTTPClient", condition: .when(platforms: [.linux])),
                 .target(name: "TandemURLSessionTransport", condition: .when(platforms: applePlatforms)),
             ]
@@ -224,6 +234,7 @@ let package = Package(
             [
                 "OpenAPITestSupport", "ProcessTestSupport", "Security", "SocketTestSupport", "TandemClient",
                 "TandemHTTPClient", "TandemHTTPTransport", "TandemTesting", "TandemURLSession", httpTypes,
+                inMemoryLogging, logging,
             ]
         ),
         tests(
@@ -252,9 +263,11 @@ let package = Package(
             "deploy/examples",
             name: "messages-example",
             ["TandemClient"],
-            exclude: ["messages.html", "messages.py", "messages.sh", "signup", "worker.mjs", "worker.py"]
+            exclude: [
+                "hummingbird-shop", "messages.html", "messages.py", "messages.sh", "signup", "worker.mjs", "worker.py",
+            ]
         ),
-        program("Tests/Support/QueueWorker", name: "queue-worker", ["TandemClient"]),
+        program("Tests/Support/QueueWorker", name: "queue-worker", ["TandemClient", logging]),
         program("Tests/Support/BriefClient", name: "brief-client", ["TandemClient"]),
         library(
             "Tests/Support/APITestSupport",
@@ -358,6 +371,11 @@ func cTarget(
         exclude: exclude,
         linkerSettings: linkerSettings
     )
+}
+
+/// A product that SwiftPM fetches and builds only with the trait of the same name.
+func optional(_ name: String, package: String) -> Target.Dependency {
+    .product(name: name, package: package, condition: .when(traits: [name]))
 }
 
 func folder(of path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }

@@ -74,7 +74,7 @@ extension TandemClient {
     /// Adds a node that was started with `--join` as the given kind of member. Passing `learner` demotes an existing
     /// voter; use `addMember(_:url:incarnation:)` to avoid that.
     ///
-    /// - Parameter kind: `learner`, or `witness` for a node that was started as one.
+    /// `kind` is `learner`, or `witness` for a node that was started as one.
     /// - Throws: `.outcomeUnknown` if the change may have been applied. Any other code means that it was not.
     @discardableResult
     public func addMember(
@@ -88,7 +88,7 @@ extension TandemClient {
 
     /// Promotes a learner or demotes a voter. Waits up to `Configuration.timeout` for a learner to catch up.
     ///
-    /// - Parameter kind: `voter` or `learner`.
+    /// `kind` is `voter` or `learner`.
     @discardableResult
     public func setKind(of id: String, to kind: String) async throws(TandemError) -> ClusterMember {
         try await change(MemberRequest(id: id, kind: kind))
@@ -96,7 +96,7 @@ extension TandemClient {
 
     /// Updates a member's URL. This is needed only if the member can't reach its peers to announce the change.
     ///
-    /// - Parameter url: The new URL, such as `http://10.0.0.4:12345`.
+    /// `url` is the new URL, such as `http://10.0.0.4:12345`.
     @discardableResult
     public func setURL(of id: String, to url: String) async throws(TandemError) -> ClusterMember {
         try await change(MemberRequest(id: id, url: url))

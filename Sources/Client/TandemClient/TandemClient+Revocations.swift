@@ -5,7 +5,7 @@ extension TandemClient {
     ///
     /// Requires the scope `admin`, or `revoke` for subjects of the caller's own issuer.
     ///
-    /// - Parameter issuer: The application that signed the tokens, or `tandem` for those of `tandem token new`.
+    /// `issuer` is the application that signed the tokens, or `tandem` for those of `tandem token new`.
     /// - Throws: `.outcomeUnknown` if the revocation may have been applied. Any other code means that it was not.
     @discardableResult
     public func revoke(subject: String, issuer: String) async throws(TandemError) -> TokenRevocation {

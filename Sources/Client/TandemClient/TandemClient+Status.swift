@@ -27,7 +27,7 @@ extension TandemClient {
     /// Returns the subjects that use the most of a resource on the node at `url`, largest first, without retrying.
     /// Each node counts its own clients. Requires the scope `admin`.
     ///
-    /// - Parameter limit: The maximum number of subjects, or nil for the server's default.
+    /// `limit` is the maximum number of subjects, or nil for the server's default.
     public func usage(of url: String, by resource: SubjectUsage.Resource = .requests, limit: Int? = nil)
         async throws(TandemError) -> [SubjectUsage]
     {

@@ -28,6 +28,14 @@ public struct TandemError: Error, Hashable, Sendable {
         public static let cancelled = Code("cancelled")
         /// The client was closed. Nothing was stored.
         public static let closed = Code("closed")
+        /// The awaited job is a dead letter, or left its queue without an ack.
+        public static let jobFailed = Code("jobFailed")
+        /// The awaited job had no result in time. It may still run.
+        public static let resultTimeout = Code("resultTimeout")
+        /// The awaited job has ended and may have succeeded, but its result has expired or was never stored.
+        public static let noResult = Code("noResult")
+        /// A message or a result does not have the expected type.
+        public static let undecodable = Code("undecodable")
 
         /// The name of the code.
         public let description: String

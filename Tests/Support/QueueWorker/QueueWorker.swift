@@ -4,13 +4,18 @@ import TandemClient
 /// `queue-worker BATCH URL...` works the consumer `jobs` until it is killed. For each delivery, it prints the job and
 /// the stamp of its lease, and acknowledges with a result that has the same text.
 ///
-/// `queue-worker scenario QUEUE CONCURRENCY GRACE` runs ``ScenarioWorker`` instead.
+/// `queue-worker scenario QUEUE CONCURRENCY GRACE` runs ``ScenarioWorker`` instead, and
+/// `queue-worker typed|enqueue QUEUE URL` runs ``TypedWorker``.
 @main
 enum QueueWorker {
     static func main() async throws {
         let words = CommandLine.arguments
         if words.count == 5, words[1] == "scenario", let concurrency = Int(words[3]), let grace = Double(words[4]) {
             return await ScenarioWorker.run(queue: words[2], concurrency: concurrency, grace: grace)
+        }
+        if words.count == 4, ["typed", "enqueue"].contains(words[1]) {
+            let queue = TandemClient(urls: [words[3]]).consumer(words[2])
+            return try await words[1] == "typed" ? TypedWorker.work(queue) : TypedWorker.enqueue(on: queue)
         }
         let jobs = TandemClient(urls: Array(CommandLine.arguments.dropFirst(2))).consumer("jobs")
         guard let batch = Int(CommandLine.arguments[1]), batch > 1 else {

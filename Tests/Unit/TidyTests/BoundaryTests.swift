@@ -65,7 +65,7 @@ final class BoundaryTests: XCTestCase {
             "TandemCoding", "TandemHTTPTransport", "Messaging", "TandemAPI", "TandemClient", "TandemURLSession",
             "TandemURLSessionTransport",
         ]
-        let allowed = targets + ["Darwin", "Dispatch", "Foundation", "HTTPTypes", "Synchronization"]
+        let allowed = targets + ["Darwin", "Dispatch", "Foundation", "HTTPTypes", "Logging", "Synchronization"]
         for file in try SourceTree.swiftSources() where targets.contains(file.target) {
             XCTAssertEqual(imports(of: file, onLinux: false).subtracting(allowed), [], file.path)
         }

@@ -132,7 +132,7 @@ extension TandemConsumer {
     /// Sends the dead letters that this consumer moved to `deadTo` back to their original recipients, as new messages.
     /// With `discard`, deletes them instead.
     ///
-    /// - Parameter ids: The IDs of the copies in `deadTo`; nil for all.
+    /// `ids` has the IDs of the copies in `deadTo`; nil for all.
     /// - Returns: The number of dead letters affected.
     @discardableResult
     public func redriveMoved(ids: [UInt64]? = nil, discard: Bool = false) async throws(TandemError) -> Int {

@@ -1,3 +1,6 @@
+public import Logging
+import Messaging
+
 extension TandemConsumer {
     /// Settings for `work`.
     public struct WorkOptions: Sendable {
@@ -9,6 +12,11 @@ extension TandemConsumer {
         public var gracePeriod: Duration
         /// Receives the errors that don't stop the worker: failed handlers, released and lost leases, and outages.
         public var onError: @Sendable (any Error, Delivery?) -> Void
+        /// Logs the same errors, with the queue, the job and the attempt. Nil turns logging off.
+        public var logger: Logger? = Logger(label: "tandem.worker")
+        /// Whether handlers return only the results of typed jobs. One that is too large makes its job a dead letter
+        /// at once, and one that is stored twice does no harm.
+        var sendsJobResults = false
         /// False if each handler starts a process, whose crash harms no other job.
         package var jobsShareProcess = true
 
@@ -67,7 +75,8 @@ extension TandemConsumer {
         }
     }
 
-    /// Handles messages until the task is cancelled, through failovers and outages.
+    /// Handles messages until the task is cancelled, through failovers and outages. With the package trait
+    /// `ServiceLifecycle`, it also stops when its `ServiceGroup` shuts down.
     ///
     /// The worker extends each lease while its handler runs. It acks if the handler returns, nacks if it throws, and
     /// cancels it if the lease is lost. If the worker stops before the handler finishes, it releases the message, and
@@ -93,7 +102,20 @@ extension TandemConsumer {
         _ options: WorkOptions = WorkOptions(),
         handler: @escaping @Sendable (Delivery) async throws -> [OutgoingMessage]
     ) async throws(TandemError) {
+        try await worker(options, handler: handler).runUntilShutdown()
+    }
+
+    /// Creates a worker that logs its errors and continues the senders' traces.
+    func worker(_ options: WorkOptions, handler: @escaping Worker.Handler) throws(TandemError) -> Worker {
         guard options.concurrency > 0 else { throw TandemError(.rejected, "concurrency must be at least 1") }
-        try await Worker(consumer: self, options: options, handler: handler).run()
+        let log = WorkerLog(options.logger, queue: name)
+        var logging = options
+        logging.onError = { error, delivery in
+            log.report(error, of: delivery)
+            options.onError(error, delivery)
+        }
+        return Worker(consumer: self, options: logging) { delivery in
+            try await delivery.message.continueTrace { try await handler(delivery) }
+        }
     }
 }

@@ -37,6 +37,7 @@ actor Worker {
     /// When the cluster last rejected `next`, because a node runs version 0.2.0.
     private var nextRejectedAt: ContinuousClock.Instant?
     private let freedSlots = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+    private nonisolated let end = AsyncStream<Void>.makeStream()
     /// Nil until the worker has reached the cluster.
     private var renewal: Task<Void, Never>?
     /// The cancelled handlers that still run, but have lost their slots.
@@ -62,10 +63,12 @@ actor Worker {
         self.handler = handler
     }
 
+    /// Starts the grace period, as a cancellation of `run` does.
+    nonisolated func stop() { end.continuation.finish() }
+
     func run() async throws(TandemError) {
-        let end = AsyncStream<Void>.makeStream()
         let leasing = Task {
-            defer { end.continuation.finish() }
+            defer { stop() }
             return await leaseThroughOutages()
         }
         // This loop also ends if the caller is cancelled.
@@ -298,7 +301,8 @@ actor Worker {
                     continue
                 }
                 job.state = .ended
-                let (explanation, replacement) = outcome.fallback(after: error)
+                let isFinal = error.isTooLarge && options.sendsJobResults
+                let (explanation, replacement) = outcome.fallback(after: error, isFinal: isFinal)
                 options.onError(error.explained(explanation), delivery)
                 next = replacement
             }
@@ -309,7 +313,12 @@ actor Worker {
         switch outcome {
         // A combined ack leases as many messages as it acknowledges.
         case .ack(let results) where results.isEmpty && !leasesSingly: try await acknowledgeWithOthers(delivery)
-        case .ack(let results): try await acknowledge([delivery], sending: results).get()
+        case .ack(let results):
+            guard case .failure(let error) = await acknowledge([delivery], sending: results) else { return }
+            guard options.sendsJobResults, error.problem?.name == "not-on-this-engine" else { throw error }
+            // A gateway can't send with an ack.
+            for result in results { _ = try await consumer.client.send(result) }
+            try await acknowledge([delivery]).get()
         case .nack(let failure):
             try await consumer.nack(
                 [delivery],

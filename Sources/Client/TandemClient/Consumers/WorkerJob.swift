@@ -20,10 +20,10 @@ final class WorkerJob {
         var isAck: Bool { if case .ack = self { true } else { false } }
 
         /// Chooses another way to end the lease, after this outcome could not be reported.
-        func fallback(after error: TandemError) -> (explanation: String, Outcome?) {
+        func fallback(after error: TandemError, isFinal: Bool) -> (explanation: String, Outcome?) {
             switch self {
             case .ack where error.code == .rejected && !error.isLeaseLost && !error.isTemporary:
-                ("the job failed, because the cluster rejected its result", .nack(.init("\(error)")))
+                ("the job failed, because the cluster rejected its result", .nack(.init("\(error)", dead: isFinal)))
             case .release(let release) where error.needsNewerCluster:
                 (
                     "the attempt counts, because the cluster must be upgraded before it can release a lease",

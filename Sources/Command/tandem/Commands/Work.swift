@@ -58,6 +58,7 @@ struct Work: AsyncParsableCommand {
             Self.report($0, of: $1)
         }
         options.jobsShareProcess = false
+        options.logger = nil
         let stop = Stop()
         let signals = StopSignals(leavingIgnored: true) { _ in
             stop.request()

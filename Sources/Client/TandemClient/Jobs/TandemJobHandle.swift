@@ -1,0 +1,128 @@
+import HTTPTypes
+import Messaging
+
+/// A job, as its sender sees it.
+public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStringConvertible {
+    /// The job's id. It stays valid when a delayed job becomes due.
+    public let id: UInt64
+    private let queue: TandemConsumer
+
+    /// Creates the handle of a job that was enqueued elsewhere, without contacting the cluster.
+    public init(id: UInt64, queue: TandemConsumer) {
+        self.id = id
+        self.queue = queue
+    }
+
+    /// The id and the queue.
+    public var description: String { "job \(id) of \(queue.name)" }
+
+    /// Returns the job's state, its attempts, and the reason of its last failure.
+    public func status() async throws(TandemError) -> TandemConsumer.Job {
+        try await queue.job(id: id)
+    }
+
+    /// Waits for the handler's value, through retries and outages. The last request can exceed `timeout` by 2 seconds.
+    ///
+    /// - Throws: `.jobFailed`, `.noResult`, `.undecodable`, or `.resultTimeout`, after which you can wait again.
+    public func result(timeout: Duration = .seconds(30)) async throws(TandemError) -> Job.Output
+    where Job.Output: Decodable {
+        guard let message = try await waitForSuccess(timeout: timeout) else {
+            throw TandemError(.noResult, "\(self) succeeded, but its result has expired or was not requested")
+        }
+        do {
+            return try message.decodeContent(as: JobResult.Content<Job.Output>.self).value
+        } catch {
+            throw TandemError(.undecodable, "can't decode the result of \(self): \(ContentError(error))")
+        }
+    }
+
+    /// Waits until a job without output has succeeded.
+    ///
+    /// - Throws: `.jobFailed`, `.noResult`, or `.resultTimeout`, after which you can wait again.
+    public func result(timeout: Duration = .seconds(30)) async throws(TandemError) where Job.Output == Void {
+        _ = try await waitForSuccess(timeout: timeout)
+    }
+
+    private var mayHaveResult: Bool { Job.resultLifetime != nil || Job.Output.self != Void.self }
+
+    /// Returns the result's message, or nil if the job succeeded without one.
+    private func waitForSuccess(timeout: Duration) async throws(TandemError) -> Message? {
+        let timeout = max(timeout, .zero)
+        let first = await withTaskGroup(of: Result<Message?, TandemError>?.self) { group in
+            group.addTask { await poll(until: .now + timeout) }
+            group.addTask {
+                // In an outage, a request would otherwise continue for the client's entire timeout.
+                try? await Task.sleep(for: timeout + .seconds(2))
+                return nil
+            }
+            defer { group.cancelAll() }
+            return await group.next() ?? nil
+        }
+        if let first { return try first.get() }
+        if Task.isCancelled { throw TandemError(.cancelled, "the task was cancelled while waiting for \(self)") }
+        throw timedOut("the cluster did not respond")
+    }
+
+    private func poll(until deadline: ContinuousClock.Instant) async -> Result<Message?, TandemError> {
+        var cause = "check that a worker runs"
+        repeat {
+            do throws(TandemError) {
+                // Short waits reveal a node that hangs.
+                let wait = min(deadline - .now, .seconds(10))
+                let job = try await state(wait: wait)
+                if let result = try await storedResult(wait: job == nil ? wait : .zero) { return .success(result) }
+                if let job {
+                    if try hasSucceeded(job) { return .success(nil) }
+                    cause = "its state is \(job.state)"
+                    if let waitsFor = job.waitsFor { cause += "; it waits for: \(waitsFor)" }
+                    if let reason = job.reason { cause += "; its last failure: \(reason)" }
+                }
+            } catch {
+                guard error.isTemporary else { return .failure(error) }
+                cause = error.message
+            }
+            // After a cancellation, the next request fails.
+            try? await Task.sleep(for: CallPlan.firstPause)
+        } while .now < deadline
+        return .failure(timedOut(cause))
+    }
+
+    /// Nil if the server does not report the states of jobs, like a gateway, so that only the result can be awaited.
+    private func state(wait: Duration) async throws(TandemError) -> TandemConsumer.Job? {
+        do throws(TandemError) {
+            return try await queue.job(id: id, wait: wait)
+        } catch {
+            guard ["no-such-path", "not-on-this-engine"].contains(error.problem?.name) else { throw error }
+            guard mayHaveResult else { throw error.explained("to await \(self) here, set \(Job.self).resultLifetime") }
+            return nil
+        }
+    }
+
+    private func storedResult(wait: Duration) async throws(TandemError) -> Message? {
+        guard mayHaveResult else { return nil }
+        var call = Call(.get, "/messages", isWrite: false)
+        call.query("recipient", JobResult.recipient(queue: queue.name, job: id))
+        call.query("sender", queue.name)
+        call.query("limit", 1)
+        call.query(wait: wait)
+        let page: Listing<Message> = try await queue.client.listing(call)
+        return page.items.first
+    }
+
+    /// Returns false for an unfinished job, and throws for one that finished without evidence of success.
+    private func hasSucceeded(_ job: TandemConsumer.Job) throws(TandemError) -> Bool {
+        guard job.state.isFinal else { return false }
+        guard job.state == .done else {
+            throw TandemError(.jobFailed, "\(self) is a dead letter: \(job.reason ?? "the reason is no longer kept")")
+        }
+        switch job.outcome {
+        case "acked": return true
+        case "unknown", nil: throw TandemError(.noResult, "\(self) has ended, but the queue no longer knows how")
+        case let outcome?: throw TandemError(.jobFailed, "\(self) left the queue without an ack: \(outcome)")
+        }
+    }
+
+    private func timedOut(_ cause: String) -> TandemError {
+        TandemError(.resultTimeout, "\(self) has no result yet: \(cause)")
+    }
+}
