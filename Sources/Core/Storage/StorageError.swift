@@ -73,7 +73,8 @@ package struct StorageError: Error, Hashable, Sendable {
         StorageError(
             .damaged(Corruption(file: file, offset: offset)),
             "\(file) is corrupt at byte \(offset): \(what). The file was not modified. Keep a copy, then rejoin this "
-                + "node with an empty data directory, or restore the directory from a backup."
+                + "node with an empty data directory and --join URL --rejoin. If it is the only node, use tandem "
+                + "restore."
         )
     }
 
