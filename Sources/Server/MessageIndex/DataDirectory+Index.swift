@@ -2,14 +2,34 @@ import Raft
 package import Storage
 
 extension DataDirectory {
-    /// Opens the index of this log, or creates a new one.
+    /// Opens the index of this log, or creates a new one. An index beyond the log's end marks the tail as lost.
     ///
     /// - Parameter path: the file system path of the database.
-    package func openIndex(path: String) -> MessageIndexStore {
-        MessageIndexStore.open(path: path) { position in
-            // If the entry is missing or unreadable, the index may belong to another log, so it is rebuilt.
-            guard let (_, chain) = try? log.identity(at: position.index) else { return false }
-            return chain == position.chain
+    package func openIndex(path: String) throws(StorageError) -> MessageIndexStore {
+        var failure: StorageError?
+        let index = MessageIndexStore.open(path: path) { shouldKeepShard(at: $0, &failure) }
+        if let failure { throw failure }
+        return index
+    }
+
+    /// Compares an existing index with the log as `openIndex` does, but creates none.
+    package func checkIndex(path: String) throws {
+        var failure: StorageError?
+        let opened = IndexFiles(path: path).openShards { shouldKeepShard(at: $0, &failure) }
+        for shard in opened.shards { try shard.close() }
+        if let failure { throw failure }
+    }
+
+    private func shouldKeepShard(at position: IndexPosition, _ failure: inout StorageError?) -> Bool {
+        do throws(StorageError) {
+            try checkLogReaches(applied: position.index)
+        } catch {
+            // The shard may be the only evidence of the loss.
+            failure = error
+            return true
         }
+        // If the entry is missing or unreadable, the index may belong to another log, so it is rebuilt.
+        guard let (_, chain) = try? log.identity(at: position.index) else { return false }
+        return chain == position.chain
     }
 }

@@ -37,7 +37,7 @@ final class IndexBitFlipTests: XCTestCase {
             var flipped = intact
             flipped[bit / 8] ^= 1 << (bit % 8)
             try flipped.write(to: URL(fileURLWithPath: path))
-            let index = running.directory.openIndex(path: path)
+            let index = try running.directory.openIndex(path: path)
             let reader = MessageReader(
                 log: running.directory.log,
                 view: indexer(index, running.directory),
@@ -112,7 +112,7 @@ final class IndexBitFlipTests: XCTestCase {
     }
 
     private func makeIndex(at path: String, of directory: DataDirectory, in cluster: LocalCluster) throws -> Data {
-        let index = directory.openIndex(path: path)
+        let index = try directory.openIndex(path: path)
         let builder = indexer(index, directory)
         let last = directory.log.summary.last.index
         builder.start()

@@ -146,7 +146,7 @@ final class LocalCluster {
         try meanwhile()
         let client = HTTPClient(name: "peers-\(node.id)")
         let members = nodes.map { ListedMember(id: $0.id, kind: $0.kind, url: $0.url) }
-        let view = node.kind == .witness ? nil : directory.openIndex(path: node.path + "/view.db")
+        let view = try node.kind == .witness ? nil : directory.openIndex(path: node.path + "/view.db")
         var configuration = NodeConfiguration(
             id: node.id,
             url: node.url,

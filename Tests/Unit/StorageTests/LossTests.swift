@@ -97,6 +97,39 @@ final class LossTests: CorruptionTestCase {
         }
     }
 
+    /// Zeros at the end look like a torn write, so only another file can reveal the loss.
+    func testZeroedTailIsLostIfAnotherFileShowsThatItWasApplied() throws {
+        let (intact, model) = try makeLog(sealed: true)
+        let (start, last) = (model.entries[1], try XCTUnwrap(model.entries.last))
+        let base = StoredSnapshot(entry: start.id, chain: start.chain, membership: [1], state: [2])
+        for evidence in ["none", "checkpoint", "outdated checkpoint", "usage", "snapshot"] {
+            let disk = intact.copy()
+            let directory = try open(disk)
+            if evidence.hasSuffix("checkpoint") { directory.keepCheckpoint(at: last.id, chain: last.chain) { [] } }
+            if evidence == "outdated checkpoint" { try directory.trim(to: base) }
+            if evidence == "usage" { directory.saveUsage(Checkpoint(entry: last.id, chain: last.chain, state: [])) }
+            if evidence == "snapshot" { try directory.trim(to: base, applied: last.index) }
+            try directory.close()
+            XCTAssertNil(try open(disk.copy()).lostFrom, evidence)
+            try zero(second, from: try end(of: second, on: disk) - 150, on: disk)
+            let again = try open(disk)
+            XCTAssertLessThan(again.log.summary.last, last.id)
+            XCTAssertEqual(again.lostFrom, evidence == "none" ? nil : again.log.summary.last.index.next, evidence)
+        }
+    }
+
+    func testZeroedTailIsLostIfItsSegmentHasASummary() throws {
+        let (disk, _) = try makeLog(sealed: true)
+        try zero(second, from: 64, on: disk)
+        try zero(first, from: try end(of: first, on: disk) - 150, on: disk)
+        XCTAssertNotNil(try open(disk).lostFrom)
+    }
+
+    private func zero(_ path: String, from offset: Int, on disk: FaultyDisk) throws {
+        let bytes = try XCTUnwrap(disk.bytes(of: path))
+        disk.plant(Array(bytes[..<offset]) + [UInt8](repeating: 0, count: bytes.count - offset), at: path)
+    }
+
     /// A locally created snapshot covers entries that the log no longer has.
     func testSnapshotAheadOfLogIsReportedAsLostTail() throws {
         let (disk, model) = try makeLog(sealed: true)

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CommandSupport
+import MessageIndex
 import Messaging
 import Raft
 import Storage
@@ -42,6 +43,7 @@ struct Salvage: ParsableCommand {
 
     /// - Returns: what was done.
     private func salvage(_ directory: DataDirectory) throws -> String {
+        try directory.checkIndex(path: "\(data)/view.db")
         let loss = try directory.findLoss()
         guard !loss.isEmpty else { return "The log is intact: there is nothing to discard." }
         let description = Self.description(of: loss)

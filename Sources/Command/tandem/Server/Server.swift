@@ -78,7 +78,7 @@ struct Server {
                 )
             }
             let isWitness = configuration.replica.ownKind(in: directory) == .witness
-            let view = isWitness ? nil : directory.openIndex(path: "\(configuration.directory)/view.db")
+            let view = try isWitness ? nil : directory.openIndex(path: "\(configuration.directory)/view.db")
             let client = HTTPClient(name: "peers", tls: configuration.replica.credentials.peerTLS, runsReceivers: true)
             var node = configuration.replica
             node.checksTokens = configuration.api.server.credentials.mode != .off

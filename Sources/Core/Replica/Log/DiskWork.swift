@@ -123,8 +123,10 @@ extension DiskWork {
             let isUrgent = directory.log.holdsErasedEntries(of: state.broker)
             let stateBytes = isUrgent ? 0 : state.trimBytes
             guard !directory.shouldDelayTrim(through: index, stateBytes: stateBytes) else { return .trimmed }
+            let applied = LogIndex(state.broker.appliedIndex)
             try directory.trim(
-                to: try StoredSnapshot(at: index, in: directory, of: cluster, membership: membership, applied: state)
+                to: try StoredSnapshot(at: index, in: directory, of: cluster, membership: membership, applied: state),
+                applied: directory.identity.format >= .seventh ? applied : .zero
             )
             return .trimmed
         case .reserveSpace(let bytes):

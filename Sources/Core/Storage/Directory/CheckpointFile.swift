@@ -50,16 +50,12 @@ extension CheckpointFile {
         )
     }
 
-    /// Reads the checkpoint. Returns nil if it is missing, invalid or does not match this identity and snapshot.
-    static func read(
-        _ identity: DirectoryIdentity,
-        base: StoredSnapshot?,
-        on disk: any Disk
-    ) throws(StorageError) -> Checkpoint? {
+    /// Returns nil if the file is missing, invalid or from another data directory.
+    static func read(_ path: String, of identity: DirectoryIdentity, on disk: any Disk) throws(StorageError) -> Self? {
         let bytes = try disk.derivedContents(of: path)
         guard let file = bytes.flatMap({ CheckpointFile($0) }), file.cluster == identity.cluster,
-            file.incarnation == identity.incarnation, file.base == (base?.entry ?? .zero)
+            file.incarnation == identity.incarnation
         else { return nil }
-        return file.checkpoint
+        return file
     }
 }

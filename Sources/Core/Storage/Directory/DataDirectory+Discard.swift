@@ -82,6 +82,8 @@ extension DataDirectory {
             try disk.remove(CheckpointFile.path)
             try disk.settleNames(in: "")
             if loss.end != nil {
+                // Otherwise the next startup would find the same loss.
+                if let file = state.base, file.applied > .zero { try write(file.base, voidsThrough: nil, &state) }
                 try state.vote.write(lostFrom: nil)
                 published.withLock { $0.lostFrom = nil }
             }

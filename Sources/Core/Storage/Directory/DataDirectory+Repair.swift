@@ -35,6 +35,17 @@ extension DataDirectory {
     /// The first index of the lost tail, which this node may have acknowledged. Nil if the tail is intact.
     package var lostFrom: LogIndex? { published.withLock { $0.lostFrom } }
 
+    /// Records a lost tail if the log ends before an entry that this node has applied. Durable on return.
+    package func checkLogReaches(applied: LogIndex) throws(StorageError) {
+        let last = log.summary.last.index
+        guard applied > last, identity.cluster != nil else { return }
+        try guarded { state throws(StorageError) in
+            try state.vote.write(lostFrom: last.next)
+            let lostFrom = state.vote.record.lostFrom
+            published.withLock { $0.lostFrom = lostFrom }
+        }
+    }
+
     /// The error that prevents a node from using this directory, or nil if it is usable.
     package var obstacle: StorageError? {
         if published.withLock({ $0.isOutdated }) { return .outdated }

@@ -6,24 +6,26 @@ extension DataDirectory {
     /// the log starts either after the snapshot or where it started before.
     ///
     /// Throws `.outOfRange` if the log lacks the snapshot's entry, or `.diskFull` if the snapshot does not fit.
-    package func trim(to base: StoredSnapshot) throws(StorageError) {
+    ///
+    /// - Parameter applied: the last applied entry. A startup that finds a shorter log reports a lost tail.
+    package func trim(to base: StoredSnapshot, applied: LogIndex = .zero) throws(StorageError) {
         if base == self.base { return }
         let (id, chain) = try log.identity(at: base.entry.index)
         precondition(
             (id, chain) == (base.entry, base.chain),
             "a snapshot at \(base.entry) with chain value \(base.chain), but the log has \(id) with \(chain)"
         )
-        try begin(after: base, unlessPinned: true)
+        try begin(after: base, applied: applied, unlessPinned: true)
     }
 
     /// Like `trim`, but the caller has verified that the snapshot's entry, which may be unreadable, is in this log.
-    func begin(after base: StoredSnapshot, unlessPinned: Bool = false) throws(StorageError) {
+    func begin(after base: StoredSnapshot, applied: LogIndex = .zero, unlessPinned: Bool = false) throws(StorageError) {
         try guarded { state throws(StorageError) in
             // A newer snapshot may have been installed in the meantime.
             guard base.entry.index > log.summary.base.index else { return }
             if unlessPinned, shouldDelayTrim(through: base.entry.index) { return }
             try log.recordReset()
-            try write(base, voidsThrough: nil, &state)
+            try write(base, voidsThrough: nil, applied: applied, &state)
             try log.trim(to: base.entry, base.chain)
             published.withLock { $0.memberships.trim(through: base.entry.index) }
             try remakeReserve(state)
@@ -84,12 +86,15 @@ extension DataDirectory {
         try reserve.remake(for: state.base.map { MirroredFile<SnapshotFile>.bytesNeeded(for: $0) } ?? 0)
     }
 
-    private func write(_ base: StoredSnapshot, voidsThrough: UInt64?, _ state: inout State) throws(StorageError) {
+    func write(_ base: StoredSnapshot, voidsThrough: UInt64?, applied: LogIndex = .zero, _ state: inout State)
+        throws(StorageError)
+    {
         let file = SnapshotFile(
             cluster: requiredCluster,
             incarnation: identity.incarnation,
             number: (state.base?.number ?? 0) + 1,
             voidsThrough: voidsThrough,
+            applied: applied,
             base: base
         )
         try reserve.withSpace { () throws(StorageError) in try MirroredFile<SnapshotFile>(disk: disk).write(file) }

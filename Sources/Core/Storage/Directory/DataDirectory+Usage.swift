@@ -7,10 +7,7 @@ extension DataDirectory {
 
     /// Nil if the file is missing, invalid or from another data directory.
     package func savedUsage() throws(StorageError) -> Checkpoint? {
-        guard let file = try disk.derivedContents(of: Self.usagePath).flatMap({ CheckpointFile($0) }),
-            file.cluster == identity.cluster, file.incarnation == identity.incarnation
-        else { return nil }
-        return file.checkpoint
+        try CheckpointFile.read(Self.usagePath, of: identity, on: disk)?.checkpoint
     }
 
     /// Schedules a write of the file without blocking.

@@ -40,7 +40,8 @@ struct OpenedDirectory: Sendable {
         var corruption: [Corruption] = []
         let base = try openBase(identity, on: disk, noting: &corruption)
         let peers = try openPeers(identity, on: disk, noting: &corruption)
-        var checkpoint = try CheckpointFile.read(identity, base: base?.base, on: disk)
+        let saved = try CheckpointFile.read(CheckpointFile.path, of: identity, on: disk)
+        var checkpoint = saved?.base == (base?.base.entry ?? .zero) ? saved?.checkpoint : nil
         let log = try openLog(
             identity,
             base: base,
@@ -50,6 +51,10 @@ struct OpenedDirectory: Sendable {
             settings: settings,
             latencies: latencies
         ) { index throws(StorageError) in try vote.write(lostFrom: index) }
+        // A lost tail looks like a torn write, but a node applies only synced entries, and never truncates them.
+        if try lastApplied(saved, base, of: identity, on: disk) > log.summary.last.index {
+            try vote.write(lostFrom: log.summary.last.index.next)
+        }
         // A node needs all membership entries at startup, so verify them even in segments that recovery skipped.
         let memberships = try LoggedMemberships(log)
         corruption += log.corruption
@@ -79,6 +84,18 @@ struct OpenedDirectory: Sendable {
             peers: peers,
             memberships: memberships
         )
+    }
+
+    /// The last entry that a file outside the log shows as applied, even if that file is otherwise outdated.
+    private static func lastApplied(
+        _ checkpoint: CheckpointFile?,
+        _ base: SnapshotFile?,
+        of identity: DirectoryIdentity,
+        on disk: any Disk
+    ) throws(StorageError) -> LogIndex {
+        let usage = try CheckpointFile.read(DataDirectory.usagePath, of: identity, on: disk)
+        let indexes = [checkpoint?.checkpoint.entry.index, usage?.checkpoint.entry.index, base?.applied]
+        return indexes.compactMap { $0 }.max() ?? .zero
     }
 
     private static func make(

@@ -9,7 +9,7 @@ import TandemCoding
 ///     16  cluster id                            16
 ///     32  incarnation                            8
 ///     40  sequence number                        8
-///     48  the last invalidated batch             8
+///     48  the last invalidated batch, if any     8   otherwise `applied`
 ///     56  last covered entry: index              8
 ///     64  its term                               8
 ///     72  its chain value                        4
@@ -29,6 +29,9 @@ struct SnapshotFile: MirroredFileContent {
     /// Set if the snapshot came from a peer. All batches up to this number are then invalid, even if the log has no
     /// reset record yet.
     var voidsThrough: UInt64?
+    /// The last entry that this node had applied when it trimmed its log, or zero. The entries up to it may hold the
+    /// only local copies of carried messages.
+    var applied: LogIndex
     var base: StoredSnapshot
 
     func encoded() -> [UInt8] {
@@ -37,7 +40,7 @@ struct SnapshotFile: MirroredFileContent {
         bytes.append(littleEndian: UInt32(voidsThrough == nil ? 0 : 1))
         bytes.append(cluster, incarnation)
         bytes.append(littleEndian: number)
-        bytes.append(littleEndian: voidsThrough ?? 0)
+        bytes.append(littleEndian: voidsThrough ?? applied.rawValue)
         bytes.append(base.entry)
         bytes.append(littleEndian: base.chain.rawValue)
         bytes.appendZeros(4)
@@ -67,11 +70,13 @@ struct SnapshotFile: MirroredFileContent {
             membership: Array(bytes[fixedBytes..<membershipEnd]),
             state: Array(bytes[membershipEnd..<bytes.count - 4])
         )
+        let isInstalled = bytes.littleEndian(at: 12, as: UInt32.self) == 1
         return SnapshotFile(
             cluster: bytes.clusterID(at: 16),
             incarnation: Incarnation(bytes.word(at: 32)),
             number: bytes.word(at: 40),
-            voidsThrough: bytes.littleEndian(at: 12, as: UInt32.self) == 1 ? bytes.word(at: 48) : nil,
+            voidsThrough: isInstalled ? bytes.word(at: 48) : nil,
+            applied: isInstalled ? .zero : LogIndex(bytes.word(at: 48)),
             base: base
         )
     }

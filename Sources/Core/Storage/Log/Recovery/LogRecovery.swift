@@ -110,6 +110,11 @@ struct LogRecovery {
         try readUnused(sequences.filter { $0 > lastUsed }, behind: last)
         // A local snapshot can't extend past the log. If it does, the log has lost its tail.
         if voidsThrough == nil, let base, base.base.entry.index > positions.summary.last.index { hasLostEnd = true }
+        // Neither can a summary, which is written only after its segment is synced.
+        if !isReplaced, let sealed = try storedSummary(of: lastUsed), sealed.tip.id.index > positions.summary.last.index
+        {
+            hasLostEnd = true
+        }
         opened = [:]
     }
 
