@@ -5,6 +5,8 @@ package struct IndexQuery {
     /// Any of these; nil sets no condition.
     package var recipients: [ExactText]?
     var sender: ExactText?
+    /// Each of these must be the sender or the recipient.
+    package var participants: [ExactText] = []
     package var lane: LaneKey?
     /// Whether the matches may include the lane's messages of other recipients and senders. That saves a search of
     /// their lists for each match.
@@ -54,11 +56,11 @@ package struct IndexQuery {
         var cursors: [PartyCursor] = []
         // A condition is met by the ids of any of its cursors.
         var conditions: [Range<Int>] = []
-        func require(_ names: [ExactText], in table: IndexTable) throws -> Bool {
+        func require(_ names: [ExactText], in tables: IndexTable...) throws -> Bool {
             let first = cursors.count
             for name in names {
                 try reader.select(.party, text: name.text) { row in
-                    cursors.append(PartyCursor(table: table, party: row.number(0)))
+                    for table in tables { cursors.append(PartyCursor(table: table, party: row.number(0))) }
                     return false
                 }
             }
@@ -68,6 +70,9 @@ package struct IndexQuery {
         if let laneName, try !require([laneName], in: .received) { return }
         if let recipients, !searchesOnlyLane, try !require(recipients, in: .received) { return }
         if let sender, !searchesOnlyLane, try !require([sender], in: .sent) { return }
+        for name in participants {
+            guard try require([name], in: .received, .sent) else { return }
+        }
         guard !cursors.isEmpty else { return try scan(reader, into: &result) }
         let share = (limit - result.ids.count) / cursors.count
         let last = keys.upperBound

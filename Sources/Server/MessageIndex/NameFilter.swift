@@ -28,6 +28,7 @@ struct NameFilter: Sendable {
     /// False if the shard has no match for the query.
     func mayMatch(_ query: IndexQuery) -> Bool {
         query.recipients?.contains(where: mayContain) != false && query.sender.map(mayContain) != false
+            && query.participants.allSatisfy(mayContain)
     }
 
     func mayContain(_ name: ExactText) -> Bool {

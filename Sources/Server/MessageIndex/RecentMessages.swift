@@ -50,12 +50,14 @@ struct RecentMessages: Sendable {
         }
     }
 
-    /// A message must have one of these names in this role.
+    /// A message must have one of these names in one of these roles.
     private struct Condition {
-        let role: Role
+        let roles: [Role]
         let names: Set<Int32>
         /// The number of messages that do.
         let count: Int
+
+        func isMet(by message: Message) -> Bool { roles.contains { names.contains(message[$0].name) } }
     }
 
     /// The last entry in the files.
@@ -126,14 +128,15 @@ struct RecentMessages: Sendable {
         let range = countOfMessages(through: query.after)..<countOfMessages(through: query.through)
         guard !range.isEmpty else { return [] }
         var conditions: [Condition] = []
-        if let recipients = query.recipients { conditions.append(condition(.recipient, recipients)) }
-        if let sender = query.sender { conditions.append(condition(.sender, [sender])) }
-        if let lane = query.laneName { conditions.append(condition(.lane, [lane])) }
+        if let recipients = query.recipients { conditions.append(condition([.recipient], recipients)) }
+        if let sender = query.sender { conditions.append(condition([.sender], [sender])) }
+        if let lane = query.laneName { conditions.append(condition([.lane], [lane])) }
+        for name in query.participants { conditions.append(condition([.recipient, .sender], [name])) }
         let onlyPlain = query.onlyPlain
         func isWanted(_ message: Message) -> Bool {
             guard message.expires > query.now, !(onlyPlain && message.lane.isSet) else { return false }
             guard query.recipients != nil || message.sender.isSet else { return false }
-            return conditions.allSatisfy { $0.names.contains(message[$0.role].name) } && !query.isDeleted(message.id)
+            return conditions.allSatisfy { $0.isMet(by: message) } && !query.isDeleted(message.id)
         }
         var ids: [UInt64] = []
         // Lists lead only backwards, so scan the range instead if matches are frequent in it.
@@ -147,14 +150,18 @@ struct RecentMessages: Sendable {
             }
             return ids
         }
-        for name in rarest.names {
-            let earlier = ids.count
-            var next = Int(list(of: name, as: rarest.role).newest)
-            while next >= range.lowerBound, !query.newestFirst || ids.count - earlier < query.limit {
-                if next < range.upperBound, isWanted(messages[next]) { ids.append(messages[next].id) }
-                next = Int(messages[next][rarest.role].previous)
+        for role in rarest.roles {
+            for name in rarest.names {
+                let earlier = ids.count
+                var next = Int(list(of: name, as: role).newest)
+                while next >= range.lowerBound, !query.newestFirst || ids.count - earlier < query.limit {
+                    if next < range.upperBound, isWanted(messages[next]) { ids.append(messages[next].id) }
+                    next = Int(messages[next][role].previous)
+                }
             }
         }
+        // A message to its own sender is in both of that name's lists.
+        if rarest.roles.count > 1 { ids = Array(Set(ids)) }
         if query.newestFirst { ids.sort(by: >) } else { ids.sort() }
         return ids.count > query.limit ? Array(ids.prefix(query.limit)) : ids
     }
@@ -163,9 +170,11 @@ struct RecentMessages: Sendable {
         role == .sender ? lists[Int(name)].sent : lists[Int(name)].received
     }
 
-    private func condition(_ role: Role, _ names: [ExactText]) -> Condition {
+    private func condition(_ roles: [Role], _ names: [ExactText]) -> Condition {
         let places = Set(names.compactMap { table.place(of: $0) })
-        return Condition(role: role, names: places, count: places.reduce(0) { $0 + Int(list(of: $1, as: role).count) })
+        var count = 0
+        for role in roles { count += places.reduce(0) { $0 + Int(list(of: $1, as: role).count) } }
+        return Condition(roles: roles, names: places, count: count)
     }
 
     private func countOfMessages(through id: UInt64) -> Int {

@@ -66,6 +66,30 @@ final class SearchTests: XCTestCase {
         }
     }
 
+    func testParticipantsMatchInFilesAndInMemory() throws {
+        var random = SeededGenerator(seed: 2)
+        // Searches in memory scan for a frequent name, and follow the lists of a rare one.
+        let names = ["rare", "other"] + Array(repeating: ["a", "b", "c"], count: 15).joined()
+        var pairs = (0..<3000).map { _ in (0..<2).map { _ in names[Int.random(in: names.indices, using: &random)] } }
+        for position in [500, 2500] { pairs[position] = ["rare", "rare"] }
+        let records = pairs.enumerated().map { IndexedMessage(id: UInt64($0 + 1), sender: $1[0], recipient: $1[1]) }
+        let view = try index(Array(records.prefix(2000)))
+        try view.feed(records, through: 3000, chain: .empty)
+        for wanted in [["a"], ["rare"], ["a", "b"], ["a", "rare"], ["a", "absent"]] {
+            let expected = pairs.indices.filter { Set(wanted).isSubset(of: pairs[$0]) }.map { UInt64($0 + 1) }
+            for newestFirst in [false, true] {
+                var query = query(view, sender: nil, newestFirst: newestFirst)
+                query.recipients = nil
+                query.participants = wanted.map { ExactText($0) }
+                for limit in [10, 3000] {
+                    query.limit = limit
+                    let ordered = newestFirst ? expected.reversed() : expected
+                    XCTAssertEqual(try view.search(query).ids, Array(ordered.prefix(limit)), "\(wanted)")
+                }
+            }
+        }
+    }
+
     private func query(_ view: MessageIndexStore, sender: String?, newestFirst: Bool) -> IndexQuery {
         IndexQuery(
             recipient: "inbox",

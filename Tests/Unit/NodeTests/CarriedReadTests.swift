@@ -101,6 +101,20 @@ final class CarriedReadTests: XCTestCase {
         }
     }
 
+    func testConversationsSurviveCompaction() throws {
+        cluster = try LocalCluster(1)
+        try cluster.startAll()
+        let survivors = try fill()
+        try removeNoise(leaving: survivors.count, on: cluster.nodes)
+        for names in [["user 1"], ["sender 2"], ["sender 1", "user 0"], ["user 0", "user 1"]] {
+            var filter = MessageFilter()
+            filter.participants = names.map { ExactText($0) }
+            let expected = survivors.filter { Set(names).isSubset(of: [$0.sender, $0.recipient]) }.map(\.id)
+            XCTAssertEqual(try list(on: cluster.primary(), filter, limit: 7).map(\.id), expected)
+            XCTAssertEqual(try list(on: cluster.primary(), filter, order: .descending).map(\.id), expected.reversed())
+        }
+    }
+
     func testSearchOfTheUsageLedgerFindsAllStoredMessagesOrGivesUp() throws {
         cluster = try LocalCluster(1)
         try cluster.startAll()

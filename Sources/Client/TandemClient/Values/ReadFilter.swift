@@ -11,6 +11,9 @@ public struct ReadFilter: Hashable, Sendable {
     public var recipientPrefix: String?
     /// The sender.
     public var sender: String?
+    /// One name for the messages from or to it, or two for the messages between them. It can't be combined with
+    /// `recipients`, `recipientPrefix` or `sender`.
+    public var participants: [String]?
     /// Each of these attributes must have one of its values. A name can't contain `=`.
     public var match: [String: [String]]
 
@@ -27,11 +30,18 @@ public struct ReadFilter: Hashable, Sendable {
         self.match = match
     }
 
+    /// Creates a filter for the conversations of one name, or for the conversation between two.
+    public init(participants: [String], match: [String: [String]] = [:]) {
+        self.init(match: match)
+        self.participants = participants
+    }
+
     init(recipient: String?, sender: String?) { self.init(recipients: recipient.map { [$0] }, sender: sender) }
 
     /// Rejects what a URL can't express. The server would read it as another filter.
     func validate() throws(TandemError) {
         if recipients?.isEmpty == true { throw TandemError(.rejected, "the filter's list of recipients is empty") }
+        if participants?.isEmpty == true { throw TandemError(.rejected, "the filter's list of participants is empty") }
         for (name, values) in match {
             if values.isEmpty { throw TandemError(.rejected, "the filter has no value for the attribute \(name)") }
             if name.utf8.contains(UInt8(ascii: "=")) {
@@ -46,6 +56,7 @@ extension Call {
         for name in filter.recipients ?? [] { query("recipient", name) }
         query("recipientPrefix", filter.recipientPrefix)
         query("sender", filter.sender)
+        for name in filter.participants ?? [] { query("participant", name) }
         for (name, values) in filter.match.sorted(by: { $0.key < $1.key }) {
             for value in values { query("attribute", "\(name)=\(value)") }
         }

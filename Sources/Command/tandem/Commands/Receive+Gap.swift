@@ -10,7 +10,7 @@ extension Receive {
     func passGap(_ error: TandemError, with client: TandemClient) async throws -> UInt64 {
         guard let problem = error.problem, problem.name == "no-longer-kept" else { throw error }
         let place =
-            if let first = problem.firstId { first - 1 } else { try await client.latestID(matching: selection.filter) }
+            if let first = problem.firstId { first - 1 } else { try await client.latestID(matching: filter) }
         let what = place == 0 ? "the last message was lost" : "messages up to \(place) are no longer retained"
         StandardError.write("tandem: \(what); continuing with the next message")
         return place

@@ -13,6 +13,7 @@ struct Receive: AsyncParsableCommand {
               tandem receive --to bob --after 1042 --follow
               tandem receive --after latest --follow
               tandem receive --to-prefix orders. --match kind=paid
+              tandem receive --participant alice --participant bob
               tandem receive --consumer bob
 
             Each line shows the id, timestamp, sender, recipient and content. Control characters are escaped, for \
@@ -23,6 +24,9 @@ struct Receive: AsyncParsableCommand {
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
     @OptionGroup(title: "Filter") var selection: FilterOptions
+
+    @Option("Only messages from or to this name. Repeat it for those between two names.", valueName: "name")
+    var participant: [String] = []
 
     @Option("Print this consumer's unread messages, and acknowledge them.", valueName: "name")
     var consumer: String?
@@ -51,7 +55,18 @@ struct Receive: AsyncParsableCommand {
     @Flag(help: "Print each message as a JSON object.")
     var json = false
 
+    var filter: ReadFilter {
+        var filter = selection.filter
+        filter.participants = participant.isEmpty ? nil : participant
+        return filter
+    }
+
     func validate() throws {
+        if participant.count > 2 { throw ValidationError("--participant takes one or two names.") }
+        let hasOtherNames = !selection.to.isEmpty || selection.toPrefix != nil || selection.from != nil
+        if !participant.isEmpty, hasOtherNames || consumer != nil {
+            throw ValidationError("--participant can't be combined with --to, --to-prefix, --from or --consumer.")
+        }
         if consumer != nil, !selection.isEmpty || after != .id(0) || since != nil || last != nil {
             throw ValidationError(
                 "A consumer has its own filter and position. Omit --to, --to-prefix, --match, --from, --after, --since "
@@ -117,7 +132,7 @@ struct Receive: AsyncParsableCommand {
             do {
                 let start = if let place { place } else { try await printFirst(with: client) }
                 place = start
-                for try await message in client.follow(matching: selection.filter, after: start) {
+                for try await message in client.follow(matching: filter, after: start) {
                     place = message.id
                     if since?.excludes(message) == true { continue }
                     try StandardOutput.print(try text(of: message))
@@ -136,7 +151,7 @@ struct Receive: AsyncParsableCommand {
     /// The id after which `--since` or `--after` starts.
     private func startID(with client: TandemClient) async throws -> UInt64 {
         guard let since else { return after.id }
-        return try await client.messages(matching: selection.filter, since: since, limit: 1).start
+        return try await client.messages(matching: filter, since: since, limit: 1).start
     }
 
     /// Prints the newest messages, if `--last` is given.
@@ -146,14 +161,14 @@ struct Receive: AsyncParsableCommand {
         let start = try await startID(with: client)
         if after != .latest, last == nil { return start }
         do {
-            let latest = try await client.latestID(matching: selection.filter)
+            let latest = try await client.latestID(matching: filter)
             guard latest > start else { return start }
             var messages: [Message] = []
             var end = latest + 1
             var hasMore = last != nil
             while hasMore, let left = last.map({ $0 - messages.count }), left > 0 {
                 let page = try await client.messages(
-                    matching: selection.filter,
+                    matching: filter,
                     after: start,
                     limit: min(left, Self.pageSize),
                     order: .descending,
@@ -183,7 +198,7 @@ struct Receive: AsyncParsableCommand {
         while hasMore && left > 0 {
             do {
                 let page = try await client.messages(
-                    matching: selection.filter,
+                    matching: filter,
                     after: place,
                     limit: min(left, Self.pageSize)
                 )

@@ -39,7 +39,7 @@ package struct CompactionState: Hashable, Sendable {
     /// The greatest `lastRemoved` of the filter's recipients.
     func lastRemoved(matching filter: MessageFilter) -> UInt64 {
         guard let prefix = filter.recipientPrefix else {
-            return filter.recipientNames.map { lastRemoved(for: $0.text) }.max() ?? lastRemoved(for: nil)
+            return filter.possibleRecipients.map { lastRemoved(for: $0.text) }.max() ?? lastRemoved(for: nil)
         }
         // The rules within the prefix apply to some of its recipients, and the rule around it to the others.
         let around = rules.rule(withPrefixOf: ArraySlice(prefix.text.utf8))?.name ?? ""

@@ -14,6 +14,7 @@ package struct FilterIndex<Value> {
 
     fileprivate enum Condition: Hashable {
         case sender(ExactText)
+        case participant(ExactText)
         case attribute(Envelope.Attribute)
     }
 
@@ -91,7 +92,11 @@ package struct FilterIndex<Value> {
         forEachBucket(of: envelope.recipient) { bucket in
             visit(bucket.unconditional)
             guard !bucket.conditional.isEmpty else { return }
-            visit(bucket.conditional[.sender(ExactText(envelope.sender))])
+            let sender = ExactText(envelope.sender)
+            let recipient = ExactText(envelope.recipient)
+            visit(bucket.conditional[.sender(sender)])
+            visit(bucket.conditional[.participant(sender)])
+            if recipient != sender { visit(bucket.conditional[.participant(recipient)]) }
             for attribute in envelope.attributes { visit(bucket.conditional[.attribute(attribute)]) }
         }
     }
@@ -121,13 +126,14 @@ package struct FilterIndex<Value> {
         return filter.restrictsRecipients ? Set(filter.recipientNames).map(Recipients.name) : [.all]
     }
 
-    /// The sender, or the values of one attribute: whichever the fewest other filters are listed under. Filters that
-    /// share one condition and differ in another therefore end up in short lists.
+    /// The sender, a participant or the values of one attribute: whichever the fewest other filters are listed under.
+    /// Filters that share one condition and differ in another therefore end up in short lists.
     private func rarestConditions(of filter: MessageFilter, among recipients: [Recipients]) -> [Condition] {
         var choices: [[Condition]] = filter.sortedMatch.map { name, values in
             Set(values).map { .attribute(Envelope.Attribute(name: name, value: $0)) }
         }
         if let sender = filter.sender { choices.append([.sender(sender)]) }
+        for name in filter.participants { choices.append([.participant(name)]) }
         let neighbors = recipients.compactMap { buckets[$0] }
         let loads = choices.map { conditions in
             neighbors.reduce(0) { load, bucket in conditions.reduce(load) { $0 + (bucket.conditional[$1]?.count ?? 0) }

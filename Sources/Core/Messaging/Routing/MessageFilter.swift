@@ -10,6 +10,9 @@ package struct MessageFilter: Hashable, Sendable {
     /// Every recipient whose name starts with these bytes.
     package var recipientPrefix: ExactText?
     package var sender: ExactText?
+    /// Each of these one or two names must be the sender or the recipient. Only reads have them, and then no other
+    /// condition on names.
+    package var participants: [ExactText] = []
     /// Each of these attributes must have one of its values.
     package var match: [ExactText: [ExactText]] = [:]
     /// Messages with an earlier timestamp don't match. An envelope has no timestamp, so it is not checked for one.
@@ -26,6 +29,9 @@ package struct MessageFilter: Hashable, Sendable {
 
     /// The names in `recipient` or `recipients`; empty for a prefix, and for all recipients.
     package var recipientNames: [ExactText] { recipient.map { [$0] } ?? recipients }
+
+    /// Like `recipientNames`, but also the two sides of a conversation.
+    package var possibleRecipients: [ExactText] { participants.count == 2 ? participants : recipientNames }
 
     package var restrictsRecipients: Bool { recipient != nil || !recipients.isEmpty || recipientPrefix != nil }
 
@@ -45,6 +51,7 @@ package struct MessageFilter: Hashable, Sendable {
 
     package func includes(sender name: String, recipient: String) -> Bool {
         if let sender, sender != ExactText(name) { return false }
+        guard participants.allSatisfy({ $0 == ExactText(name) || $0 == ExactText(recipient) }) else { return false }
         return includes(recipient: recipient)
     }
 

@@ -49,6 +49,10 @@ enum UnsupportedFeatures {
         for name in ["copies", "consumer", "min_id", "recipientPrefix"] where !query.all(name).isEmpty {
             throw .notOnThisEngine("The parameter \(name)", .init(parameter: name))
         }
+        guard query.all("participant").isEmpty else {
+            let advice = "Read each direction with recipient and sender."
+            throw .notOnThisEngine("The parameter participant", .init(parameter: "participant"), advice: advice)
+        }
         for (name, value) in [("order", "desc"), ("consistency", "linearizable")] where query.all(name) == [value] {
             throw .notOnThisEngine("\(name)=\(value)", .init(parameter: name))
         }

@@ -86,7 +86,7 @@ extension MessageReader {
     /// The most slices that one search returns.
     private static let slicesMax: Int = 1024
 
-    /// The index's lists of carried messages for the query's lane, recipients and sender.
+    /// The index's lists of carried messages for the query's lane and names.
     private func lists(of query: MessageQuery, after: UInt64, through: UInt64) -> [[ExactText]] {
         typealias List = IndexedBlock.List
         let filter = query.filter
@@ -99,5 +99,6 @@ extension MessageReader {
             filter.sender.map { [List.sender.name($0)] },
         ]
         return conditions.compactMap { $0 }
+            + filter.participants.map { [List.recipient.name($0), List.sender.name($0)] }
     }
 }

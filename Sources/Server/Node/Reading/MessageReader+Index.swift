@@ -11,6 +11,7 @@ struct IndexPlan {
     /// Nil if any recipient may match.
     var recipients: [ExactText]?
     let sender: ExactText?
+    let participants: [ExactText]
     let lane: LaneKey?
     /// Whether these are all of the query's conditions, apart from `since`.
     var isExact: Bool
@@ -21,7 +22,7 @@ struct IndexPlan {
     static let unsearchedIDsMax: UInt64 = 1024
 
     /// Whether the index has lists for the conditions. Only then does it return ids in order.
-    var hasLists: Bool { recipients != nil || sender != nil || lane?.isPlain == false }
+    var hasLists: Bool { recipients != nil || sender != nil || !participants.isEmpty || lane?.isPlain == false }
 
     func search(_ ids: ClosedRange<UInt64>, newestFirst: Bool = false, limit: Int, now: Timestamp?) -> IndexQuery {
         var search = IndexQuery(
@@ -34,6 +35,7 @@ struct IndexPlan {
             now: now
         )
         search.recipients = recipients
+        search.participants = participants
         search.lane = lane
         search.requiresWholeRange = true
         return search
@@ -49,6 +51,7 @@ extension MessageReader {
             indexed: view.position.rawValue,
             recipients: filter.recipientNames.isEmpty ? nil : filter.recipientNames,
             sender: filter.sender,
+            participants: filter.participants,
             lane: query.lane,
             isExact: filter.match.isEmpty
         )

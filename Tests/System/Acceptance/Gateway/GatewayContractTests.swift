@@ -72,6 +72,7 @@ final class GatewayContractTests: CommandTestCase {
             (read + "order=desc", "", "order=desc"), (read + "min_id=1", "", "min_id"),
             (read + "consistency=linearizable", "", "linearizable"), ("GET /messages?sender=a", "", "recipient=NAME"),
             ("GET /messages?follow=true", "", "recipient=NAME"), (read + "recipient=b", "", "several recipients"),
+            ("GET /messages?participant=a", "", "participant"),
             ("GET /messages?recipientPrefix=a", "", "recipientPrefix"),
             ("POST /messages", message("1", extra: #","group":"g""#), "group"),
             ("POST /messages", message("1", extra: #","priority":7"#), "priority"),

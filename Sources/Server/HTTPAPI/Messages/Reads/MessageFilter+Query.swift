@@ -4,7 +4,7 @@ import TandemHTTPTransport
 
 // The query parameters that filter messages.
 extension MessageFilter {
-    package static let parameterNames = ["recipient", "recipientPrefix", "attribute", "sender"]
+    package static let parameterNames = ["recipient", "recipientPrefix", "attribute", "sender", "participant"]
 
     /// Leaves space in a URL for the other parameters of a `next` link.
     private static let queryBytesMax: Int = 7000
@@ -17,6 +17,7 @@ extension MessageFilter {
         let distinct = names.count > 1 ? Set(names.map { ExactText($0) }).sorted() : []
         if distinct.count > 1 { recipients = distinct } else { recipient = names.first.map { ExactText($0) } }
         recipientPrefix = try query.one("recipientPrefix").map { ExactText($0) }
+        try setParticipants(query.all("participant"))
         for pair in query.all("attribute") {
             guard let separator = pair.utf8.firstIndex(of: UInt8(ascii: "=")) else {
                 throw Self.invalid("attribute", "is \(pair.excerpt); write it as attribute=NAME=VALUE")
@@ -34,6 +35,26 @@ extension MessageFilter {
             throw Self.invalid(parameter ?? violation.field, violation.rule)
         }
         try requireFitsInURL()
+    }
+
+    private mutating func setParticipants(_ names: [String]) throws(Problem) {
+        guard !names.isEmpty else { return }
+        for name in names { try Self.requireName(name, in: "participant") }
+        guard names.count <= 2 else {
+            throw Self.invalid("participant", "has \(names.count) names; use one or two, or a recipient for a group")
+        }
+        guard !restrictsRecipients, sender == nil else {
+            let rule = "can't be combined with recipient, recipientPrefix or sender; repeat it for the other name"
+            throw Self.invalid("participant", rule)
+        }
+        let sorted = names.map { ExactText($0) }.sorted()
+        if sorted.count == 2, sorted[0] == sorted[1] {
+            // The conversation of a name with itself has only one direction.
+            sender = sorted[0]
+            recipient = sorted[0]
+        } else {
+            participants = sorted
+        }
     }
 
     package static func party(_ name: String, _ query: Query) throws(Problem) -> String? {
@@ -75,6 +96,7 @@ extension MessageFilter {
         for name in recipients { query.appendParameter("recipient=", name.text) }
         if let recipientPrefix { query.appendParameter("recipientPrefix=", recipientPrefix.text) }
         if let sender { query.appendParameter("sender=", sender.text) }
+        for name in participants { query.appendParameter("participant=", name.text) }
         guard !match.isEmpty else { return }
         for (name, values) in sortedMatch {
             for value in values {
