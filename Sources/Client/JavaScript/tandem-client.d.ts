@@ -7,7 +7,10 @@ export type Content = string | number | bigint | boolean | object;
 export interface TandemOptions {
   /** The nodes, as a list or separated by commas. Default: `TANDEM_URL`, or ports 12345 and 12346 of 127.0.0.1. */
   url?: string | string[];
-  /** A function is called again when its token is rejected. Default: `TANDEM_TOKEN` or `TANDEM_TOKEN_FILE`. */
+  /**
+   * A function is called again when its token is rejected or lacks a scope. If it throws `Rejected`, as after a logout,
+   * the call or subscription ends with that error. Default: `TANDEM_TOKEN` or `TANDEM_TOKEN_FILE`.
+   */
   token?: string | (() => string | Promise<string>);
   /** A PEM file of the only trusted CAs. Node.js only. Default: `TANDEM_CA`. */
   ca?: string;
@@ -74,6 +77,8 @@ export interface Filter extends CallOptions {
   recipient?: string | string[];
   recipientPrefix?: string;
   sender?: string;
+  /** One name for the messages from or to it, or two for the messages between them. */
+  participant?: string | string[];
   attributes?: Record<string, string>;
   after?: number | "latest";
   since?: Duration | Date;
@@ -81,6 +86,11 @@ export interface Filter extends CallOptions {
 }
 
 export interface SubscribeOptions extends Filter {
+  /**
+   * Called once the start is fixed, so that no later message is missed, and again after each outage. With this option,
+   * `onError` reports an outage within about 5 seconds, and the first connection is retried too.
+   */
+  onOpen?: () => void;
   /** Called if messages up to this ID were deleted, so that you may have missed some. Default: log a warning. */
   onGap?: (through: number) => void;
   /** Receives the outages through which the subscription keeps reconnecting. Default: log a warning. */

@@ -128,7 +128,7 @@ public final class TandemClient: Sendable {
         return try await provider.token(before: deadline)
     }
 
-    /// Sends a request, and repeats it with a new token after a 401. Throws if the token provider fails.
+    /// Sends a request, and repeats it with a new token after a 401 or 403. Throws if the token provider fails.
     private func attempt(
         _ call: Call,
         at url: String,
@@ -138,8 +138,8 @@ public final class TandemClient: Sendable {
     ) async throws(TandemError) -> Result<HTTPClientResponse, HTTPClientError> {
         let used = try await token(for: url, before: deadline)
         let result = await exchange(call, at: url, token: used, before: deadline, isOfCluster: isOfCluster)
-        guard case .success(let response) = result, response.status == .unauthorized, let used,
-            let provider = configuration.tokenProvider
+        guard case .success(let response) = result, let used, let provider = configuration.tokenProvider,
+            response.status == .unauthorized || response.status == .forbidden
         else { return result }
         onUnauthorized(response)
         provider.discard(used)

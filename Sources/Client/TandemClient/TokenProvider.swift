@@ -6,9 +6,9 @@ import Synchronization
 /// configuration.tokenProvider = TokenProvider { try await accounts.tandemToken() }
 /// ```
 ///
-/// The client fetches a token before its first call, and again when a node rejects it with 401. It then repeats the
-/// request once. Concurrent calls share one fetch. All tokens must have the same issuer and subject, because
-/// idempotency keys are scoped to them.
+/// The client fetches a token before its first call, and again when a node rejects it with 401 or 403. It then
+/// repeats the request once. Concurrent calls share one fetch. All tokens must have the same issuer and subject,
+/// because idempotency keys are scoped to them.
 public final class TokenProvider: Hashable, Sendable {
     private typealias Outcome = Result<String, TandemError>
 
@@ -24,6 +24,7 @@ public final class TokenProvider: Hashable, Sendable {
     private let state = Mutex(State())
 
     /// Creates a provider. If `fetch` throws or exceeds the call's timeout, the call fails with `.unavailable`.
+    /// To end workers too, as after a logout, throw a `TandemError` with the code `.rejected`.
     public init(_ fetch: @escaping @Sendable () async throws -> String) { self.fetch = fetch }
 
     /// Providers compare by identity.
@@ -57,6 +58,8 @@ public final class TokenProvider: Hashable, Sendable {
         let work = Task {
             do {
                 finish(round, .success(try await fetch()))
+            } catch let error as TandemError where error.code == .rejected {
+                finish(round, .failure(error))
             } catch {
                 finish(round, .failure(TandemError(.unavailable, "failed to get a token: \(error)")))
             }

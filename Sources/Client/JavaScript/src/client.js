@@ -1,7 +1,8 @@
 import { Cluster } from "./cluster.js";
 import { decode } from "./json.js";
-import { list, messageOptions, store, subscribe } from "./messages.js";
+import { list, messageOptions, store } from "./messages.js";
 import { Queue } from "./queue.js";
+import { subscribe } from "./subscription.js";
 import { check, checkOptions } from "./values.js";
 
 /**

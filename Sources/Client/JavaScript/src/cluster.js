@@ -1,6 +1,6 @@
 import { origins, Token } from "./credentials.js";
 import { OutcomeUnknown, Rejected, Unavailable } from "./errors.js";
-import { isOutage } from "./failures.js";
+import { isOutage, tokenRefusals } from "./failures.js";
 import { decode, encode } from "./json.js";
 import { after, now, onAbort, sleep } from "./timers.js";
 import { check, duration, seconds } from "./values.js";
@@ -25,7 +25,7 @@ import { check, duration, seconds } from "./values.js";
  * @property {Record<string, string>} [headers]
  * @property {string} [key] The idempotency key.
  * @property {boolean} [isHarmless] A write that is retried like a read, because repeating it does no harm.
- * @property {boolean} [isStream] Returns the body's reader instead of its JSON.
+ * @property {boolean} [isStream] Returns the `node` and the body's `reader` instead of its JSON.
  * @property {number} [wait] The seconds of a long poll, which are added to the timeout. Default: the path's `wait`.
  * @property {number} [timeout]
  * @property {AbortSignal} [signal]
@@ -72,8 +72,12 @@ export class Cluster {
     return (this.platform.crypto ?? crypto).getRandomValues(new Uint32Array(4)).join("-");
   }
 
-  /** Prefers the next node. */
-  rotate() {
+  /**
+   * Prefers the next node, unless another call has already left this one.
+   * @param {string} node
+   */
+  avoid(node) {
+    if (node !== this.preferred) return;
     this.preferred = this.nodes[(this.nodes.indexOf(this.preferred) + 1) % this.nodes.length];
   }
 
@@ -105,7 +109,7 @@ export class Cluster {
       let isRedirected = false;
       for (let node; (node = round.shift()) && (failures.length === 0 || now() < deadline); ) {
         const result = await this.attempt(node, call, body, waitEnd, deadline);
-        if (!("error" in result)) return result.value;
+        if (!("error" in result)) return call.isStream ? { node, reader: result.value } : result.value;
         const isUnknown = result.error instanceof OutcomeUnknown;
         isInDoubt = isInDoubt || isUnknown;
         if (result.kind === "token" && !hasNewToken) {
@@ -120,7 +124,9 @@ export class Cluster {
           isRedirected = true;
           round.unshift(result.primary);
         }
-        if (node === this.preferred) this.rotate();
+        this.avoid(node);
+        // During an outage, the new token can expire too.
+        hasNewToken = false;
         failures.push(result);
       }
       const response = failures.find(({ kind }) => kind === "response");
@@ -178,13 +184,17 @@ export class Cluster {
       if (this.id === "?") this.id = response.headers.get("Tandem-Cluster") ?? "?";
       const result = await read(response, call, label, isWrite);
       if (!("error" in result)) this.preferred = node;
-      else if (response.status === 401 && this.token.discard(token)) result.kind = "token";
+      else if (isAboutToken(response, result.error) && this.token.discard(token)) result.kind = "token";
       else result.primary = redirection(response, result.error, node);
       return result;
     } catch (error) {
       if (call.signal?.aborted) throw call.signal.reason;
       if (hasToken) return connectionFailure(abort.signal.aborted ? abort.signal.reason : error, label, isWrite);
       this.token.discard(token);
+      if (error instanceof Rejected) {
+        tokenRefusals.add(error);
+        return { error, kind: "final" };
+      }
       return { error: new Unavailable(`can't get a token: ${error}`, { cause: error }), kind: "connection" };
     } finally {
       cancelTimer();
@@ -226,6 +236,13 @@ async function read(response, call, label, isWrite) {
   const retryAfter = Number(response.headers.get("Retry-After")) || 0;
   return { error, kind: isRejected ? "foreign" : "response", retryAfter };
 }
+
+/**
+ * Whether a new token could help. It may have new scopes, for example after the user has joined a room.
+ * @param {Response} response
+ * @param {TandemError} error
+ */
+const isAboutToken = (response, error) => response.status === 401 || error.type === "scope-missing";
 
 /**
  * The origin of the primary, if the node names it. It is never a step from HTTPS to HTTP, which would expose the token.

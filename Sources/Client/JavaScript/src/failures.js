@@ -5,13 +5,17 @@ import { Fail, Rejected, Retry, TandemError } from "./errors.js";
 const reasonMax = 1000;
 const detailMax = 8000;
 
+/** The errors with which token functions have refused a token, as after a logout. */
+export const tokenRefusals = new WeakSet();
+
 /**
  * Whether a retry is useless. Only Tandem can say so, because a proxy may send any response while it restarts. The
- * exception is a proxy's limit on the size of a request.
+ * exceptions are a proxy's limit on the size of a request, and the application's own token function.
  * @param {unknown} error
  * @returns {error is Rejected}
  */
-export const isRefusal = (error) => error instanceof Rejected && (error.problem !== undefined || error.status === 413);
+export const isRefusal = (error) =>
+  error instanceof Rejected && (error.problem !== undefined || error.status === 413 || tokenRefusals.has(error));
 
 /** @param {unknown} error */
 export const isOutage = (error) => error instanceof TandemError && !isRefusal(error);

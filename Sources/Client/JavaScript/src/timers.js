@@ -25,6 +25,23 @@ export function onAbort(signal, listener) {
 }
 
 /**
+ * Whether a promise is fulfilled or rejected in time.
+ * @param {number} seconds
+ * @param {Promise<unknown>} promise
+ * @returns {Promise<boolean>}
+ */
+export function settlesWithin(seconds, promise) {
+  return new Promise((resolve) => {
+    const cancelTimer = after(seconds, () => resolve(false));
+    const settle = () => {
+      cancelTimer();
+      resolve(true);
+    };
+    promise.then(settle, settle);
+  });
+}
+
+/**
  * Ends early if the signal is aborted.
  * @param {number} seconds
  * @param {AbortSignal} [signal]

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from ._client import Client
 from ._connections import shared_connections
+from ._errors import TandemError
 from ._handlers import Job
 from ._queue import AsyncJobHandle, AsyncQueue
 from ._runners import WorkOptions
@@ -69,9 +70,16 @@ class Tandem:
         """Yields the stored messages, page by page. The filters are the parameters of `GET /messages`."""
         return _iterate(self._client.messages(**filters))
 
-    def subscribe(self, *, on_gap: Callable[[int], object] | None = None, **filters: Any) -> Iterator[JSON]:
+    def subscribe(
+        self,
+        *,
+        on_gap: Callable[[int], object] | None = None,
+        on_open: Callable[[], object] | None = None,
+        on_error: Callable[[TandemError], object] | None = None,
+        **filters: Any,
+    ) -> Iterator[JSON]:
         """Yields the stored messages and then each new one. See `AsyncTandem.subscribe`."""
-        return _iterate(self._client.subscribe(on_gap=on_gap, **filters))
+        return _iterate(self._client.subscribe(on_gap=on_gap, on_open=on_open, on_error=on_error, **filters))
 
     def request(self, method: str, path: str, body: object = None, *, key: str | None = None) -> Any:
         """Calls any route, and returns its JSON. A POST whose outcome is unknown is repeated only with a `key`."""

@@ -17,6 +17,9 @@ if TYPE_CHECKING:
     from typing_extensions import Unpack
 
 _SUBSCRIPTION_WAIT = 20
+# With `on_open`, an outage is reported after the sum of these two.
+_WATCHED_WAIT = 2
+_WATCHED_TIMEOUT = 3
 
 
 class Client:
@@ -49,31 +52,48 @@ class Client:
                 yield each
 
     async def subscribe(
-        self, *, on_gap: Callable[[int], object] | None = None, **filters: Any
+        self,
+        *,
+        on_gap: Callable[[int], object] | None = None,
+        on_open: Callable[[], object] | None = None,
+        on_error: Callable[[TandemError], object] | None = None,
+        **filters: Any,
     ) -> AsyncGenerator[JSON, None]:
         """Yields the stored messages and then each new one, once and in order, through failovers and outages.
 
         If retention has removed messages first, `on_gap` gets the last removed ID. The default logs a warning.
+
+        `on_open` is called once the start is fixed, and again after each outage. With it, `on_error` gets an outage
+        within about 5 seconds, and the first request is retried too.
         """
         parameters = _parameters(filters)
-        # The first request does not wait, so that it fixes a position such as "latest" before a node can fail.
-        wait = 0
+        has_started = False
+        is_offline = False
         while True:
+            is_open = has_started and not is_offline
+            # The first request does not wait, so that it fixes a position such as "latest" before a node can fail.
+            wait = duration(_WATCHED_WAIT if on_open else _SUBSCRIPTION_WAIT) if is_open else None
+            # After an error, a slow link gets the whole timeout.
+            timeout = min(_WATCHED_TIMEOUT, self._transport.timeout) if on_open and not is_offline else None
             try:
-                path = target("/messages", {**parameters, "wait": duration(wait) if wait else None})
-                page = await self._transport.call("GET", path)
+                path = target("/messages", {**parameters, "wait": wait})
+                page = await self._transport.call("GET", path, timeout=timeout)
             except TandemError as error:
                 if error.type == "no-longer-kept" and "firstId" in error.problem:
                     parameters["after"] = error.problem["firstId"] - 1
                     (on_gap or _warn_of_gap)(parameters["after"])
-                elif wait and is_temporary(error):
-                    log.warning("The subscription is interrupted; retrying: %s", error)
+                elif (has_started or on_open) and is_temporary(error):
+                    is_offline = True
+                    (on_error or _warn_of_outage)(error)
                     await self._transport.network.sleep(LAST_PAUSE)
                 else:
                     raise
                 continue
             parameters = dict(parse_qs(urlsplit(page["next"]).query))
-            wait = _SUBSCRIPTION_WAIT
+            has_started = True
+            is_offline = False
+            if on_open and not is_open:
+                on_open()
             for each in page["messages"]:
                 yield each
 
@@ -131,6 +151,10 @@ def _parameters(filters: JSON) -> JSON:
         parameters["since"] = time_text(parameters["since"])
     flags = {name: str(value).lower() for name, value in parameters.items() if isinstance(value, bool)}
     return {"content": "json", **parameters, **flags}
+
+
+def _warn_of_outage(error: TandemError) -> None:
+    log.warning("The subscription is interrupted; retrying: %s", error)
 
 
 def _warn_of_gap(through: int) -> None:

@@ -11,6 +11,8 @@ class TandemError(Exception):
     """`problem` has the cluster's problem details, and is empty if no node responded."""
 
     outcome = "not-accepted"
+    # Whether the application's token function raised it, as after a logout.
+    _is_token_refusal = False
 
     def __init__(self, message: str, problem: JSON | None = None) -> None:
         super().__init__(message)

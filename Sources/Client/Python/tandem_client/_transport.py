@@ -76,6 +76,8 @@ def target(path: str, parameters: Mapping[str, Any]) -> str:
 
 def is_temporary(error: TandemError) -> bool:
     """Whether a later request may succeed. Only Tandem can say that it won't: all else is an outage on the way."""
+    if error._is_token_refusal:
+        return False
     if error.status and error.type:
         return _is_temporary_status(error.status, error.type)
     # A proxy's limits on size also apply to the next request.
@@ -180,7 +182,7 @@ class Transport:
         left = max(call.deadline - time.monotonic(), FIRST_PAUSE)
         settings = self.settings
         limit = min(left, call.wait + max(ATTEMPT_SECONDS, self.timeout / max(len(settings.nodes), 2)))
-        headers = {**call.headers, **self._identity()}
+        headers = self._headers(call)
         request = Request(call.method, node, call.path, call.body, headers, settings.tls, limit)
         try:
             response = await self.network.exchange(request)
@@ -200,6 +202,13 @@ class Transport:
             return self._doubt(call, _Failure(Intercepted(text)))
         self._prefer(response.headers.get("primary", node))
         return value
+
+    def _headers(self, call: _Call) -> dict[str, str]:
+        try:
+            return {**call.headers, **self._identity()}
+        except Rejected as error:
+            error._is_token_refusal = not isinstance(error, Intercepted)
+            raise call.final(error) from error.__cause__
 
     def _identity(self) -> dict[str, str]:
         # Some firewalls refuse a request without a User-Agent.

@@ -1,0 +1,229 @@
+import { firstPause, lastPause } from "./cluster.js";
+import { Unavailable } from "./errors.js";
+import { isOutage } from "./failures.js";
+import { decode } from "./json.js";
+import { listPath } from "./messages.js";
+import { after, now, onAbort, settlesWithin, sleep } from "./timers.js";
+import { check } from "./values.js";
+
+/**
+ * @typedef {import("./cluster.js").Cluster} Cluster
+ * @typedef {import("./errors.js").TandemError} TandemError
+ * @typedef {import("../tandem-client").Filter} Filter
+ * @typedef {import("../tandem-client").SubscribeOptions} SubscribeOptions
+ * @typedef {{node: string, reader: ReadableStreamDefaultReader<Uint8Array>}} Stream
+ */
+
+/** An idle stream carries a keep-alive every 15 s. */
+const silenceMax = 20;
+/** With `onOpen`, a stream that is silent for this long has its node probed. */
+const probeInterval = 2;
+const probeTimeout = 3;
+/** A reconnection that takes less time, as for a new token, is not an outage. */
+const reconnectGrace = 2;
+
+/**
+ * @param {Cluster} cluster
+ * @param {SubscribeOptions} options
+ * @returns {AsyncGenerator<import("../tandem-client").Message, void>}
+ */
+export async function* subscribe(cluster, options) {
+  const { signal: stop, onOpen, onGap = warnOfGap, onError = warnOfOutage, after: id, since, ...filter } = options;
+  check(onOpen === undefined || typeof onOpen === "function", "onOpen must be a function");
+  const end = new AbortController();
+  const { signal } = end;
+  const removeListener = onAbort(stop, () => end.abort());
+  const connection = new Connection(cluster, signal, onOpen, onError);
+  /** @type {string | undefined} */
+  let lastEventId;
+  let pause = firstPause;
+  try {
+    while (!signal.aborted) {
+      const stream = await connection.open(filter, lastEventId === undefined ? { after: id, since } : { lastEventId });
+      for await (const { id, event, data } of stream ? connection.events(stream) : []) {
+        if (signal.aborted) return;
+        lastEventId = id ?? lastEventId;
+        if (event === "gap") onGap(JSON.parse(data).through);
+        if (event !== "message") continue;
+        pause = firstPause;
+        yield decode(data);
+      }
+      await sleep(pause, signal);
+      pause = Math.min(2 * pause, lastPause);
+    }
+  } finally {
+    removeListener();
+    end.abort();
+  }
+}
+
+/** Opens and reads the streams of one subscription, and reports whether it is online. */
+class Connection {
+  /**
+   * @param {Cluster} cluster
+   * @param {AbortSignal} signal
+   * @param {SubscribeOptions["onOpen"]} onOpen
+   * @param {(error: TandemError) => void} onError
+   */
+  constructor(cluster, signal, onOpen, onError) {
+    this.cluster = cluster;
+    this.signal = signal;
+    this.onOpen = onOpen;
+    this.onError = onError;
+    /** @type {"new" | "online" | "offline"} What the application was last told. */
+    this.state = "new";
+    this.hasConnected = false;
+    /** @type {number | undefined} When the current attempts to reconnect become an outage. */
+    this.graceEnd = undefined;
+  }
+
+  /** @param {TandemError} error */
+  report(error) {
+    this.state = "offline";
+    if (!this.signal.aborted) this.onError(error);
+  }
+
+  /**
+   * Reports an outage if a step of reconnecting ends too late. The step continues, so that slow links work.
+   * @param {Promise<unknown>} step
+   */
+  async watch(step) {
+    if (!this.onOpen || this.state === "offline" || this.graceEnd === undefined) return;
+    if (now() < this.graceEnd && (await settlesWithin(this.graceEnd - now(), step))) return;
+    this.report(new Unavailable(`no node has opened the stream within ${reconnectGrace} s`));
+  }
+
+  /**
+   * @param {Filter} filter
+   * @param {Filter} start
+   * @returns {Promise<Stream | undefined>} nothing during an outage
+   */
+  async open(filter, start) {
+    this.graceEnd = this.graceEnd ?? now() + reconnectGrace;
+    const opening = this.request(filter, start);
+    await this.watch(Promise.allSettled([opening]));
+    try {
+      const stream = await opening;
+      this.hasConnected = true;
+      return stream;
+    } catch (error) {
+      // A cluster that never responded may be a wrong URL, which only an application with `onOpen` would notice.
+      const mayRecover = isOutage(error) && (this.hasConnected || this.onOpen);
+      if (!mayRecover && !this.signal.aborted) throw error;
+      this.report(/** @type {TandemError} */ (error));
+      return undefined;
+    }
+  }
+
+  /**
+   * @param {Filter} filter
+   * @param {Filter} start
+   * @returns {Promise<Stream>}
+   */
+  async request(filter, start) {
+    const call = { method: "GET", signal: this.signal };
+    // A node without a primary still opens streams, but can't serve this empty list.
+    if (this.onOpen) await this.cluster.call({ ...call, path: listPath({ ...filter, follow: undefined, before: 1 }) });
+    const headers = { Accept: "text/event-stream" };
+    return this.cluster.call({ ...call, path: listPath({ ...filter, ...start }), headers, isStream: true });
+  }
+
+  /**
+   * The complete events of a stream, until it ends, breaks or falls silent.
+   * @param {Stream} stream
+   * @returns {AsyncGenerator<Record<string, string>, void>}
+   */
+  async *events(stream) {
+    const removeListener = onAbort(this.signal, () => close(stream));
+    const decoder = new TextDecoder();
+    let rest = "";
+    try {
+      for (let chunk; (chunk = await this.read(stream)); ) {
+        const blocks = (rest + decoder.decode(chunk, { stream: true })).split("\n\n");
+        rest = blocks.pop() ?? "";
+        for (const fields of blocks.map(parseEvent)) {
+          // Only an ID fixes the position. A witness sends its headers before it knows one.
+          if (fields.id !== undefined) this.confirm();
+          yield fields;
+          // Reconnecting renews the token or throws. The node itself is fine.
+          if (fields.event === "unauthorized" && this.graceEnd === undefined) return;
+        }
+      }
+      this.cluster.avoid(stream.node);
+    } finally {
+      removeListener();
+      await close(stream);
+    }
+  }
+
+  confirm() {
+    this.graceEnd = undefined;
+    if (this.state === "online" || this.signal.aborted) return;
+    this.state = "online";
+    this.onOpen?.();
+  }
+
+  /**
+   * @param {Stream} stream
+   * @returns {Promise<Uint8Array | undefined>} nothing once the stream is lost
+   */
+  async read(stream) {
+    const chunk = stream.reader.read().then(({ value }) => value, ignore);
+    const cancelTimer = after(silenceMax, () => close(stream));
+    try {
+      await this.watch(chunk);
+      while (this.onOpen && !(await settlesWithin(probeInterval, chunk))) {
+        if (await Promise.race([chunk.then(() => true), this.responds(stream.node)])) continue;
+        this.report(new Unavailable(`${stream.node} has stopped responding`));
+        return undefined;
+      }
+      return await chunk;
+    } finally {
+      cancelTimer();
+    }
+  }
+
+  /**
+   * Any response counts, because a proxy may not forward this path. It needs no token, and no rate limit applies.
+   * @param {string} node
+   */
+  async responds(node) {
+    const abort = new AbortController();
+    const cleanups = [after(probeTimeout, () => abort.abort()), onAbort(this.signal, () => abort.abort())];
+    const send = this.cluster.platform.fetch ?? fetch;
+    try {
+      const response = await send(`${node}/livez`, { mode: "no-cors", cache: "no-store", signal: abort.signal });
+      await response.text();
+      return true;
+    } catch {
+      return false;
+    } finally {
+      for (const cleanup of cleanups) cleanup();
+    }
+  }
+}
+
+/** The subscription reconnects however a stream ends, and reports the error if that fails. */
+const ignore = () => undefined;
+
+/** @param {Stream} stream */
+const close = ({ reader }) => reader.cancel().catch(ignore);
+
+/**
+ * Tandem writes each field on one line.
+ * @param {string} block
+ * @returns {Record<string, string>}
+ */
+function parseEvent(block) {
+  return Object.fromEntries(block.split("\n").map((line) => /^(\w+): ?(.*)$/s.exec(line)?.slice(1) ?? []));
+}
+
+/** @param {Error} error */
+function warnOfOutage(error) {
+  console.warn(`Tandem: the subscription keeps reconnecting: ${error.message}`);
+}
+
+/** @param {number} through */
+function warnOfGap(through) {
+  console.warn(`Tandem: messages up to ID ${through} were deleted, so the subscription may have missed some`);
+}

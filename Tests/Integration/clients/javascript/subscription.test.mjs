@@ -1,0 +1,62 @@
+import assert from "node:assert/strict";
+import { env } from "node:process";
+import { test } from "node:test";
+import { bounded, collect, proxy, Rejected, serve, Tandem, uniqueName } from "./support.mjs";
+
+const tandem = new Tandem();
+
+test("what is sent after onOpen arrives, in both directions of a conversation", bounded, async () => {
+  const [a, b] = [uniqueName(), uniqueName()];
+  for (let round = 0; round < 20; round++) {
+    const pairs = [[a, b], [a, "other"], [b, a]];
+    const drafts = pairs.map(([sender, recipient], index) => ({ sender, recipient, content: [round, index] }));
+    const options = { participant: [a, b], onOpen: () => tandem.sendBatch(drafts) };
+    assert.deepEqual(await collect(tandem.subscribe({ after: "latest", ...options }), 2), [[round, 0], [round, 2]]);
+  }
+});
+
+test("onOpen works on a gateway", bounded, async () => {
+  const gateway = new Tandem(env.GATEWAY_URL);
+  const recipient = uniqueName();
+  const onOpen = () => gateway.send("alice", recipient, "new");
+  assert.deepEqual(await collect(gateway.subscribe({ recipient, after: "latest", onOpen }), 1), ["new"]);
+});
+
+test("a subscription starts offline, and reports a hung node and each recovery", bounded, async (t) => {
+  const recipient = uniqueName();
+  const states = [];
+  let isHung = true;
+  const client = new Tandem({ url: await proxy(t, () => isHung), timeout: 1 });
+  const onOpen = async () => {
+    isHung = states.push("online") === 2;
+    if (!isHung) await tandem.send("alice", recipient, "back");
+  };
+  const onError = () => {
+    if (isHung) states.push("offline");
+    isHung = false;
+  };
+  assert.deepEqual(await collect(client.subscribe({ recipient, onOpen, onError }), 1), ["back"]);
+  assert.deepEqual(states, ["offline", "online", "offline", "online"]);
+});
+
+test("a subscription ends if the token function throws Rejected", bounded, async (t) => {
+  const logout = new Rejected("signed out");
+  const statuses = [200, 401];
+  const url = await serve(t, (_, response) => {
+    response.writeHead(statuses.shift(), { "Content-Type": "text/event-stream" }).end("id: 1\n\n");
+  });
+  let calls = 0;
+  const token = () => (++calls === 1 ? "first" : Promise.reject(logout));
+  await assert.rejects(new Tandem({ url, token }).subscribe().next(), (error) => error === logout);
+  assert.equal(calls, 2);
+});
+
+test("a missing scope renews the token once", bounded, async () => {
+  let calls = 0;
+  const token = () => (++calls === 1 ? env.READ_TOKEN : env.SECURE_TOKEN);
+  const client = new Tandem({ url: env.SECURE_URL, ca: env.SECURE_CA, token });
+  for (const recipient of ["shop/news", "shop/room"]) await client.messages({ recipient }).next();
+  assert.equal(calls, 2);
+  await assert.rejects(client.subscribe({ recipient: "blog/room" }).next(), { type: "scope-missing" });
+  assert.equal(calls, 3);
+});
