@@ -276,7 +276,8 @@ paths:
       security: [{ bearer: [] }, { basic: [] }, {}]
       summary: List, wait for or stream messages.
       description: |
-        Scope: `receive`, `receive:NAME` with `recipient=NAME`, or `sent:NAME` with `sender=NAME`.
+        Scope: `read`, `read:NAME` with `recipient=NAME`, `sent:NAME` with `sender=NAME`, or both with
+        `participant=NAME`.
 
         ```
         curl -i 'http://127.0.0.1:12345/messages?recipient=bob&after=1042&limit=10'
@@ -305,6 +306,7 @@ paths:
         - $ref: '#/components/parameters/recipientPrefix'
         - $ref: '#/components/parameters/attribute'
         - $ref: '#/components/parameters/sender'
+        - $ref: '#/components/parameters/participant'
         - $ref: '#/components/parameters/consumer'
         - $ref: '#/components/parameters/after'
         - $ref: '#/components/parameters/since'
@@ -381,7 +383,7 @@ paths:
       security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Get one message.
       description: |
-        Scope: `receive:RECIPIENT` or `sent:SENDER`. Other messages get 404.
+        Scope: `read:RECIPIENT` or `sent:SENDER`. Other messages get 404.
 
         A node first confirms that it is up to date, unless you set `consistency=stale`. Without a primary, it returns
         a message that it has with `Consistency: stale`. A witness always routes the request to the primary.
@@ -482,7 +484,7 @@ paths:
       description: |
         A request does bounded work, so with a filter a page may be empty although `more` is true.
 
-        Scope: `receive`, or `sent:SENDER` with that `sender`.
+        Scope: `read`, or `sent:SENDER` with that `sender`.
 
         ```
         curl -s http://127.0.0.1:12345/scheduled
@@ -571,7 +573,7 @@ paths:
       security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Get a message that is not due yet.
       description: |
-        Scope: `receive` or `sent:SENDER`. Other messages get 404, as does one that is already delivered or cancelled.
+        Scope: `read` or `sent:SENDER`. Other messages get 404, as does one that is already delivered or cancelled.
 
         ```
         curl -s http://127.0.0.1:12345/scheduled/7
@@ -801,7 +803,7 @@ paths:
       security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Get a recurring message and its next three times.
       description: |
-        Scope: `receive`, `sent:SENDER`, or `send:SENDER` for the subject that set it. Other tokens get 404.
+        Scope: `read`, `sent:SENDER`, or `send:SENDER` for the subject that set it. Other tokens get 404.
 
         ```
         curl -s http://127.0.0.1:12345/recurring/report
@@ -1152,7 +1154,7 @@ paths:
       security: [{ bearer: [] }, { basic: [] }, {}]
       summary: List consumers.
       description: |
-        Scope: `receive`, or `receive-prefix:TEXT` with a `prefix` that starts with TEXT.
+        Scope: `read`, or `read-prefix:TEXT` with a `prefix` that starts with TEXT.
 
         ```
         curl -s http://127.0.0.1:12345/consumers
@@ -1933,7 +1935,7 @@ paths:
       security: [{ bearer: [] }, { basic: [] }, {}]
       summary: Search, sort and sum all consumers, and find those that need attention.
       description: |
-        Scope: `receive`. A confined token gets only the consumers inside its prefix.
+        Scope: `read`. A confined token gets only the consumers inside its prefix.
 
         ```
         curl -s 'http://127.0.0.1:12345/backlogs?only=attention'
@@ -3390,9 +3392,9 @@ components:
         A token of `tandem token new` or of an application (HS256), or of an identity provider that `--issuer` names
         (RS256, ES256 or EdDSA). A provider's token has the scopes that `--grant` gives it.
 
-        Wherever an operation accepts `send:NAME`, `receive:NAME` or `sent:NAME`, it also accepts `send-prefix:TEXT`,
-        `receive-prefix:TEXT` or `sent-prefix:TEXT` if NAME starts with TEXT. A token with the claim `tandem_prefix`
-        can use only names that start with it, and lists show only those.
+        Each `receive` scope includes the `read` scope for the same names, which is enough for every `GET` of a consumer.
+        Wherever an operation accepts a scope such as `send:NAME`, it also accepts `send-prefix:TEXT` if NAME starts with
+        TEXT. A token with the claim `tandem_prefix` can use only names that start with it, and lists show only those.
     basic: { type: http, scheme: basic, description: The password is the token. The user name is ignored. }
 
   parameters:
@@ -3549,6 +3551,13 @@ components:
       in: query
       description: Return only messages from this sender.
       schema: { $ref: '#/components/schemas/Party' }
+    participant:
+      name: participant
+      in: query
+      description: |
+        Return only messages from or to this name. With two names, return those between them, in both directions.
+        Can't be combined with `recipient`, `recipientPrefix` or `sender`. A gateway does not support it.
+      schema: { type: array, maxItems: 2, items: { $ref: '#/components/schemas/Party' } }
     after:
       name: after
       in: query
@@ -5368,7 +5377,7 @@ components:
         copiesAtHand: { type: integer, description: The number of copies that the cluster can currently store. }
         firstId: { type: integer, format: int64, description: The ID of the oldest retained message. }
         primary: { $ref: '#/components/schemas/NodeAddress' }
-        scope: { type: string, description: The scope that the token lacks. }
+        scope: { type: string, description: The scope that the request would need. It may be another user's. }
         leases: { type: array, items: { type: string }, description: The leases that are no longer valid. }
     ProblemType:
       type: string

@@ -2,7 +2,7 @@
 import { withQuery } from "./api.js"
 import { h } from "./dom.js"
 import { age, count, plural } from "./format.js"
-import { confinement, may } from "./session.js"
+import { confinement, may, mayFor } from "./session.js"
 import { badge } from "./widgets.js"
 
 /**
@@ -32,7 +32,10 @@ export const consumerPath = (name) => `/consumers/${encodeURIComponent(name)}`
 export const queueLink = (name) => h("a", { href: withQuery("#consumers", { name }) }, h("strong", "", name))
 
 /** @param {Consumer} consumer */
-export const mayChange = ({ push }) => !push || may("admin")
+export function mayChange({ push, recipient, recipients, recipientPrefix }) {
+  const names = recipients ?? [recipient ?? recipientPrefix ?? ""]
+  return push ? may("admin") : names.every((name) => mayFor("receive", name))
+}
 
 /** @param {string} scope */
 const hasForAllOwnNames = (scope) => may(scope) || !!confinement(scope)

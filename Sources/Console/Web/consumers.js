@@ -6,7 +6,7 @@ import { count, plural } from "./format.js"
 import { LiveView, positionAfter } from "./live.js"
 import { createQueue } from "./queue-form.js"
 import { queueView } from "./queue.js"
-import { confinement, may, namesFor, prefixFor } from "./session.js"
+import { confinement, may, mayAny, namesFor, prefixFor } from "./session.js"
 import { button, empty, input, stat, table } from "./widgets.js"
 
 /** @typedef {import("./consumer.js").Backlog} Backlog */
@@ -23,12 +23,14 @@ export function consumersView(context) {
   if (context.query.name) return queueView(context)
   const body = h("div", "stack live")
   const view = new LiveView(context, async (view) => {
-    const content = await (may("receive") ? allQueues : confinement("receive") ? confinedQueues : ownQueues)(view)
+    const listsPrefix = confinement("read") || prefixFor("read") && !namesFor("read").length
+    const content = await (may("read") ? allQueues : listsPrefix ? queuesInPrefix : ownQueues)(view)
     return () => patch(body, ...content)
   })
-  const search = may("receive") ? view.searchField("search", "Search queues") : openByName()
+  const search = may("read") ? view.searchField("search", "Search queues") : openByName()
   return h("div", "stack",
-    h("div", "row", h("h1", "", "Queues"), search, button("New queue", createQueue, "solid accent")),
+    h("div", "row", h("h1", "", "Queues"), search,
+      mayAny("receive") && button("New queue", createQueue, "solid accent")),
     view.alert, body)
 }
 
@@ -60,11 +62,11 @@ async function allQueues(view) {
 }
 
 /**
- * A confined token can list the consumers inside its prefix, but not rank them.
+ * A token for a prefix can list the consumers inside it, but not rank them.
  * @param {LiveView} view
  */
-async function confinedQueues(view) {
-  const path = withQuery("/consumers", { after: view.query.after, limit: PAGE_SIZE })
+async function queuesInPrefix(view) {
+  const path = withQuery("/consumers", { prefix: prefixFor("read"), after: view.query.after, limit: PAGE_SIZE })
   /** @type {{consumers: Backlog["consumer"][], next: string, more: boolean}} */
   const page = await json(path, { signal: view.signal })
   const backlogs = page.consumers.map((consumer) => ({ consumer, attention: consumer.attention }))
@@ -78,7 +80,7 @@ async function confinedQueues(view) {
 async function ownQueues({ signal }) {
   /** @type {Backlog[]} */
   const backlogs = []
-  for (const name of namesFor("receive")) {
+  for (const name of namesFor("read")) {
     try {
       backlogs.push(await json(`${consumerPath(name)}/activity`, { signal }))
     } catch (error) {
@@ -112,6 +114,7 @@ function pager(view, { totals, backlogs }) {
 /** @param {string} [selection] */
 export function placeholder(selection) {
   if (selection) return empty("No matching queues", "The search covers the names of queues and their recipients.")
+  if (!mayAny("receive")) return empty("No queues yet", "This token can only view queues.")
   const recipient = namesFor("receive")[0] ?? `${prefixFor("receive") ?? ""}jobs`
   return empty("No queues yet", "A queue is a consumer: it tracks which messages workers or a webhook have handled.",
     curl(consumerPath(recipient), JSON.stringify({ recipient, ...safeDefaults() }), "PUT"))

@@ -74,7 +74,7 @@ export const busiestState = ({ dead, waiting, unread, leased }) =>
  * @param {string} requested A state.
  */
 export async function loadJobs(view, { consumer, failures }, requested) {
-  const mayReadMoved = consumer.deadTo && mayFor("receive", consumer.deadTo)
+  const mayReadMoved = consumer.deadTo && mayFor("read", consumer.deadTo)
   const states = /** @type {State[]} */ (Object.keys(STATES)).filter((key) => key !== "moved" || mayReadMoved)
   const state = states.find((key) => key === requested) ?? "unread"
   const { job, group, reason } = view.query

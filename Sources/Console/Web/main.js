@@ -22,15 +22,15 @@ import { empty, notice } from "./widgets.js"
  */
 
 const VIEWS = [
-  { hash: "#overview", title: "Overview", create: overviewView, isAllowed: () => may("receive") },
-  { hash: "#consumers", title: "Queues", create: consumersView, isAllowed: () => mayAny("receive") },
+  { hash: "#overview", title: "Overview", create: overviewView, isAllowed: () => may("read") },
+  { hash: "#consumers", title: "Queues", create: consumersView, isAllowed: () => mayAny("read") },
   {
     hash: "#messages",
     title: "Messages",
     create: messagesView,
-    isAllowed: () => ["receive", "sent", "send"].some(mayAny),
+    isAllowed: () => ["read", "sent", "send"].some(mayAny),
   },
-  { hash: "#scheduled", title: "Scheduled", create: scheduledView, isAllowed: () => may("receive") },
+  { hash: "#scheduled", title: "Scheduled", create: scheduledView, isAllowed: () => may("read") },
   { hash: "#hooks", title: "Hooks", create: hooksView, isAllowed: () => may("admin") },
   { hash: "#storage", title: "Storage", create: storageView, isAllowed: () => may("admin") },
   { hash: "#cluster", title: "Cluster", create: clusterView, isAllowed: () => mayAny("status") },
@@ -53,7 +53,7 @@ function navigate(monitor) {
   document.title = current ? `${current.title} · Tandem` : "Tandem"
   const focused = document.activeElement?.id
   byId("view").replaceChildren(current?.create({ hash: current.hash, query, signal: visit.signal, monitor })
-    ?? empty("This token has no access to the console", "Use a token with a status, send or receive scope."))
+    ?? empty("This token has no access to the console", "Use a token with a status, send, read or receive scope."))
   if (focused) document.getElementById(focused)?.focus()
 }
 

@@ -15,11 +15,11 @@ const PERIODS = { "": "All time", "10m": "Last 10 minutes", "1h": "Last hour", "
 export function messagesView({ query, signal }) {
   const filter = { sender: "", recipient: "", since: "", before: "", ...query }
   if (!filter.sender && !filter.recipient) {
-    filter.recipient = namesFor("receive")[0] ?? ""
-    if (!mayAny("receive")) filter.sender = namesFor("sent")[0] ?? ""
+    filter.recipient = namesFor("read")[0] ?? ""
+    if (!mayAny("read")) filter.sender = namesFor("sent")[0] ?? ""
   }
-  const list = mayAny("receive") || mayAny("sent") ? messageList(filter, signal)
-    : h("div", "card", empty("This token cannot read messages", "Reading needs a receive or sent scope."))
+  const list = mayAny("read") || mayAny("sent") ? messageList(filter, signal)
+    : h("div", "card", empty("This token cannot read messages", "Reading needs a read, receive or sent scope."))
   const form = mayAny("send") && sendForm()
   return h("div", "stack",
     h("div", "row", h("h1", "", "Messages"),

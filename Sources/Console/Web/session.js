@@ -28,7 +28,10 @@ export function claims(text = token) {
   try {
     const bytes = Uint8Array.from(atob(payload.replace(/-/g, "+").replace(/_/g, "/")), (byte) => byte.charCodeAt(0))
     const parsed = JSON.parse(new TextDecoder().decode(bytes))
-    return { ...parsed, scope: parsed.scope.map(String) }
+    /** @type {string[]} */
+    const granted = parsed.scope.map(String)
+    // Each receive scope includes the read scope for the same names.
+    return { ...parsed, scope: [...new Set(granted.flatMap((scope) => [scope, scope.replace(/^receive/, "read")]))] }
   } catch {
     return undefined
   }
@@ -73,6 +76,6 @@ export const mayAny = (scope) => may(scope) || namesFor(scope).length > 0 || !!p
 
 /** @param {string} scope @param {string} name */
 export function mayFor(scope, name) {
-  const prefix = prefixFor(scope)
-  return may(scope) || namesFor(scope).includes(name) || prefix !== undefined && name.startsWith(prefix)
+  const prefixes = [confinement(scope) ?? [], namesFor(`${scope}-prefix`)].flat()
+  return may(scope) || namesFor(scope).includes(name) || prefixes.some((prefix) => name.startsWith(prefix))
 }

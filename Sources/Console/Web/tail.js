@@ -27,7 +27,7 @@ export class Tail {
    */
   list(query) {
     const { sender, recipient } = this.filter
-    const recipientPrefix = recipient || sender ? undefined : prefixFor("receive")
+    const recipientPrefix = recipient || sender ? undefined : prefixFor("read")
     const path = withQuery("/messages",
       { sender, recipient, recipientPrefix, consistency: "stale", preview: PREVIEW, ...query })
     return json(path, { signal: this.signal })

@@ -104,6 +104,29 @@ def test_console_on_another_host_name_calls_only_its_own_origin(page, sandbox):
     assert all(address.startswith(url) for address in requested)
 
 
+def test_console_is_read_only_for_support_staff(page, secret, failed_requests):
+    node = secret.cluster()[0]
+    node.send("for bob")
+    call(node, "PUT", "/consumers/bob", recipient="bob")
+    call(node, "POST", "/messages", sender="alice", recipient="bob", content="for later", deliver="1h")
+    page.goto(node.url)
+    sign_in(page, secret.token("new", "support", "--scope", "read", "status"))
+    expect(page.locator("#tabs a")).to_have_text(["Overview", "Queues", "Messages", "Scheduled", "Cluster"])
+    failed_requests.clear()
+    changes = page.get_by_role("button", name=re.compile("New|Edit|Purge|Remove|Cancel|Delete|Send"))
+    for link, text in [("Queues", "In 1 queue"), ("bob", "for bob"), ("Scheduled", "later"), ("Messages", "for bob")]:
+        press(page, link, "link")
+        expect(page.get_by_text(text).first).to_be_visible()
+        expect(changes).to_have_count(0)
+    assert failed_requests == []
+    press(page, "Sign out")
+    sign_in(page, secret.token("new", "team", "--scope", "read-prefix:b"))
+    press(page, "Queues", "link")
+    press(page, "bob", "link")
+    expect(previews(page)).to_have_text(["for bob"])
+    expect(changes).to_have_count(0)
+
+
 def test_console_handles_limited_and_invalid_tokens(page, secret):
     node = secret.cluster()[0]
     node.send("for bob")
@@ -125,7 +148,7 @@ def test_console_handles_limited_and_invalid_tokens(page, secret):
     expect(previews(page)).to_have_text(["from bob", "for bob"])
     page.get_by_label("Recipient").fill("carol")
     press(page, "Filter")
-    expect(page.get_by_text("lacks the scope receive:carol")).to_be_visible()
+    expect(page.get_by_text("may not read all messages to carol")).to_be_visible()
     call(node, "POST", "/revocations", issuer="shop", subject="bob")
     expect(page.locator(".sign-in")).to_contain_text("revoked")
     sign_in(page, secret.token("new", "viewer", "--scope", "status"))

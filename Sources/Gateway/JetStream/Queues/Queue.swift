@@ -58,7 +58,7 @@ struct Queue: Sendable {
         min(Int(clamping: info.numPending), settings.maxLeased - Int(clamping: info.numAckPending))
     }
 
-    func isVisible(to caller: Caller) -> Bool { caller.mayUse(name: name) && caller.mayConsume(settings.filter) }
+    func isVisible(to caller: Caller) -> Bool { caller.mayUse(name: name) && caller.mayView(settings.filter) }
 
     /// Why leasing could lose jobs, after a change with the NATS tools.
     var fault: String? {

@@ -9,7 +9,7 @@ import TandemThreads
 /// The actions on a consumer: lease, ack, nack, release and extend.
 extension QueueHandler {
     private func queue(_ name: ExactText, for caller: Caller) async throws(Problem) -> Queue {
-        try visible(await broker.directory.recent(name), to: caller)
+        try usable(await broker.directory.recent(name), by: caller)
     }
 
     @Sendable func lease(_ call: RoutedRequest) throws(Problem) {

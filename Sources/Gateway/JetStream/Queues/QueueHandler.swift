@@ -71,8 +71,14 @@ final class QueueHandler: Sendable {
     }
 
     /// Another user's consumer is reported like a missing one.
-    func visible(_ queue: Queue?, to caller: Caller) throws(Problem) -> Queue {
+    private func visible(_ queue: Queue?, to caller: Caller) throws(Problem) -> Queue {
         guard let queue, queue.isVisible(to: caller) else { throw Problem(ConsumerError.noSuchConsumer) }
+        return queue
+    }
+
+    func usable(_ queue: Queue?, by caller: Caller) throws(Problem) -> Queue {
+        let queue = try visible(queue, to: caller)
+        try caller.requireConsume(queue.settings.filter)
         return queue
     }
 
@@ -84,7 +90,7 @@ final class QueueHandler: Sendable {
         let start = try messages.settingsFields(of: call).initialPosition()
         try serve(call) { [self] () throws(Problem) in
             let current = try await directory.current(name)
-            let base = isPatch ? try visible(current, to: call.caller).settings : nil
+            let base = isPatch ? try usable(current, by: call.caller).settings : nil
             let deadTo = isPatch ? nil : Self.defaultDeadTo(of: name, for: call)
             let fields = try messages.settingsFields(of: call)
             let settings = try ConsumerSettings(fields, changing: base, defaultDeadTo: deadTo)
@@ -187,7 +193,7 @@ final class QueueHandler: Sendable {
     @Sendable func remove(_ call: RoutedRequest) throws(Problem) {
         let name = try call.consumerName()
         try serve(call) { [self] () throws(Problem) in
-            let queue = try visible(await directory.current(name), to: call.caller)
+            let queue = try usable(await directory.current(name), by: call.caller)
             try call.caller.require(.remove, on: queue.settings)
             try await directory.remove(queue)
             return Response(status: .noContent)

@@ -7,6 +7,15 @@ extension Caller {
     /// Whether the caller may use a consumer with this filter. Its scopes must cover all of the filter's recipients.
     package func mayConsume(_ filter: MessageFilter) -> Bool { missingScope(toReceive: filter) == nil }
 
+    /// Whether the caller may see a consumer with this filter, and its jobs.
+    package func mayView(_ filter: MessageFilter) -> Bool { missingScope(toReceive: filter, onlyReads: true) == nil }
+
+    /// Like `mayConsume`. A consumer that the caller can't even see is reported as missing.
+    package func requireConsume(_ filter: MessageFilter) throws(Problem) {
+        guard let scope = missingScope(toReceive: filter) else { return }
+        throw mayView(filter) ? lack(of: scope) : Problem(ConsumerError.noSuchConsumer)
+    }
+
     /// Selects the consumers that the caller may use; nil for all consumers.
     package var visibleFilters: (@Sendable (MessageFilter) -> Bool)? {
         if has(.receive(nil)) { return nil }
@@ -17,9 +26,16 @@ extension Caller {
         denial(of: Draft(sender: sender, recipient: recipient.text, content: "")) == nil
     }
 
-    /// Looks up a consumer. Another user's consumer is reported as missing.
+    /// Looks up a consumer in order to use or change it.
     package func consumer(_ name: ExactText, in snapshot: ConsumerSnapshot) throws(Problem) -> Consumer {
-        guard let consumer = snapshot[name], mayUse(name: name), mayConsume(consumer.settings.filter) else {
+        let consumer = try viewedConsumer(name, in: snapshot)
+        try requireConsume(consumer.settings.filter)
+        return consumer
+    }
+
+    /// Looks up a consumer in order to show it. Another user's consumer is reported as missing.
+    package func viewedConsumer(_ name: ExactText, in snapshot: ConsumerSnapshot) throws(Problem) -> Consumer {
+        guard let consumer = snapshot[name], mayUse(name: name), mayView(consumer.settings.filter) else {
             throw Problem(ConsumerError.noSuchConsumer)
         }
         return consumer
@@ -28,7 +44,8 @@ extension Caller {
     /// The prefix of the consumers to list. A confined caller's list is narrowed to its own prefix.
     package func prefixForListing(_ wanted: String) throws(Problem) -> String {
         let listed = prefix.flatMap { $0.hasPrefix(ExactText(wanted)) ? $0 : nil } ?? ExactText(wanted)
-        try require(listed.text.isEmpty ? .receive(nil) : .receivePrefix(listed))
+        let scope: Scope = listed.text.isEmpty ? .receive(nil) : .receivePrefix(listed)
+        guard has(scope.readOnly) else { throw lack(of: scope) }
         return listed.text
     }
 
@@ -62,10 +79,10 @@ extension Caller {
             try requireDeletion(of: new.filter)
         }
         if new.keep != (old?.keep ?? false) || (new.keep && hasNewFilter), !hasWithinPrefix(.receive(nil)) {
-            throw .scopeMissing(
-                .receive(nil),
-                hint: " It is required to change keep, or the filter of a consumer with keep."
-            )
+            let detail =
+                "Only a service that receives for all names can change keep, or the filter of a consumer with keep. "
+                + "For a user's mailbox, omit keep."
+            throw Problem(.scopeMissing, detail, .init(scope: Scope.receive(nil).description))
         }
         if new.push != nil || old?.push != nil { try require(.admin) }
         if new.deadTo != old?.deadTo || (new.deadTo != nil && hasNewFilter) { try requireRedirect(to: new.deadTo) }

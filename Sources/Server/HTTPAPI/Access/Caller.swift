@@ -10,7 +10,7 @@ package enum Requirement: Equatable, Sendable {
     case signature
     /// A `send` scope. The handler checks each message.
     case send
-    /// A token. The handler checks the `receive` or `sent` scope for the filter or the message.
+    /// A token. The handler checks the `read`, `receive` or `sent` scope for the filter or the message.
     case receive
     case scope(Scope)
     /// The scope, or the certificate of a node.
@@ -51,7 +51,7 @@ package enum Caller: Sendable {
     /// The start of every name that a confined caller can use.
     package var prefix: ExactText? { token?.claims.prefix }
 
-    /// Whether the caller has `send` or `receive` for all names that it can use. Check those names separately.
+    /// Whether the caller has `send`, `read` or `receive` for all names that it can use. Check those names separately.
     package func hasWithinPrefix(_ scope: Scope) -> Bool {
         token.map { $0.claims.scopes.contains { $0.includes(scope) } } ?? has(scope)
     }
@@ -64,31 +64,70 @@ package enum Caller: Sendable {
         throw Problem(.scopeMissing, "The token can use only names that start with \(prefix.text).")
     }
 
-    private func lack(of scope: Scope) -> Problem {
-        guard let prefix, !scope.isInside(prefix) else { return .scopeMissing(scope) }
-        return .scopeMissing(scope, hint: " It can use only names that start with \(prefix.text).")
+    /// Whether the token acts under this name, rather than only reading it.
+    private func owns(_ name: ExactText) -> Bool { has(.send(name)) || has(.receive(name)) || has(.sent(name)) }
+
+    package func lack(of scope: Scope) -> Problem {
+        if let prefix, !scope.isInside(prefix) {
+            return .scopeMissing(scope, hint: " It can use only names that start with \(prefix.text).")
+        }
+        guard token?.claims.isFromApplication == true, let detail = refusalOfOthers(scope) else {
+            return .scopeMissing(scope)
+        }
+        return Problem(.scopeMissing, detail, .init(scope: scope.description))
+    }
+
+    /// Explains a refusal without naming the scope, if granting that could expose another user's messages.
+    private func refusalOfOthers(_ scope: Scope) -> String? {
+        let advice = "To read a user's own messages, use participant=USER."
+        switch scope {
+        case .send(let name?) where !owns(name):
+            return "The token may not send as \(name.text). Use its own name as the sender."
+        case .sent(let name) where !owns(name):
+            return "The token may not read all messages from \(name.text). \(advice)"
+        case .receive(let name?) where !owns(name):
+            if has(.read(name)) { return "The token can only read \(name.text). Use its consumers from your server." }
+            return "The token may not read all messages to \(name.text). \(advice) A shared topic needs a read scope."
+        case .receivePrefix(let start) where !owns(start) && !has(.readPrefix(start)):
+            return "The token may not read all names that start with \(start.text). \(advice)"
+        default: return nil
+        }
     }
 
     /// A nil name stands for every name.
     func mayRead(to recipient: ExactText?, from sender: ExactText?) -> Bool {
-        has(.receive(recipient)) || sender.map { has(.sent($0)) } == true
+        has(.read(recipient)) || sender.map { has(.sent($0)) } == true
     }
 
     /// The first scope that the caller lacks to receive for a filter's recipients. Other conditions only narrow it.
-    package func missingScope(toReceive filter: MessageFilter) -> Scope? {
-        if has(.receive(nil)) { return nil }
-        if let prefix = filter.recipientPrefix { return has(.receivePrefix(prefix)) ? nil : .receivePrefix(prefix) }
+    ///
+    /// - Parameter onlyReads: whether the `read` scope for the same names is enough.
+    package func missingScope(toReceive filter: MessageFilter, onlyReads: Bool = false) -> Scope? {
+        func lacks(_ scope: Scope) -> Bool { !has(onlyReads ? scope.readOnly : scope) }
+        guard lacks(.receive(nil)) else { return nil }
+        if let prefix = filter.recipientPrefix { return lacks(.receivePrefix(prefix)) ? .receivePrefix(prefix) : nil }
         let names: [ExactText?] = filter.recipientNames.isEmpty ? [nil] : filter.recipientNames
-        return names.lazy.map(Scope.receive).first { !has($0) }
+        return names.lazy.map(Scope.receive).first(where: lacks)
     }
 
     func requireRead(_ filter: MessageFilter) throws(Problem) {
-        guard let scope = missingScope(toReceive: filter) else { return }
-        if let sender = filter.sender, has(.sent(sender)) { return }
+        guard filter.participants.isEmpty else { return try requireConversation(of: filter.participants) }
+        guard let scope = missingScope(toReceive: filter, onlyReads: true) else { return }
+        if let sender = filter.sender, owns(sender) { return try require(.sent(sender)) }
         if filter.restrictsRecipients { throw lack(of: scope) }
         if let sender = filter.sender { throw lack(of: .sent(sender)) }
         if let prefix { throw .scopeMissing(scope, hint: " Add recipient=NAME or recipientPrefix=\(prefix.text).") }
-        throw .scopeMissing(scope, hint: " To read the messages of one recipient, add recipient=NAME.")
+        let detail = "The token lacks the scope for all messages. Add recipient=NAME or participant=NAME."
+        throw Problem(.scopeMissing, detail, .init(scope: scope.description))
+    }
+
+    /// The caller must be able to read both directions.
+    private func requireConversation(of names: [ExactText]) throws(Problem) {
+        let partner = names.dropFirst().first
+        if mayRead(to: names[0], from: partner), mayRead(to: partner, from: names[0]) { return }
+        if let own = names.first(where: owns) { throw lack(of: has(.read(own)) ? .sent(own) : .read(own)) }
+        let detail = "The token can read only its own conversations. It needs read and sent scopes for its own name, "
+        throw Problem(.scopeMissing, detail + "which must be a participant.")
     }
 
     package func requireSend(_ body: MessageBody) throws(Problem) {

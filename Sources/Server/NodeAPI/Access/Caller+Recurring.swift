@@ -13,7 +13,7 @@ extension Caller {
 
     /// A recipient's scope is not enough, because the message is not delivered yet.
     func mayReadPending(_ draft: Draft) -> Bool {
-        let isInsidePrefix = hasWithinPrefix(.receive(nil)) && mayUse(name: ExactText(draft.recipient))
+        let isInsidePrefix = hasWithinPrefix(.read(nil)) && mayUse(name: ExactText(draft.recipient))
         return isInsidePrefix || has(.sent(ExactText(draft.sender)))
     }
 

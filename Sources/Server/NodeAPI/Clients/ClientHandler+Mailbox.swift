@@ -23,7 +23,7 @@ extension ClientHandler {
         let pending = PendingRequest(exchange, configuration: configuration, wait: wait) { pending in
             let step = ConsumerAttempt(node: node, pending: pending, caller: call.caller, copies: 1, wait: wait)
             let start: @Sendable (ConsumerSnapshot) throws -> Void = { snapshot in
-                let consumer = try call.caller.consumer(ExactText(name), in: snapshot)
+                let consumer = try call.caller.viewedConsumer(ExactText(name), in: snapshot)
                 try consumer.settings.filter.requireFitsInURL()
                 var read = read
                 read.exchange = exchange

@@ -172,7 +172,8 @@ package struct ConsumerAttempt: Sendable {
         default: break
         }
         settings(of: name) { settings in
-            guard let settings, caller.mayConsume(settings.filter) else { return next(change, true) }
+            guard let settings, caller.mayView(settings.filter) else { return next(change, true) }
+            try caller.requireConsume(settings.filter)
             try caller.require(operation, on: settings)
             if case .lease = operation { try requireLease(from: name, settings) }
             let permitted = ConsumerRequest.consumer(name, limitingText(of: operation, on: name), visible: visible)

@@ -19,7 +19,7 @@ extension ConsumerHandler {
         let limit = try messages.pageLimit(call)
         try node.serve(call) { step in
             let snapshot = try await step.snapshot()
-            let consumer = try call.caller.consumer(name, in: snapshot)
+            let consumer = try call.caller.viewedConsumer(name, in: snapshot)
             let (groups, total) = try await BacklogReader(replica: replica, snapshot: snapshot).groups(of: consumer)
             let busiest = groups.sorted { ($1.value.total, $0.key) < ($0.value.total, $1.key) }.prefix(limit)
             return .object { json in

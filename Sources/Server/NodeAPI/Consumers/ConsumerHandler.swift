@@ -70,7 +70,7 @@ struct ConsumerHandler: RouteHandler {
         let name = try call.consumerName()
         try node.serve(call) { step in
             let snapshot = try await step.snapshot()
-            let consumer = try call.caller.consumer(name, in: snapshot)
+            let consumer = try call.caller.viewedConsumer(name, in: snapshot)
             if consumer.settings.push != nil {
                 // Only the primary knows the latest pushes. Forward in every mode, because any node serves this route.
                 var forwarded = step
@@ -90,7 +90,7 @@ struct ConsumerHandler: RouteHandler {
         try node.serve(call) { step in
             let snapshot = try await step.snapshot()
             let found = snapshot.consumers(prefix: prefix, after: ExactText(after), limit: limit + 1)
-            let visible = found.prefix(limit).filter { call.caller.mayConsume($0.settings.filter) }
+            let visible = found.prefix(limit).filter { call.caller.mayView($0.settings.filter) }
             let page = try await step.backlogs(of: visible, in: snapshot)
             let check = AttentionCheck(snapshot, of: replica)
             let isCut = page.count < visible.count
@@ -121,7 +121,7 @@ struct ConsumerHandler: RouteHandler {
         )
         try node.serve(call) { step in
             let snapshot = try await step.snapshot()
-            _ = try call.caller.consumer(name, in: snapshot)
+            _ = try call.caller.viewedConsumer(name, in: snapshot)
             let reservation = try await step.reserve()
             let page = try await search.page(after: after, limit: limit, in: snapshot, step)
             let found = page.found.compactMap { open, message in message.map { (open, $0) } }

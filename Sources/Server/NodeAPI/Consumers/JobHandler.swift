@@ -61,7 +61,7 @@ struct JobHandler: RouteHandler {
         var snapshot = try await step.snapshot()
         var current = id
         while true {
-            let consumer = try step.caller.consumer(name, in: snapshot)
+            let consumer = try step.caller.viewedConsumer(name, in: snapshot)
             let finder = JobFinder(consumer: consumer, snapshot: snapshot, step: step)
             let job = try await finder.follow(current)
             guard job.isPending, .now < deadline, !node.lifecycle.isStopping else { return (job, finder) }

@@ -46,9 +46,9 @@ struct ScheduleHandler: RouteHandler, MessageScheduler {
     func list(_ call: RoutedRequest) throws(Problem) {
         let (filter, after, limit) = (try call.scheduleFilter(), try call.afterNumber(), try messages.pageLimit(call))
         let previewBytes = try call.query.previewBytes
-        guard call.caller.hasWithinPrefix(.receive(nil)) || filter.sender.map({ call.caller.has(.sent($0)) }) == true
+        guard call.caller.hasWithinPrefix(.read(nil)) || filter.sender.map({ call.caller.has(.sent($0)) }) == true
         else {
-            throw .scopeMissing(filter.sender.map { .sent($0) } ?? .receive(nil))
+            throw call.caller.lack(of: filter.sender.map { .sent($0) } ?? .receive(nil))
         }
         try node.serve(call) { step in
             let snapshot = try await step.snapshot()

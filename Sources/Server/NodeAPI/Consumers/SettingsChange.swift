@@ -28,8 +28,8 @@ struct SettingsChange: Sendable {
     func applied(to current: ConsumerSettings?) throws(Problem) -> ConsumerSettings {
         var settings = ConsumerSettings()
         if isPatch {
-            // Another user's consumer is reported like a missing one.
-            guard let current, caller.mayConsume(current.filter) else { throw Problem(ConsumerError.noSuchConsumer) }
+            guard let current else { throw Problem(ConsumerError.noSuchConsumer) }
+            try caller.requireConsume(current.filter)
             settings = current
         }
         if let push { settings.setPush(try push.applied(to: settings.push, keepingCredentialsOf: current?.push)) }

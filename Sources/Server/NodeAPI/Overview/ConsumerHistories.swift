@@ -18,7 +18,7 @@ struct ConsumerHistories: Sendable {
     /// The rates of the consumers that the caller can see. For a confined caller, they lack those without a history.
     func rates(for caller: Caller, in snapshot: ConsumerSnapshot) -> Rates {
         guard caller.prefix != nil else { return rates }
-        let visible = slots.values.filter { (try? caller.consumer($0.key, in: snapshot)) != nil }
+        let visible = slots.values.filter { (try? caller.viewedConsumer($0.key, in: snapshot)) != nil }
         return Rates(sumOf: visible.map(\.value.rates))
     }
 

@@ -1,6 +1,7 @@
 import Consumers
 import HTTPAPI
 import Messaging
+import Security
 import TandemThreads
 
 /// Searches, sorts and sums all consumers in one scan. It keeps only the rows up to the end of the requested page.
@@ -50,11 +51,12 @@ struct ConsumerRanking {
 
     init(_ selection: Selection, for caller: Caller, check: AttentionCheck, until deadline: MonotonicInstant) {
         self.selection = selection
-        let isVisible = caller.visibleFilters
+        let seesAll = caller.has(.read(nil))
         var last: ExactText?
         repeat {
             let consumers = check.snapshot.consumers(prefix: selection.prefix, after: last, limit: Self.scanStep)
-            for consumer in consumers where matchesSearch(consumer) && isVisible?(consumer.settings.filter) != false {
+            for consumer in consumers where matchesSearch(consumer) {
+                guard seesAll || caller.mayView(consumer.settings.filter) else { continue }
                 let backlog = check.table.backlog(of: consumer, in: check.snapshot)
                 add(backlog, attention: check.reasons(for: backlog))
             }

@@ -36,7 +36,8 @@ struct OverviewHandler: RouteHandler {
         let name = try call.consumerName()
         try node.serve(call) { step in
             let snapshot = try await step.snapshotOnPrimary()
-            let backlogs = try await step.backlogs(of: [call.caller.consumer(name, in: snapshot)], in: snapshot)
+            let consumer = try call.caller.viewedConsumer(name, in: snapshot)
+            let backlogs = try await step.backlogs(of: [consumer], in: snapshot)
             survey.record(backlogs)
             let waiting = try await awaiting { replica.countWaitingLeases(of: name, completion: $0) }
             let check = check(in: snapshot)

@@ -4,12 +4,14 @@ package import Messaging
 package enum Scope: Hashable, Sendable, LosslessStringConvertible {
     /// Send messages as this sender.
     case send(ExactText?)
-    /// Read the messages to this recipient.
+    /// Read the messages to this recipient, and view its consumers.
+    case read(ExactText?)
+    /// Like `read`, and also use and change those consumers.
     case receive(ExactText?)
     /// Read the messages from this sender.
     case sent(ExactText)
-    /// The same three for every name that starts with these bytes.
-    case sendPrefix(ExactText), receivePrefix(ExactText), sentPrefix(ExactText)
+    /// The same four for every name that starts with these bytes.
+    case sendPrefix(ExactText), readPrefix(ExactText), receivePrefix(ExactText), sentPrefix(ExactText)
     /// Revoke the subjects of the token's own issuer.
     case revoke
     case status
@@ -17,8 +19,8 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
     case admin
 
     package static let forms: String =
-        "send, send:NAME, send-prefix:TEXT, receive, receive:NAME, receive-prefix:TEXT, sent:NAME, sent-prefix:TEXT, "
-        + "revoke, status or admin"
+        "send, send:NAME, send-prefix:TEXT, read, read:NAME, read-prefix:TEXT, receive, receive:NAME, "
+        + "receive-prefix:TEXT, sent:NAME, sent-prefix:TEXT, revoke, status or admin"
     /// The sender of every SQS message.
     package static let sqsSender: String = "sqs"
 
@@ -29,9 +31,11 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
         if let name, Draft.partyViolation(name.text) != nil { return nil }
         switch (parts[0], name) {
         case ("send", _): self = .send(name)
+        case ("read", _): self = .read(name)
         case ("receive", _): self = .receive(name)
         case ("sent", let name?): self = .sent(name)
         case ("send-prefix", let prefix?): self = .sendPrefix(prefix)
+        case ("read-prefix", let prefix?): self = .readPrefix(prefix)
         case ("receive-prefix", let prefix?): self = .receivePrefix(prefix)
         case ("sent-prefix", let prefix?): self = .sentPrefix(prefix)
         case ("revoke", nil): self = .revoke
@@ -44,9 +48,11 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
     package var description: String {
         switch self {
         case .send(let name): name.map { "send:\($0.text)" } ?? "send"
+        case .read(let name): name.map { "read:\($0.text)" } ?? "read"
         case .receive(let name): name.map { "receive:\($0.text)" } ?? "receive"
         case .sent(let name): "sent:\(name.text)"
         case .sendPrefix(let prefix): "send-prefix:\(prefix.text)"
+        case .readPrefix(let prefix): "read-prefix:\(prefix.text)"
         case .receivePrefix(let prefix): "receive-prefix:\(prefix.text)"
         case .sentPrefix(let prefix): "sent-prefix:\(prefix.text)"
         case .revoke: "revoke"
@@ -55,11 +61,24 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
         }
     }
 
-    package func includes(_ other: Scope) -> Bool {
+    /// The `read` scope for the names of a `receive` scope. Any other scope stays as it is.
+    package var readOnly: Scope {
+        switch self {
+        case .receive(let name): .read(name)
+        case .receivePrefix(let prefix): .readPrefix(prefix)
+        default: self
+        }
+    }
+
+    package func includes(_ other: Scope) -> Bool { covers(other) || readOnly.covers(other) }
+
+    private func covers(_ other: Scope) -> Bool {
         switch (self, other) {
-        case (.admin, _), (.send(nil), .send), (.receive(nil), .receive), (.receive(nil), .sent): true
-        case (.send(nil), .sendPrefix), (.receive(nil), .receivePrefix), (.receive(nil), .sentPrefix): true
+        case (.admin, _), (.send(nil), .send), (.send(nil), .sendPrefix): true
+        case (.read(nil), .read), (.read(nil), .readPrefix), (.read(nil), .sent), (.read(nil), .sentPrefix): true
+        case (.receive(nil), .receive), (.receive(nil), .receivePrefix): true
         case (.sendPrefix(let prefix), .send(let name?)), (.sendPrefix(let prefix), .sendPrefix(let name)),
+            (.readPrefix(let prefix), .read(let name?)), (.readPrefix(let prefix), .readPrefix(let name)),
             (.receivePrefix(let prefix), .receive(let name?)), (.receivePrefix(let prefix), .receivePrefix(let name)),
             (.sentPrefix(let prefix), .sent(let name)), (.sentPrefix(let prefix), .sentPrefix(let name)):
             name.hasPrefix(prefix)
@@ -73,16 +92,16 @@ package enum Scope: Hashable, Sendable, LosslessStringConvertible {
         // All queues share this sender. The recipients of a confined token are checked separately.
         case .send(let name?): name.hasPrefix(prefix) || name == ExactText(Self.sqsSender)
         case .receive(let name?), .sent(let name), .sendPrefix(let name), .receivePrefix(let name),
-            .sentPrefix(let name):
+            .sentPrefix(let name), .read(let name?), .readPrefix(let name):
             name.hasPrefix(prefix)
         case .revoke: true
-        case .send(nil), .receive(nil), .status, .admin: false
+        case .send(nil), .read(nil), .receive(nil), .status, .admin: false
         }
     }
 
     var isForPrefix: Bool {
         switch self {
-        case .sendPrefix, .receivePrefix, .sentPrefix: true
+        case .sendPrefix, .readPrefix, .receivePrefix, .sentPrefix: true
         default: false
         }
     }

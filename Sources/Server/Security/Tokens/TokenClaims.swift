@@ -55,7 +55,7 @@ package struct TokenClaims: Equatable, Sendable {
 
     package var isFromApplication: Bool { issuer != Issuer.builtIn }
 
-    /// A confined token never has `send` or `receive` in full, so a check for those can't let it out of its prefix.
+    /// A confined token never has a scope for all names, so a check for those can't let it out of its prefix.
     package func grants(_ scope: Scope) -> Bool {
         if let prefix, !scope.isInside(prefix) { return false }
         return scopes.contains { $0.includes(scope) }
@@ -94,7 +94,7 @@ package struct TokenClaims: Equatable, Sendable {
         guard isFromApplication || !scopes.contains(.revoke), !scopes.contains(.admin), !scopes.contains(.status) else {
             throw .invalid("a token with a prefix can't have the scopes status and admin, or revoke operators")
         }
-        guard scopes.allSatisfy({ $0 == .send(nil) || $0 == .receive(nil) || $0.isInside(prefix) }) else {
+        guard scopes.allSatisfy({ [.send(nil), .read(nil), .receive(nil)].contains($0) || $0.isInside(prefix) }) else {
             throw .invalid("the name in each scope must start with the token's prefix (tandem_prefix)")
         }
     }

@@ -108,7 +108,8 @@ final class RouteAccessTests: SecuredClusterTestCase {
         let id: String = operation.path.hasPrefix("/scheduled") ? other.scheduleID : other.messageID
         let path: String = operation.path.replacing("{id}", with: id).replacing("{name}", with: other.encodedQueue)
         let filters: [String: [String]] = [
-            "/messages": ["recipient", "recipientPrefix", "sender", "consumer"], "/scheduled": ["recipient", "sender"],
+            "/messages": ["recipient", "recipientPrefix", "sender", "participant", "consumer"],
+            "/scheduled": ["recipient", "sender"],
             "/consumers": ["prefix"], "/recurring": ["prefix"], "/hooks": ["prefix"], "/backlogs": ["search"],
         ]
         let queries: [String] = method == .post ? [] : filters[path, default: []].map { "?\($0)=\(other.encodedQueue)" }

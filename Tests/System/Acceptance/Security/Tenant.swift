@@ -14,7 +14,7 @@ struct Tenant {
     private(set) var scheduleID: String = ""
 
     /// The name of its sender, recipient, consumer, hook and recurring message.
-    private var queue: String { "\(name)/jobs" }
+    var queue: String { "\(name)/jobs" }
     var encodedQueue: String { "\(name)%2Fjobs" }
     /// A text in each of its objects.
     var mark: String { "private-to-\(name)" }

@@ -61,8 +61,8 @@ extension ProblemType {
         "Insufficient scope",
         means: "The token is valid, but does not permit this request. `scope` names the required scope. If `field` is "
             + "`recipient`, the token's `to` claim or its prefix excludes the recipient.",
-        remedy: "Use a token with that scope. To read with `receive:NAME`, add `recipient=NAME`; with `sent:NAME`, add "
-            + "`sender=NAME`."
+        remedy: "Use a token with that scope, unless it is another user's. To read with `read:NAME` or `receive:NAME`, "
+            + "add `recipient=NAME`; with `sent:NAME`, add `sender=NAME`; with both, add `participant=NAME`."
     )
 
     static let rateLimited = ProblemType(
