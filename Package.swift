@@ -264,7 +264,7 @@ let package = Package(
             name: "messages-example",
             ["TandemClient"],
             exclude: [
-                "hummingbird-shop", "messages.html", "messages.py", "messages.sh", "signup", "worker.mjs", "worker.py",
+                "hummingbird-shop", "chat", "messages.py", "messages.sh", "signup", "worker.mjs", "worker.py",
             ]
         ),
         program("Tests/Support/QueueWorker", name: "queue-worker", ["TandemClient", logging]),

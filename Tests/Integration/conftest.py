@@ -1,7 +1,5 @@
-import shutil
-
 import pytest
-from harness import EXAMPLES, Sandbox, wait_for_http
+from harness import Sandbox, wait_for_http
 
 
 @pytest.fixture
@@ -18,7 +16,6 @@ def node(sandbox):
 @pytest.fixture
 def origin(sandbox):
     port = sandbox.port()
-    shutil.copy(EXAMPLES / "messages.html", sandbox.directory)
     sandbox.start("python", "-m", "http.server", "--bind", "127.0.0.1", str(port))
     wait_for_http(f"http://127.0.0.1:{port}")
     return f"http://app.test:{port}"

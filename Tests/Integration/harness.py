@@ -168,8 +168,7 @@ class Sandbox(contextlib.ExitStack):
     def default_nginx(self, node):
         """The URL of an unconfigured nginx in front of one node. It uses HTTP/1.0 upstream."""
         address = f"127.0.0.1:{self.port()}"
-        pages = f'location /examples/ {{ alias "{EXAMPLES}/"; }}'
-        self.nginx(f"server {{ listen {address}; {pages} location / {{ proxy_pass {node.url}; }} }}")
+        self.nginx(f"server {{ listen {address}; location / {{ proxy_pass {node.url}; }} }}")
         wait_for_http(f"http://{address}/readyz")
         return f"http://{address}"
 

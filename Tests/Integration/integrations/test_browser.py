@@ -2,7 +2,7 @@
 
 import pytest
 import requests
-from harness import TIMEOUT, kill, launch_chromium
+from harness import TIMEOUT, launch_chromium
 from playwright.sync_api import expect, sync_playwright
 
 expect.set_options(timeout=TIMEOUT * 1000)
@@ -25,52 +25,6 @@ def page(browser):
 def node(sandbox, origin):
     # With two allowed origins, every response depends on the request's Origin.
     return sandbox.cluster(1, "--cors-origin", origin, "--cors-origin", "http://second.test")[0]
-
-
-def submit(page, text):
-    page.fill("[name=to]", "bob")
-    # Laying out megabytes of text is slow, so hide the field.
-    page.locator("[name=text]").evaluate("(field, text) => { field.hidden = true; field.value = text }", text)
-    page.click("button")
-
-
-def test_example_sends_from_an_insecure_context(page, origin, node):
-    page.goto(f"{origin}/messages.html?nodes={node.url}")
-    assert not page.evaluate("isSecureContext")
-    for _ in range(2):
-        submit(page, "<b>hello</b>")
-        expect(page.locator("[name=text]")).to_have_value("")
-    expect(page.locator("li")).to_have_text(["bob: <b>hello</b>"] * 2)
-
-
-def test_example_reports_an_oversized_body(page, origin, node):
-    page.goto(f"{origin}/messages.html?nodes={node.url}")
-    submit(page, "x" * 7 * 2**20)
-    expect(page.get_by_role("alert")).to_contain_text("status 413")
-
-
-def test_example_stops_retrying_and_keeps_the_text(page, origin, node):
-    page.clock.install()
-    page.goto(f"{origin.replace('app', 'foreign')}/messages.html?nodes={node.url}")
-    submit(page, "hello")
-    page.clock.fast_forward(31_000)
-    expect(page.get_by_role("alert")).to_contain_text("--cors-origin http://foreign.test")
-    expect(page.locator("[name=text]")).to_have_value("hello")
-    assert node.contents("bob") == []
-
-
-def test_example_handles_a_proxys_errors(page, sandbox, node):
-    proxy = sandbox.default_nginx(node)
-    node.send("before")
-    page.goto(f"{proxy}/examples/messages.html?nodes={proxy}")
-    expect(page.locator("li")).to_have_count(1)
-    with page.expect_response(lambda response: response.status == 502):
-        kill(node.process)
-    node.restart()
-    node.send("after")
-    expect(page.locator("li")).to_have_text(["alice: before", "alice: after"])
-    submit(page, "x" * 2**20)
-    expect(page.get_by_role("alert")).to_contain_text("status 413")
 
 
 def test_form_sends_only_from_allowed_origins(page, sandbox, origin, node):

@@ -31,10 +31,6 @@ final class ExampleTests: ChaosTestCase {
 
     private static let shell = ["bash", "\(folder)/messages.sh"]
     private static let python = ["python3", "\(folder)/messages.py"]
-    private static let browser = "/usr/bin/chromium"
-    private static let reservation = Result { try PortReservation(count: 1) }
-    private static var pagePort: UInt16 { get throws { try reservation.get().ports[0] } }
-    private static var page: String { get throws { "http://127.0.0.1:\(try pagePort)" } }
 
     private static func swift() throws -> [String] {
         let folder = URL(fileURLWithPath: try TandemBinary.locate()).deletingLastPathComponent()
@@ -47,43 +43,17 @@ final class ExampleTests: ChaosTestCase {
 
     func testSwiftExampleSurvivesAFailover() async throws { try await check(Self.swift()) }
 
-    func testWebPageSurvivesAFailover() async throws {
-        // Only `deploy/test --full` installs the browser.
-        let hasBrowser = FileManager.default.isExecutableFile(atPath: Self.browser)
-        try XCTSkipUnless(hasBrowser || rounds > 2, "long test: set TANDEM_LONG_TESTS=1, or install \(Self.browser)")
-        // The browser does not trust the cluster's CA, so it connects as a proxy would.
-        let cluster = try await startSecuredCluster(flags: ["--cors-origin", Self.page, "--proxy", "127.0.0.1"])
-        let programs = try openPage(cluster)
-        defer { programs.forEach { $0.end() } }
-        try await sendThroughALoss([Self.shell], cluster)
-        try await assertPrints(programs[0])
-    }
-
     func testAllExamplesWorkWithGateways() async throws {
         try XCTSkipUnless(GatewayCluster.isBuilt, GatewayCluster.skipReason)
-        let cluster = try await GatewayCluster(flags: ["--cors-origin", Self.page])
+        let cluster = try await GatewayCluster(flags: [])
         defer { cluster.stop(printingLogs: testRun?.totalFailureCount != 0) }
         let examples = [Self.shell, Self.python, try Self.swift()]
         let followers = try examples.enumerated().map { number, program in
             try start(program + ["follow", "bob", "\(cluster.directory.path)/place-\(number)"], cluster)
         }
-        let page = FileManager.default.isExecutableFile(atPath: Self.browser) ? try openPage(cluster) : []
-        defer { (followers + page).forEach { $0.end() } }
+        defer { followers.forEach { $0.end() } }
         try await sendThroughALoss(examples, cluster)
-        for follower in followers + page.prefix(1) { try await assertPrints(follower) }
-    }
-
-    /// Starts a browser, which prints the page's console, and the page's web server.
-    private func openPage(_ cluster: some Servers) throws -> [Running] {
-        let serve = try ["python3", "-m", "http.server", "-b", "127.0.0.1", "-d", Self.folder, "\(Self.pagePort)"]
-        let server = try start(serve, cluster)
-        let urls = cluster.urls.joined(separator: ",").replacing("https:", with: "http:")
-        let wish = "name=bob&nodes=\(urls)" + (token.map { "#token=\($0)" } ?? "")
-        let profile = cluster.directory.appendingPathComponent("browser").path
-        let options = ["--headless=new", "--no-sandbox", "--disable-gpu", "--enable-logging=stderr"]
-        let page = try Self.page + "/messages.html?\(wish)"
-        let browser = [Self.browser, "--user-data-dir=\(profile)"] + options + [page]
-        return [try start(browser, cluster), server]
+        for follower in followers { try await assertPrints(follower) }
     }
 
     /// A witness has no messages, so it relays the stream of the current primary.
@@ -162,8 +132,8 @@ final class ExampleTests: ChaosTestCase {
 
     private static let wanted = (1...20).map { "message \($0)" }
 
-    private func startSecuredCluster(flags: [String] = []) async throws -> ThrowawayCluster {
-        let cluster = try await startCluster(nodes: 3, secured: true, flags: flags)
+    private func startSecuredCluster() async throws -> ThrowawayCluster {
+        let cluster = try await startCluster(nodes: 3, secured: true)
         token = try await cluster.token(for: "example", scopes: ["send:alice", "receive:bob"])
         return cluster
     }

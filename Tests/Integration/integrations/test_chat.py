@@ -1,0 +1,185 @@
+"""The chat example in Chromium, served over plain HTTP from a host other than localhost."""
+
+import signal
+import time
+
+import pytest
+from harness import EXAMPLES, TIMEOUT, find_primary, kill, launch_chromium, wait_for_http
+from playwright.sync_api import expect, sync_playwright
+from secured import Secret
+
+expect.set_options(timeout=TIMEOUT * 1000)
+MARKUP = '<img src=x onerror="window.injected=1"> & <b>bold</b>'
+NEXT_TEXT = """element => new Promise((resolve) =>
+    new MutationObserver(() => resolve(element.textContent)).observe(element, { childList: true }))"""
+
+
+class Chat:
+    def __init__(self, sandbox, secret, context):
+        self.sandbox = sandbox
+        self.secret = secret
+        self.context = context
+        self.port = sandbox.port()
+        self.flags = ["--cors-origin", f"http://app.test:{self.port}"]
+
+    def serve(self, *urls):
+        settings = {"TANDEM_URL": ",".join(urls), "PORT": str(self.port), "TOKEN_SECONDS": "8"}
+        settings["CHAT_KEY"] = self.secret.token("key", "chat")
+        self.sandbox.start("python", EXAMPLES / "chat/server.py", env=settings)
+        wait_for_http(f"http://127.0.0.1:{self.port}")
+
+    def start(self):
+        nodes = self.secret.cluster(*self.flags)
+        self.serve(*(node.url for node in nodes))
+        return nodes
+
+    def open(self, user, contact, status="online", host="app"):
+        tab = self.context.new_page()
+        tab.goto(f"http://{host}.test:{self.port}/?user={user}#{contact}")
+        expect_status(tab, status)
+        return tab
+
+
+@pytest.fixture
+def chat(sandbox):
+    secret = Secret(sandbox)
+    secret.trust_in_chromium()
+    with sync_playwright() as playwright, launch_chromium(playwright, env={"HOME": str(sandbox.directory)}) as browser:
+        # The tabs of one context share the six connections to each node.
+        context = browser.new_context(viewport={"width": 960, "height": 600})
+        context.set_default_timeout(TIMEOUT * 1000)
+        yield Chat(sandbox, secret, context)
+
+
+def expect_status(tab, status):
+    expect(tab.get_by_role("status")).to_have_text(status)
+
+
+def expect_texts(tabs, texts):
+    for tab in tabs:
+        expect(tab.locator("li p")).to_have_text(texts)
+        assert not tab.evaluate("window.injected")
+
+
+def submit(tab, text):
+    tab.fill("input", text)
+    tab.press("input", "Enter")
+
+
+def say(tab, text):
+    submit(tab, text)
+    expect(tab.locator("input")).to_have_value("")
+
+
+@pytest.mark.timeout(900)
+def test_five_tabs_show_each_message_once_through_failures(chat, report):
+    nodes = chat.start()
+    tabs = [chat.open(*names) for names in [("alice", "bob"), ("bob", "alice")] * 2 + [("alice", "bob")]]
+    assert not tabs[0].evaluate("isSecureContext")
+    texts: list[str] = []
+
+    def talk():
+        for number in range(len(texts), len(texts) + 50):
+            texts.append(f"{number} {MARKUP}")
+            say(tabs[number % len(tabs)], texts[-1])
+
+    for _ in range(2):
+        primary = find_primary(nodes)
+        kill(primary.process)
+        talk()
+        primary.restart()
+    # An expiring token makes the tab reconnect, which shows the node that it uses.
+    stream = tabs[0].wait_for_event("response", lambda response: response.ok and "lastEventId" in response.url)
+    expect_status(tabs[0], "online")
+    [hung] = [node for node in nodes if stream.url.startswith(node.url)]
+    hung.process.send_signal(signal.SIGSTOP)
+    began = time.monotonic()
+    assert tabs[0].get_by_role("status").evaluate(NEXT_TEXT) == "offline"
+    report(f"offline {time.monotonic() - began:.1f} s after a node hung")
+    talk()
+    hung.process.send_signal(signal.SIGCONT)
+    talk()
+    expect_texts(tabs, texts)
+    for tab in tabs:
+        expect_status(tab, "online")
+
+    tabs[0].reload()
+    for count in range(30, 230, 30):
+        expect_texts(tabs[:1], texts[-count:])
+        tabs[0].locator("main").evaluate("main => main.scrollTop = -main.scrollHeight")
+
+
+def test_unread_counts_edits_and_retractions_agree_across_tabs(chat, sandbox):
+    node = chat.start()[0]
+    alice, bob = chat.open("alice", "bob"), chat.open("bob", "carol")
+    for text in ["Dinner at seven?", "Wrong window", MARKUP]:
+        say(alice, text)
+    alice.once("dialog", lambda dialog: dialog.accept("Dinner at eight?"))
+    alice.locator(".edit").first.click()
+    alice.locator(".retract").nth(1).click()
+    later = chat.open("bob", "carol")
+    for tab in [bob, later]:
+        expect(tab.locator("nav a").first).to_have_attribute("data-unread", "3")
+    bob.locator("nav a").first.click()
+    expect(later.locator("nav a").first).to_have_attribute("data-unread", "0")
+
+    first = int(alice.locator("li").first.get_attribute("id"))
+    for content in [{"edit": first, "text": "forged"}, {"retract": first}, [], 7]:
+        node.call("POST", "/messages", {"sender": "user:bob", "recipient": "user:alice", "content": content})
+    say(bob, "Eight is fine.")
+    carol = chat.open("carol", "bob")
+    say(carol, "Hello")
+    expect_texts([carol], ["Hello"])
+    later.reload()
+    expect_texts([later], ["Hello"])
+    expect(later.locator("nav a").first).to_have_attribute("data-unread", "0")
+    later.locator("nav a").first.click()
+    expect_texts([alice, bob, later], ["Dinner at eight?", "Message retracted", MARKUP, "Eight is fine."])
+    node.call("POST", "/messages", {"sender": "user:carol", "recipient": "user:alice", "content": "Hi"})
+    expect(alice.locator("nav a").last).to_have_attribute("data-unread", "1")
+    for width in [960, 360]:
+        alice.set_viewport_size({"width": width, "height": 600})
+        alice.screenshot(path=sandbox.directory / f"chat-{width}.png")
+        assert alice.evaluate("document.documentElement.scrollWidth") == width
+
+
+def test_page_is_offline_without_a_majority_and_ends_after_a_logout(chat):
+    nodes = chat.start()
+    early = chat.open("alice", "bob")
+    for node in nodes[1:]:
+        kill(node.process)
+    expect_status(early, "offline")
+    late = chat.open("bob", "alice", "offline")
+    nodes[1].restart()
+    say(early, "back")
+    expect_texts([early, late], ["back"])
+    expect_status(late, "online")
+    late.route("**/session/*", lambda route: route.fulfill(status=401))
+    expect_status(late, "disconnected")
+    expect(late.get_by_role("alert")).to_have_text("You are signed out.")
+
+
+def test_a_failed_send_keeps_the_text_and_names_the_cause(chat):
+    node = chat.start()[0]
+    foreign = chat.open("alice", "bob", "offline", host="foreign")
+    submit(foreign, "hello")
+    expect(foreign.get_by_role("alert")).to_contain_text("--cors-origin")
+    expect(foreign.locator("input")).to_have_value("hello")
+    tab = chat.open("alice", "bob")
+    # Laying out megabytes of text is slow, so hide the field.
+    tab.locator("input").evaluate("field => { field.hidden = true; field.value = 'x'.repeat(7 << 20) }")
+    tab.get_by_text("Send").click()
+    expect(tab.get_by_role("alert")).to_contain_text("too large")
+    assert node.contents("user:bob") == []
+
+
+def test_page_outlasts_a_proxys_errors(chat, sandbox):
+    [node] = sandbox.cluster(1, "--secret", chat.secret.path, "--proxy", "127.0.0.1", *chat.flags)
+    chat.serve(sandbox.default_nginx(node))
+    tab = chat.open("alice", "bob")
+    say(tab, "before")
+    kill(node.process)
+    expect_status(tab, "offline")
+    node.restart()
+    say(tab, "after")
+    expect_texts([tab], ["before", "after"])
