@@ -173,6 +173,14 @@ def test_a_failed_send_keeps_the_text_and_names_the_cause(chat):
     assert node.contents("user:bob") == []
 
 
+def test_history_appears_although_the_read_marker_cannot_be_stored(chat):
+    node = chat.start()[0]
+    node.call("POST", "/messages", {"sender": "user:bob", "recipient": "user:alice", "content": "unread"})
+    # Only sends have no query.
+    chat.context.route("**/messages", lambda route: route.abort())
+    expect_texts([chat.open("alice", "bob")], ["unread"])
+
+
 def test_page_outlasts_a_proxys_errors(chat, sandbox):
     [node] = sandbox.cluster(1, "--secret", chat.secret.path, "--proxy", "127.0.0.1", *chat.flags)
     chat.serve(sandbox.default_nginx(node))

@@ -58,8 +58,8 @@ async function refresh() {
   try {
     if (find("#status").textContent !== "online") return;
     await Promise.all(conversations.map((conversation) => conversation.isLoaded || conversation.load()));
-    if (!document.hidden) await current().markRead();
     render();
+    if (!document.hidden) await current().markRead();
   } finally {
     setTimeout(refresh, current().isLoaded ? 1000 : 100);
   }
