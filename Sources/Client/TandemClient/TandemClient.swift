@@ -128,7 +128,7 @@ public final class TandemClient: Sendable {
         return try await provider.token(before: deadline)
     }
 
-    /// Sends a request, and repeats it with a new token after a 401 or 403. Throws if the token provider fails.
+    /// Sends a request, and repeats it if a new token could help. Throws if the token provider fails.
     private func attempt(
         _ call: Call,
         at url: String,
@@ -139,7 +139,7 @@ public final class TandemClient: Sendable {
         let used = try await token(for: url, before: deadline)
         let result = await exchange(call, at: url, token: used, before: deadline, isOfCluster: isOfCluster)
         guard case .success(let response) = result, let used, let provider = configuration.tokenProvider,
-            response.status == .unauthorized || response.status == .forbidden
+            response.status == .unauthorized || ProblemDetails(response)?.name == "scope-missing"
         else { return result }
         onUnauthorized(response)
         provider.discard(used)

@@ -6,7 +6,7 @@ import Synchronization
 /// configuration.tokenProvider = TokenProvider { try await accounts.tandemToken() }
 /// ```
 ///
-/// The client fetches a token before its first call, and again when a node rejects it with 401 or 403. It then
+/// The client fetches a token before its first call, and again when it gets a 401 or lacks a scope. It then
 /// repeats the request once. Concurrent calls share one fetch. All tokens must have the same issuer and subject,
 /// because idempotency keys are scoped to them.
 public final class TokenProvider: Hashable, Sendable {

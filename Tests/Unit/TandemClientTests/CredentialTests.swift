@@ -42,6 +42,13 @@ class CredentialTests: TandemClientTestCase {
         }
     }
 
+    func testMissingScopeRenewsTheTokenOnce() async throws {
+        let node = try node { _, _ in .problem(403, "scope-missing") }
+        let error = try await sendFailure(client(node.url) { $0.tokenProvider = countingProvider() })
+        XCTAssertEqual(error.problem?.name, "scope-missing")
+        XCTAssertEqual(node.lines.count, 2)
+    }
+
     func testFailedTokenRenewalPreservesAnUnknownOutcome() async throws {
         let node = try node { number, _ in
             number == 1 ? .problem(504, "timed-out", outcome: "unknown") : .problem(401, "token-expired")

@@ -60,7 +60,7 @@ extension TandemError {
 
 extension ProblemDetails {
     /// Parses the problem details of a response; nil if it has none.
-    fileprivate init?(_ response: HTTPClientResponse) {
+    init?(_ response: HTTPClientResponse) {
         guard let type = response.headers[.contentType], type.hasPrefix("application/problem+json"),
             let problem = try? JSONDecoder().decode(ProblemDetails.self, from: Data(response.body))
         else { return nil }
