@@ -47,26 +47,28 @@ quick_scratch=$root/.build-run
 quick_settings=(--configuration release -debug-info-format none -Xswiftc -Onone -Xswiftc -enforce-exclusivity=checked
     -Xswiftc -enable-testing -Xswiftc -no-emit-module-separately-wmo -Xswiftc -use-ld=lld)
 
-# Runs `swift build`, and shortens its output to one line of progress, followed by the diagnostics.
+# Runs `swift build`, and shortens its output to one line of progress and the diagnostics.
 # Usage: build_with_progress LABEL [OPTION ...]
 build_with_progress() { swift build --package-path "$root" "${build_settings[@]}" "${@:2}" 2>&1 | show_progress "$1"; }
 
 show_progress() {
-    local line began=$SECONDS shown=$SECONDS diagnostics=()
+    local line began=$SECONDS shown=$SECONDS line_break=$'\n'
     local routine='^(\[[0-9]+/|Building |Build (of .* )?complete|Fetch|Comput|Updat|Creating working|Working copy|$)'
     printf '%s ...' "$1"
     while IFS= read -r line; do
         if [[ ! $line =~ $routine ]]; then
-            diagnostics+=("$line")
+            say "$line_break$line"
+            line_break=''
         elif [[ -t 1 ]]; then
             printf '\r\e[K%.79s' "$1 ... $line"
+            line_break=$'\n'
         elif ((SECONDS - shown >= 10)); then
-            shown=$SECONDS
+            shown=$SECONDS line_break=$'\n'
             printf .
         fi
     done
     [[ ! -t 1 ]] || printf '\r\e[K%s ...' "$1"
-    say " $((SECONDS - began)) s" "${diagnostics[@]}"
+    say " $((SECONDS - began)) s"
 }
 
 # How the programs that people install are built: faster than by `swift build` alone, and slower to build.
