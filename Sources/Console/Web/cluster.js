@@ -3,7 +3,7 @@ import { request } from "./api.js"
 import { chart } from "./chart.js"
 import { diagram } from "./diagram.js"
 import { h, patch } from "./dom.js"
-import { bytes, compact, count, duration, plural, time } from "./format.js"
+import { bytes, compact, count, duration, time } from "./format.js"
 import { badge, card, empty, stat } from "./widgets.js"
 
 /** @typedef {import("./monitor.js").Monitor} Monitor */
@@ -54,7 +54,7 @@ export function health(monitor, status) {
   if (monitor.isOffline) return ["neutral", "Last known state"]
   if (status.health === "unavailable" || !status.leader) return ["bad", "Unavailable"]
   // A backup can have a problem that the primary does not know.
-  const isWarned = [...monitor.reports.values()].some((report) => report.status.health === "warning")
+  const isWarned = [...monitor.reports.values()].some((report) => (report.status.health ?? "ok") !== "ok")
   if (isWarned || status.problems.length > 0) return ["warn", "Warning"]
   return ["good", status.role === "primary" ? "Healthy" : "Healthy (partial view)"]
 }

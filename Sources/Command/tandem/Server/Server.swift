@@ -81,6 +81,7 @@ struct Server {
             let view = try isWitness ? nil : directory.openIndex(path: "\(configuration.directory)/view.db")
             let client = HTTPClient(name: "peers", tls: configuration.replica.credentials.peerTLS, runsReceivers: true)
             var node = configuration.replica
+            node.copiesMin = configuration.api.copiesMin
             node.checksTokens = configuration.api.server.credentials.mode != .off
             let replica = NodeRuntime(
                 configuration: node,

@@ -40,10 +40,15 @@ struct StatusTable {
     }
 
     private var verdict: [String] {
+        let verdicts = ([latest] + reports.map(\.status)).compactMap { status in
+            status?.health.map { (health: $0, summary: status?.summary ?? "") }
+        }
+        guard let best = verdicts.first else { return [] }
         // A backup can have a problem that the primary does not know.
-        let warned = latest?.health == "ok" ? reports.compactMap(\.status).first { $0.health == "warning" } : nil
-        guard let status = warned ?? latest, let health = status.health, let summary = status.summary else { return [] }
-        return ["\(health): \(summary)"]
+        if best.health == "ok", let other = verdicts.first(where: { $0.health != "ok" }) {
+            return ["warning: \(other.summary)"]
+        }
+        return ["\(best.health): \(best.summary)"]
     }
 
     private var summary: [String] {

@@ -31,8 +31,9 @@ struct EngineReports: Sendable {
     private static func verdict(of status: EngineStatus, problemCount: Int) -> HealthVerdict {
         if let reason = status.unreadiness { return HealthVerdict(.unavailable, reason) }
         if status.isFull { return HealthVerdict(.unavailable, "the gateway refuses messages because NATS is full") }
-        let available = status.partitions.count(where: \.available)
-        let verdict = HealthVerdict(.ok, "\(available) of \(status.partitions.count) partitions are available")
+        let available = status.partitions.count(where: \.hasQuorum)
+        let summary = "\(available) of \(status.partitions.count) partitions are available"
+        let verdict = HealthVerdict(available == 0 ? .unavailable : .ok, summary)
         guard problemCount > 0 else { return verdict }
         return verdict.addingWarning("the gateway reports \(problemCount) problem\(problemCount == 1 ? "" : "s")")
     }

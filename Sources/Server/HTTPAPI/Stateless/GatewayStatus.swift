@@ -16,6 +16,9 @@ package struct GatewayStatus: Codable, Sendable {
         package var lagging: [String]?
 
         package init(stream: String) { self.stream = stream }
+
+        /// A leader of NATS keeps responding for a while after it has lost its majority.
+        var hasQuorum: Bool { available && 2 * (lagging?.count ?? 0) < replicas?.count ?? 1 }
     }
 
     /// The fields of the `HealthVerdict`, which a gateway encodes separately. Versions before 0.6.0 have none.

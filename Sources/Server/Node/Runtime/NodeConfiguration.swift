@@ -33,6 +33,8 @@ package struct NodeConfiguration: Sendable {
     package var scrubBytesMax: Int
     /// Whether the node must find all revocations in its log before it starts.
     package var checksTokens = false
+    /// The API refuses writes that would have fewer copies, so the node then reports itself as unavailable.
+    package var copiesMin: Int = 1
     package var credentials = Credentials.off
 
     package init(

@@ -13,6 +13,7 @@ final class PublishedStatus: Sendable {
         var status: ReplicaStatus
         var leaderContact: Instant?
         var healthHeader: String?
+        var commitSample: (index: UInt64, time: Instant) = (0, .zero)
         var problems = ProblemLog()
     }
 
@@ -23,6 +24,7 @@ final class PublishedStatus: Sendable {
     private let state: Mutex<State>
     private let view: BackgroundIndexer?
     private let credentials: Credentials
+    private let copiesMin: Int
     private let logger: Logger
 
     /// A turn that takes this long is blocked, usually in a read from the disk.
@@ -38,6 +40,7 @@ final class PublishedStatus: Sendable {
     ) {
         self.view = view
         credentials = configuration.credentials
+        copiesMin = configuration.copiesMin
         var status = ReplicaStatus(
             nodeID: configuration.id,
             url: configuration.url,
@@ -63,9 +66,16 @@ final class PublishedStatus: Sendable {
     }
 
     func publish(_ status: ReplicaStatus, leaderContact: Instant?) {
-        let healthHeader = status.role == .leader ? status.verdict().fieldValue : nil
+        let now = Clocks.monotonic()
         alter { state in
-            state.healthHeader = healthHeader
+            var status = status
+            status.copiesMin = copiesMin
+            status.earlierCommitIndex = state.status.earlierCommitIndex
+            if now.since(state.commitSample.time) >= .seconds(1) {
+                status.earlierCommitIndex = state.commitSample.index
+                state.commitSample = (status.commitIndex, now)
+            }
+            state.healthHeader = status.role == .leader ? status.verdict().fieldValue : nil
             state.status = status
             state.leaderContact = leaderContact
         }

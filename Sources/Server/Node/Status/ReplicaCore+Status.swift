@@ -43,6 +43,9 @@ extension ReplicaCore {
         published.freeBytes = disk.diskSpace.freeBytes.map(UInt64.init)
         published.diskFull = !disk.hasSpaceForClients
         published.degraded = status.isDegraded || (status.role == .leader && lacksBackup)
+        if case .tooFewCopies(let available) = context.node.rejection(copies: .max, bytes: 0) {
+            published.availableCopies = available
+        }
         published.health = health
         let compaction = applier.broker.compaction
         published.keepHoldsLog = applier.broker.keepHoldsLog && applier.consumers.hasKeepingConsumer

@@ -4,24 +4,25 @@ package import TandemAPI
 
 // The `health` and `summary` of `/status`.
 extension ReplicaStatus {
-    /// A member with more missing entries is catching up, and not merely waiting for the latest writes.
-    private static let currentLagMax: UInt64 = 20_000
-
     /// - Parameters:
     ///   - reported: the verdict in the primary's latest replication request; nil if it had none.
     ///   - reachesPrimary: false if this node can't forward requests.
     package func verdict(reported: HealthVerdict? = nil, reachesPrimary: Bool = true) -> HealthVerdict {
-        if let outage = ownOutage { return HealthVerdict(.unavailable, outage) }
+        if let outage = ownOutage { return addingProblems(to: HealthVerdict(.unavailable, outage)) }
         guard let primary = leader?.id else {
-            return HealthVerdict(.unavailable, "no primary is known; an election needs \(quorumText)")
+            let needs = "\(quorumText), including one with the newest messages"
+            return HealthVerdict(.unavailable, "no primary is known; an election needs \(needs)")
         }
         guard reachesPrimary, !members.contains(where: { $0.id == primary && $0.reachable == false }) else {
             return HealthVerdict(.unavailable, "\(nodeID) can't reach the primary, \(primary)")
         }
-        let cluster = role == .leader ? verdictAsPrimary : reported ?? unreportedVerdict(of: primary)
-        guard !problems.isEmpty else { return cluster }
-        let names = Set(problems.map(\.name.rawValue)).sorted().joined(separator: ", ")
-        return cluster.addingWarning("\(nodeID) reports \(names)")
+        return addingProblems(to: role == .leader ? verdictAsPrimary : reported ?? unreportedVerdict(of: primary))
+    }
+
+    private func addingProblems(to verdict: HealthVerdict) -> HealthVerdict {
+        guard !problems.isEmpty else { return verdict }
+        let names = problems.map { $0.name.rawValue + ($0.member.map { " (\($0))" } ?? "") }
+        return verdict.addingWarning("\(nodeID) reports " + Set(names).sorted().joined(separator: ", "))
     }
 
     /// Why this node serves no writes, even if the rest of the cluster does.
@@ -35,10 +36,13 @@ extension ReplicaStatus {
     private var verdictAsPrimary: HealthVerdict {
         let isPrimary = "\(nodeID) is the primary"
         if diskFull || has(.diskFull) {
-            return HealthVerdict(.unavailable, "\(isPrimary), but refuses messages because a node can't store them")
+            return HealthVerdict(.unavailable, "\(isPrimary), but refuses messages because a member's disk is full")
         }
         guard voters.count(where: \.isWorking) >= quorum else {
             return HealthVerdict(.unavailable, "\(isPrimary), but has no quorum; a write needs \(quorumText)")
+        }
+        if let availableCopies, availableCopies < copiesMin {
+            return HealthVerdict(.unavailable, "\(isPrimary), but can't store the \(copiesMin) copies of --min-copies")
         }
         return verdict(of: nodeID, currentCopies: dataMembers.count(where: isCurrent))
     }
@@ -60,7 +64,7 @@ extension ReplicaStatus {
 
     private func isCurrent(_ member: Member) -> Bool {
         let isOutOfSync = problems.contains { $0.name == .degraded && $0.member == member.id }
-        return member.isWorking && !isOutOfSync && member.lagEntries ?? 0 <= Self.currentLagMax
+        return member.isWorking && !isOutOfSync && member.matchIndex ?? 0 >= earlierCommitIndex
     }
 
     private func has(_ name: StatusProblemName) -> Bool { problems.contains { $0.name == name } }

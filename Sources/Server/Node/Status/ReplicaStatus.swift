@@ -70,6 +70,11 @@ package struct ReplicaStatus: Sendable {
     package var lastIndex: UInt64 = 0
     package var lastTerm: UInt64 = 0
     package var commitIndex: UInt64 = 0
+    /// The commit index of one to two seconds ago. A member that lacks it is catching up.
+    var earlierCommitIndex: UInt64 = 0
+    /// How many copies a write can get now, if this node is a primary that accepts writes.
+    var availableCopies: Int?
+    var copiesMin = 1
     package var appliedIndex: UInt64 = 0
     package var firstID: UInt64?
     package var lastID: UInt64?

@@ -102,7 +102,7 @@ final class DocumentedCommandTests: SystemTestCase {
         var text = text.replacing("\r\n", with: "\n")
         text.replace(/(?m)^(Date|Server|Content-Length): .*\n/, with: "")
         text.replace(/\b[0-9a-f]{16,32}\b/, with: "0")
-        text.replace(/(127\.0\.0\.1:|HTTP\/1\.1 |"status":|copies=|copiesAtHand":)?\d+/) { number in
+        text.replace(/(127\.0\.0\.1:|HTTP\/1\.1 |"status":|copies=|primary; |copiesAtHand":)?\d+/) { number in
             number.1 == nil ? "0" : String(number.0)
         }
         text.replace(/[ ]+/, with: " ")

@@ -17,7 +17,7 @@ final class HealthTests: ChaosTestCase {
         try await cluster.makePrimary("a")
         try await expect("ok", "a is the primary; 3 of 3 copies are current", in: cluster)
         try await cluster.kill("c")
-        try await expect("warning", "2 of 3 copies are current; a reports member-unreachable", in: cluster)
+        try await expect("warning", "2 of 3 copies are current; a reports member-unreachable (c)", in: cluster)
         try await cluster.join("d", learner: true)
         try await cluster.kill("b")
         try await expect("unavailable", "", in: cluster)
@@ -45,6 +45,13 @@ final class HealthTests: ChaosTestCase {
         // A primary that hangs closes no connection, and a witness starts no election.
         try cluster.pause("a")
         try await expect("unavailable", "", in: cluster, on: ["w"])
+    }
+
+    func testFewerCopiesThanRequired() async throws {
+        let cluster = try await startCluster(nodes: 2, witness: true, flags: Self.steady + ["--min-copies", "2"])
+        try await expect("ok", "2 of 2 copies are current", in: cluster)
+        try await cluster.kill("b")
+        try await expect("unavailable", "--min-copies", in: cluster)
     }
 
     func testFullDiskOfOneNode() async throws { try await assertReportsFullDisk(nodes: 1) }
