@@ -53,7 +53,8 @@ def test_python_enqueues_for_swift(sandbox, plain, queue):
 
 
 def test_sigterm_grants_the_grace_period_and_then_releases(sandbox, plain, queue):
-    quick, slow = queue.enqueue_many([{"task": "Hold", "args": [name]} for name in ["quick", "slow"]], result=True)
+    jobs = [{"task": "TypedWorker.Hold", "args": [name]} for name in ["quick", "slow"]]
+    quick, slow = queue.enqueue_many(jobs, result=True)
     log = sandbox.write("log", "")
     with log.open("a") as output:
         worker = sandbox.start(SWIFT, "typed", queue.name, plain.url, stderr=output)

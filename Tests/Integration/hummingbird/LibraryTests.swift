@@ -15,6 +15,8 @@ private struct Propagator: Instrument {
         into carrier: inout Carrier,
         using injector: Inject
     ) where Inject.Carrier == Carrier {
+        // Too large for the attributes.
+        injector.inject(String(repeating: "b", count: 8192), forKey: "baggage", into: &carrier)
         if let parent = context[TraceParent.self] { injector.inject(parent, forKey: "traceparent", into: &carrier) }
     }
 

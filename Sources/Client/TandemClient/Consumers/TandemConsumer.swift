@@ -17,7 +17,7 @@ extension TandemClient {
     ///   - name: The queue's name. It is also the recipient, unless `configure` selects recipients.
     ///   - configure: Changes the settings of a new queue.
     @discardableResult
-    public func createQueue(
+    nonisolated(nonsending) public func createQueue(
         _ name: String,
         configure: (inout TandemConsumer.Settings) -> Void = { _ in }
     ) async throws(TandemError) -> TandemConsumer {
@@ -96,7 +96,7 @@ public struct TandemConsumer: Sendable {
     /// If the filter changes, open messages stay and nothing handled is repeated. Unread messages that only the old
     /// filter matches count as `skipped`. That requires a cluster newer than version 0.3.0.
     @discardableResult
-    public func update(_ change: (inout Settings) -> Void) async throws(TandemError) -> Status {
+    nonisolated(nonsending) public func update(_ change: (inout Settings) -> Void) async throws(TandemError) -> Status {
         let current = try await status().settings
         var settings = current
         change(&settings)

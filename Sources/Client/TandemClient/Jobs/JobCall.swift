@@ -23,9 +23,9 @@ struct JobCall: DecodableWithConfiguration {
 
     /// Throws a `Failure`. Only malformed content is a dead letter at once, because after a deploy, a newer worker may
     /// know the task or its arguments.
-    init(_ message: Message, handlers: Handlers) throws {
+    init(content: String, handlers: Handlers) throws {
         do {
-            self = try JSONDecoder.tandem.decode(Self.self, from: Data(message.content.utf8), configuration: handlers)
+            self = try JSONDecoder.tandem.decode(Self.self, from: Data(content.utf8), configuration: handlers)
         } catch let error as Failure {
             throw error
         } catch {
@@ -52,6 +52,20 @@ struct JobCall: DecodableWithConfiguration {
             run = try bind(arguments)
         } catch {
             throw Failure("invalid arguments for '\(name)': \(error)")
+        }
+    }
+
+    /// Rejects a job that would fail every attempt, because its own type can't decode it.
+    static func check<Job: TandemJob>(_ content: String, decodesAs type: Job.Type) throws(TandemError) {
+        let bind: Handlers.Value = { arguments in
+            _ = try arguments.decode(type)
+            return { _ in [] }
+        }
+        do {
+            _ = try JobCall(content: content, handlers: [Job.jobName: bind])
+        } catch {
+            let remedy = "a job must decode all that it encodes, so use var for a property with an initial value"
+            throw TandemError(.rejected, "\(error); \(remedy)")
         }
     }
 }

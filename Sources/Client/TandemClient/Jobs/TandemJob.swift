@@ -27,8 +27,13 @@ public protocol TandemJob: Codable, Sendable {
 }
 
 extension TandemJob {
-    /// The type's name, without its module.
-    public static var jobName: String { String(describing: Self.self) }
+    /// The type's name with its enclosing types, but without its module, such as `Mail.Send`.
+    public static var jobName: String {
+        let scopes = String(reflecting: Self.self).prefix { $0 != "<" }.split(separator: ".").dropFirst().dropLast()
+        // The scope of a private type is an address in parentheses, which differs between processes.
+        let enclosingTypes = scopes.filter { !$0.hasPrefix("(") }.map { String($0) }
+        return (enclosingTypes + [String(describing: Self.self)]).joined(separator: ".")
+    }
 
     /// A day, or nil if `Output` is `Void`.
     public static var resultLifetime: Duration? { Output.self == Void.self ? nil : .seconds(86_400) }
@@ -84,6 +89,7 @@ extension OutgoingMessage {
         guard content.utf8.starts(with: #"{"kwargs":{"#.utf8) else {
             throw TandemError(.rejected, "\(Job.self) must encode as a JSON object; use a struct with properties")
         }
+        try JobCall.check(content, decodesAs: Job.self)
         guard let lifetime = Job.resultLifetime else { return }
         guard Expiry(lifetime.shortForm) != nil else {
             throw TandemError(.rejected, "\(Job.self).resultLifetime must be from a millisecond to ten years, or nil")

@@ -47,7 +47,8 @@ public struct TandemJobHandle<Job: TandemJob>: Identifiable, Sendable, CustomStr
 
     /// Returns the result's message, or nil if the job succeeded without one.
     private func waitForSuccess(timeout: Duration) async throws(TandemError) -> Message? {
-        let timeout = max(timeout, .zero)
+        // The clock would overflow for a timeout such as `.seconds(Int.max)`.
+        let timeout = min(max(timeout, .zero), .seconds(Int32.max))
         let first = await withTaskGroup(of: Result<Message?, TandemError>?.self) { group in
             group.addTask { await poll(until: .now + timeout) }
             group.addTask {

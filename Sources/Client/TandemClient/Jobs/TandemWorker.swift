@@ -99,7 +99,7 @@ public struct TandemWorker: Sendable {
         options.sendsJobResults = true
         let log = WorkerLog(options.logger, queue: queue.name)
         return try queue.worker(options) { [handlers] delivery in
-            let call = try JobCall(delivery.message, handlers: handlers)
+            let call = try JobCall(content: delivery.message.content, handlers: handlers)
             let logger = log.logger(for: delivery, named: call.name)
             let context = Context(attempt: delivery.attempt, message: delivery.message, logger: logger)
             return try await withLogger(logger) { _ in try await call.run(context) }

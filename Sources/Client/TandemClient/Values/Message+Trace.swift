@@ -5,7 +5,12 @@ import Messaging
 
     private struct AttributeCarrier: Injector, Extractor {
         func inject(_ value: String, forKey key: String, into attributes: inout [String: String]) {
-            if attributes[key] == nil { attributes[key] = value }
+            guard attributes[key] == nil else { return }
+            // Baggage comes from a request's headers, and can exceed the limits. It must not cost the message.
+            var sample = Draft(sender: "a", recipient: "a", content: "a")
+            sample.attributes = attributes
+            sample.attributes[key] = value
+            if sample.violation(contentBytesMax: .max) == nil { attributes[key] = value }
         }
 
         func extract(key: String, from attributes: [String: String]) -> String? { attributes[key] }

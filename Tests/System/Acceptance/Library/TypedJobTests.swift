@@ -95,6 +95,13 @@ final class TypedJobTests: AcceptanceTestCase {
         XCTAssertEqual(log.entries.map { $0.metadata.mapValues(\.description) }, [expected])
     }
 
+    @MainActor func testTheMainActorCanConfigureAQueue() async throws {
+        let queue = try await client.createQueue(party) { $0.attempts = 3 }
+        let status = try await queue.update { $0.attempts? += 1 }
+        XCTAssertEqual(status.settings.attempts, 4)
+        try await queue.remove()
+    }
+
     func testOptionsReachTheMessageAndAKeyStoresOneJob() async throws {
         let queue = try await makeQueue()
         for _ in 1...2 {
@@ -170,6 +177,7 @@ final class TypedJobTests: AcceptanceTestCase {
         await assertThrows(.noResult, "succeeded") { try await text(ping.id).result() }
         await assertThrows(.undecodable, "field 'value'") { try await text(sum.id).result() }
         await assertThrows(.rejected, "has no message") { try await text(sum.id + 1_000_000).result() }
+        try await ping.result(timeout: .seconds(Int.max))
         await assertThrows(.rejected, "register") { try await TandemWorker(queue: queue).run() }
     }
 
