@@ -29,13 +29,7 @@ struct OpenedDirectory: Sendable {
             if let found { try IdentityFile.decode(found, reads: settings.reads) } else {
                 try make(DirectoryIdentity(node: node, incarnation: incarnation), on: disk, segments: segments)
             }
-        guard identity.node == node else {
-            throw StorageError(
-                .foreign,
-                "The data directory belongs to node \(identity.node), not \(node). Use --id \(identity.node), or a "
-                    + "different --data directory."
-            )
-        }
+        try checkOwner(of: identity, is: node)
         var vote = try HardStateFile.open(on: disk, incarnation: identity.incarnation, latencies: latencies)
         var corruption: [Corruption] = []
         let base = try openBase(identity, on: disk, noting: &corruption)
@@ -84,6 +78,16 @@ struct OpenedDirectory: Sendable {
             peers: peers,
             memberships: memberships
         )
+    }
+
+    private static func checkOwner(of identity: DirectoryIdentity, is node: NodeID) throws(StorageError) {
+        guard identity.node == node else {
+            throw StorageError(
+                .foreign,
+                "The data directory belongs to node \(identity.node), not \(node). Use --id \(identity.node), or a "
+                    + "different --data directory."
+            )
+        }
     }
 
     /// The last entry that a file outside the log shows as applied, even if that file is otherwise outdated.
