@@ -66,3 +66,15 @@ def test_sigterm_grants_the_grace_period_and_then_releases(sandbox, plain, queue
     # The queue allows one attempt.
     queue.work(lambda job: job.attempt, until_empty=True)
     assert slow.result() == 1
+
+
+def test_sigterm_releases_a_job_that_blocks_every_thread(sandbox, plain, queue):
+    job = queue.enqueue({"task": "TypedWorker.Block", "args": []}, result=True)
+    log = sandbox.write("log", "")
+    with log.open("a") as output:
+        worker = sandbox.start(SWIFT, "typed", queue.name, plain.url, stderr=output)
+    wait_until("the job", lambda: "Blocking" in log.read_text())
+    worker.terminate()
+    wait_until("the release", lambda: plain.get(f"/consumers/{queue.name}").json()["leased"] == 0)
+    queue.work(lambda job: job.attempt, until_empty=True)
+    assert job.result() == 1

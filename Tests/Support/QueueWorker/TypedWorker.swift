@@ -18,12 +18,21 @@ enum TypedWorker {
         let file: String
     }
 
+    /// Occupies every thread of the shared pool for a minute.
+    private struct Block: TandemJob {}
+
     static func work(_ queue: TandemConsumer) async throws {
         var worker = TandemWorker(queue: queue, options: .init(concurrency: 2, gracePeriod: .seconds(3)))
         worker.register(Echo.self) { job, _ in job }
         worker.register(Hold.self) { job, context in
             context.logger.info("Holding")
             while !FileManager.default.fileExists(atPath: job.file) { try await Task.sleep(for: .milliseconds(20)) }
+        }
+        worker.register(Block.self) { _, context in
+            await withDiscardingTaskGroup { group in
+                for _ in 1...256 { group.addTask { _ = sleep(60) } }
+                context.logger.info("Blocking")
+            }
         }
         try await worker.runUntilSignal()
     }

@@ -72,18 +72,14 @@ actor Worker {
             return await leaseThroughOutages()
         }
         // This loop also ends if the caller is cancelled.
-        for await _ in end.stream {}
+        await withTaskExecutorPreference(executor.tasks) { for await _ in end.stream {} }
         isStopping = true
         leasing.cancel()
         let responseTimer = Task {
             guard (try? await Task.sleep(for: Self.lastResponseTimeout)) != nil else { return }
             leaseRequest?.cancel()
         }
-        let graceTimer = Task {
-            guard (try? await Task.sleep(for: options.gracePeriod)) != nil else { return }
-            isGracePeriodOver = true
-            for job in jobs.values { job.cancel(as: .interrupted) }
-        }
+        let graceTimer = executor.start(after: options.gracePeriod) { await self.endGracePeriod() }
         let failure = await leasing.value
         // An ack in flight may still add jobs, which release their messages.
         while let supervisor = jobs.values.first?.supervisor { await supervisor.value }
@@ -91,6 +87,11 @@ actor Worker {
         graceTimer.cancel()
         renewal?.cancel()
         if let failure { throw failure }
+    }
+
+    private func endGracePeriod() {
+        isGracePeriodOver = true
+        for job in jobs.values { job.cancel(as: .interrupted) }
     }
 
     // MARK: Leasing
@@ -184,7 +185,7 @@ actor Worker {
             return
         }
         let previous = jobs[id]?.supervisor
-        let job = Job(delivery) { [self, handler] in
+        let job = Job(delivery, executor: executor) { [self, handler] in
             await previous?.value
             if let release { throw release }
             guard await !isStopping else { throw Release("the worker stopped before the job started") }
@@ -194,7 +195,7 @@ actor Worker {
         }
         jobs[id] = job
         job.supervisor = Task {
-            await report(outcome(of: job), of: job)
+            await withTaskExecutorPreference(executor.tasks) { await report(outcome(of: job), of: job) }
             if jobs[id] === job { jobs[id] = nil }
             freedSlots.continuation.yield()
         }
@@ -297,7 +298,7 @@ actor Worker {
                 let blocksFullQueue = error.problem?.status == 507 && !outcome.isAck && .now > patienceEnd
                 if error.isTemporary, !isGracePeriodOver, !blocksFullQueue {
                     options.onError(error.explained("can't report the job's result yet; retrying"), delivery)
-                    try? await Task.sleep(for: CallPlan.lastPause)
+                    _ = await executor.sleep(for: CallPlan.lastPause)
                     continue
                 }
                 job.state = .ended

@@ -15,6 +15,9 @@ final class WorkerExecutor: SerialExecutor {
 
     private let requests = RequestExecutor()
 
+    /// For `withTaskExecutorPreference`. Even waiting for a stream needs the shared pool otherwise.
+    var tasks: any TaskExecutor { requests }
+
     func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
         requests.queue.async { job.runSynchronously(on: self.asUnownedSerialExecutor()) }
@@ -23,6 +26,12 @@ final class WorkerExecutor: SerialExecutor {
     /// Starts a task that does not use the shared pool.
     func start<Value: Sendable>(_ operation: @escaping @Sendable () async -> Value) -> Task<Value, Never> {
         Task(executorPreference: requests) { await operation() }
+    }
+
+    /// Runs an operation after a delay, unless the returned task is cancelled.
+    @discardableResult
+    func start(after delay: Duration, _ operation: @escaping @Sendable () async -> Void) -> Task<Void, Never> {
+        start { if await self.sleep(for: delay) { await operation() } }
     }
 
     /// Like `Task.sleep`, whose timer needs the shared pool. Returns false if the task is cancelled.

@@ -49,10 +49,16 @@ final class WorkerJob {
     /// Finishes when the handler ends. It yields a value before that if the handler ignores its cancellation.
     let overruns: AsyncStream<Void>
     private let overrun: AsyncStream<Void>.Continuation
+    private let executor: WorkerExecutor
 
-    init(_ delivery: TandemConsumer.Delivery, run: @escaping @Sendable () async throws -> [OutgoingMessage]) {
+    init(
+        _ delivery: TandemConsumer.Delivery,
+        executor: WorkerExecutor,
+        run: @escaping @Sendable () async throws -> [OutgoingMessage]
+    ) {
         let (stream, continuation) = AsyncStream<Void>.makeStream()
         self.delivery = delivery
+        self.executor = executor
         overruns = stream
         overrun = continuation
         handler = Task {
@@ -72,11 +78,7 @@ final class WorkerJob {
         guard state == .running || state == .leaseLost else { return }
         if state == .running { state = reason }
         handler.cancel()
-        Task { [overrun] in
-            // Nothing cancels this task.
-            try? await Task.sleep(for: WorkerJob.patience)
-            overrun.yield()
-        }
+        executor.start(after: Self.patience) { [overrun] in overrun.yield() }
     }
 }
 
