@@ -2,6 +2,7 @@
 
 import uuid
 from pathlib import Path
+from urllib.parse import quote
 
 import pytest
 from harness import ROOT, TANDEM, TIMEOUT, wait_until
@@ -75,6 +76,7 @@ def test_sigterm_releases_a_job_that_blocks_every_thread(sandbox, plain, queue):
         worker = sandbox.start(SWIFT, "typed", queue.name, plain.url, stderr=output)
     wait_until("the job", lambda: "Blocking" in log.read_text())
     worker.terminate()
-    wait_until("the release", lambda: plain.get(f"/consumers/{queue.name}").json()["leased"] == 0)
+    path = "/consumers/" + quote(queue.name, safe="")
+    wait_until("the release", lambda: plain.get(path).json()["leased"] == 0)
     queue.work(lambda job: job.attempt, until_empty=True)
     assert job.result() == 1
