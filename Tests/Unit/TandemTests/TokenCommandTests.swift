@@ -21,7 +21,7 @@ final class TokenCommandTests: XCTestCase {
     }
 
     func testInvalidArgumentsAreRejected() {
-        for line in ["bob", "bob --scope read", "bob --scope send --valid 0s", "bob --scope send --rate 0"] {
+        for line in ["bob", "bob --scope write", "bob --scope send --valid 0s", "bob --scope send --rate 0"] {
             XCTAssertThrowsError(try claims(line), line)
         }
         XCTAssertNoThrow(try TokenCommand.Key.parse(["shop", "--secret", "file"]))
