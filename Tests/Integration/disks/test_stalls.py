@@ -31,6 +31,10 @@ def test_a_backup_with_a_hung_disk_is_reported_and_sends_its_clients_to_the_prim
 
     backup.delay(HANG)
     backup.send("during")
+    # This read waits until the node notices the stall. The node then forwards it or ends it, whichever comes first.
+    waiting = backup.request("GET", "/messages?recipient=bob")
+    if waiting.status_code != 504:
+        assert [message["content"] for message in waiting.json()["messages"]] == ["before", "during"]
     assert backup.contents("bob") == ["before", "during"]
     assert not backup.is_ready()
     assert list(stream) == []
